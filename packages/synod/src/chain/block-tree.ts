@@ -40,6 +40,7 @@ export interface BlockTreeRules<Block, Derived> {
   readonly derive: (block: Block, parent: TreeEntry<Block, Derived>) => Derived | undefined
 }
 
+/** A tree with only the genesis block, whose derived data is given. */
 export function initialTree<Block extends TreeBlock, Derived>(
   root: Block,
   derived: Derived,
@@ -92,8 +93,9 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     return connected
   }
 
-  /** Connects the orphans that descend from this block, depth first. */
+  /** Connects the orphans that descend from this block, depth first, and appends their entries to `connected`. */
   private connectOrphans(parent: BlockId, connected: TreeEntry<Block, Derived>[]): void {
+    // A stack, reversed so that the oldest sibling is popped first.
     const waiting = this.takeOrphans(parent).toReversed()
 
     for (let block = waiting.pop(); block !== undefined; block = waiting.pop()) {
@@ -114,6 +116,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   /** Validates a block whose parent has arrived. Returns its entry, or marks it as invalid and returns undefined. */
   private connect(block: Block): TreeEntry<Block, Derived> | undefined {
     const { state, rules } = this
+    // A parent that has arrived but has no entry is invalid, and so is this block.
     const parent = state.entries[block.parent]
     const derived = parent && rules.derive(block, parent)
     if (parent !== undefined && derived !== undefined) return this.put(block, parent.height + 1, derived)
@@ -175,7 +178,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     this.forget(Object.keys(this.state.entries).filter((id) => !kept.has(id)))
   }
 
-  /** Removes blocks that can never be part of the chain again. */
+  /** Removes blocks that can never be part of the chain again. Also clears the set of invalid blocks. */
   forget(ids: Iterable<BlockId>): void {
     const { state } = this
     for (const id of ids) {

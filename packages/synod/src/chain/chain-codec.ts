@@ -30,6 +30,7 @@ export interface Form<T> {
   read(input: Reader): T
 }
 
+/** One form for each type in the union `T`, by the type's name. */
 export type Forms<T extends Typed> = { readonly [Type in T['type']]: Form<Extract<T, { readonly type: Type }>> }
 
 /** Builds a blockchain's codec from the encodings of its message and record types. */
@@ -47,6 +48,7 @@ export function chainCodec<Message extends Typed, Durable extends Typed>(
     readMessage: message.read,
     record: record.write,
     readRecord: record.read,
+    // Blocks are large, and must not delay other messages.
     urgency: ({ type }) => (type === 'blocks' ? 'bulk' : 'urgent'),
     attachment: () => undefined,
   }

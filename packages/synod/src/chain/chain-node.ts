@@ -91,6 +91,7 @@ export function reportDecided<Block extends ChainBlock, Derived>(
   height: number,
 ): void {
   const id = present(node.state.decided[height - 1], 'a block is decided before it is reported')
+  // A blockchain has no terms, so the second argument is always 0.
   node.env.decide(height, 0, commandOf(node, id, height))
 }
 
@@ -114,5 +115,6 @@ function commandOf<Block extends ChainBlock, Derived>(
   for (const payment of payments) writePayment(payment, out)
   const bytes = out.control.slice(0, out.length)
 
+  // A block without a producer gets the empty string as its origin.
   return { origin: producer ?? '', sequence: height, checksum: crc32(bytes), bytes }
 }

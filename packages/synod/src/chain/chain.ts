@@ -82,12 +82,12 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     this.responseLimits = { responseBlocksMax, responsePaymentsMax }
   }
 
-  /** The id of the newest block in the ledger. */
+  /** The ID of the newest block in the ledger. `ledger.chain` is the ID of the genesis block, which names the chain. */
   get head(): BlockId {
     return this.state.applied.at(-1)?.id ?? this.state.ledger.chain
   }
 
-  /** The ID of the main chain's block at this height. */
+  /** The ID of the main chain's block at this height, or undefined if the chain is not that long. */
   at(height: number): BlockId | undefined {
     return height === 0 ? this.state.ledger.chain : this.state.applied[height - 1]?.id
   }
@@ -143,8 +143,10 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     return undefined
   }
 
+  /** Applies the block to the ledger. Returns false, having changed nothing, if the ledger rejects it. */
   private apply(block: Block): boolean {
     const undo = this.ledger.apply(block)
+    // Instead of undo data, the ledger may return its reason for rejecting the block.
     if (typeof undo === 'string') return false
 
     this.state.applied.push({ id: block.id, undo })

@@ -3,6 +3,10 @@ import { branch, LongestChainNetwork } from '../../test/fixtures/chains/longest-
 
 // Goal: a node fetches a branch of any length, with a number of requests that is proportional to that length.
 // Method: nodes that follow the longest chain, with ten blocks in a response, on a network that counts requests.
+//
+// `branch('b', 100)` is the blocks b1 to b100, on top of the genesis block or of the parent that is given. `holds`
+// gives a node blocks without any message. `announce(from, to)` sends a node's head, and `deliver` delivers all
+// messages, or the given number. A block is "early" at a node that drops it for now, as it would one from the future.
 
 const limits = { responseBlocksMax: 10 }
 
@@ -37,6 +41,7 @@ test('a download resumes after a lost message, also with another peer', () => {
   for (const id of ['b', 'c']) network.node(id).holds(branch('b', 100))
 
   network.announce('b', 'a')
+  // Deliver the announcement and five requests with their responses, and lose the sixth request.
   network.deliver(11)
   network.queue.length = 0
   network.announce('c', 'a')
@@ -72,6 +77,7 @@ test.each(['early', 'invalid'] as const)('an %s block is not requested in a loop
   network.deliver()
 
   expect(network.node('a').chain.head).toBe('b14')
+  // The second response, b11 to b20, contains the flawed block, and no third is requested.
   expect(network.requests).toBe(2)
 })
 
@@ -104,11 +110,13 @@ test('a block that never connects is not requested in a loop', () => {
 
 test('a node does not walk a long abandoned branch for each request', () => {
   const network = new LongestChainNetwork(['a', 'b'], limits)
+  // b abandons the branch that it has announced, which is longer than the 1,000 blocks that it will walk back.
   network.node('b').holds(branch('old', 1500))
   network.announce('b', 'a')
   network.node('b').holds(branch('new', 1501))
 
   network.deliver()
+  // b has not responded, so a has not asked again.
   expect(network.requests).toBe(1)
 
   network.announce('b', 'a')

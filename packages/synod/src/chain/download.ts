@@ -21,7 +21,7 @@ export function request<Block extends ChainBlock, Derived>(
   state.downloads ??= {}
   const { downloads } = state
 
-  // Joining nodes come and go, and must not lengthen the locator forever.
+  // Forget the downloads from nodes that are not peers. Such nodes come and go, and each would lengthen the locator.
   for (const id of Object.keys(downloads)) {
     if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
   }
@@ -62,12 +62,14 @@ export function continueDownload<Block extends ChainBlock, Derived>(
   const download = state.downloads?.[peer]
   if (state.downloads === undefined || download === undefined || chain.tree.has(wanted)) return
 
+  // Find the response's last block that is now in the tree. If there is none, the response has brought us no further.
   const connected = blocks.findLast(({ id }) => chain.tree.get(id) !== undefined)
   const last = connected && chain.tree.get(connected.id)
   if (last === undefined) return
   state.downloads[peer] = { ...download, reached: last.block.id }
 
-  // The rest of the response is invalid or early, and would be rejected again.
+  // If later blocks of the response are not in the tree, they are invalid or ahead of our clock. Asking for them again
+  // would only have them rejected again.
   if (connected !== blocks.at(-1)) return
 
   // Of several responses with the same blocks, only the first one continues, so parallel downloads merge into one.

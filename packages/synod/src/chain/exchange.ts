@@ -48,6 +48,7 @@ export function tellOthers<Message>(
   for (const id of nodes) if (id !== env.self && id !== except) env.sendAhead(id, message)
 }
 
+/** The part of a node's environment that `tellOthers` needs. */
 interface Teller<Message> {
   readonly self: NodeId
   sendAhead(to: NodeId, message: Message): void
@@ -74,7 +75,8 @@ export function onBlocks<Block extends ChainBlock, Derived>(
 
   if (from === undefined || from === node.env.self) return
 
-  // A block that was dropped, for example because it is early, is not requested here: it would be dropped again.
+  // A new orphan is a block whose ancestors we lack, so start to download them. A block that `take` has dropped, for
+  // example because its slot has not begun, is not requested here: it would be dropped again.
   const isNewOrphan = !wasOrphan && chain.tree.isOrphan(message.wanted)
   if (isNewOrphan) request(node, message.wanted, from)
   else continueDownload(node, message, from, arrivals)

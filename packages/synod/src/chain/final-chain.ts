@@ -29,7 +29,10 @@ export function above<Block extends ChainBlock, Derived>(
   return descendants
 }
 
-/** Moves the head to the block that `choose` returns. Chooses again if the ledger rejects a block on that branch. */
+/**
+ * Moves the head to the block that `choose` returns, and repeats until it returns the current head or undefined. If the
+ * ledger rejects a block on the chosen branch, that block leaves the tree, so the next choice is a different one.
+ */
 export function followBest<Block extends ChainBlock, Derived>(
   node: FinalChainNode<Block, Derived>,
   choose: () => BlockId | undefined,
@@ -41,7 +44,10 @@ export function followBest<Block extends ChainBlock, Derived>(
   }
 }
 
-/** Decides the main chain's blocks up to `final`, and prunes conflicting branches. */
+/**
+ * Decides the main chain's blocks up to `final`, and prunes conflicting branches. Does nothing if `final` is not on the
+ * main chain.
+ */
 export function finalize<Block extends ChainBlock, Derived>(
   node: FinalChainNode<Block, Derived>,
   final: BlockId,
@@ -51,12 +57,13 @@ export function finalize<Block extends ChainBlock, Derived>(
   if (chain.at(height) !== final) return
   decideUpTo(node, height)
 
-  // The oldest open block is a child of the block that was final at the last pruning. After a restart, all stored
-  // blocks are open, including those that were decided before.
+  // `state.open` lists the blocks that were not final at the last pruning. If even its oldest is above `final`, there
+  // is nothing new to prune. After a restart it lists all stored blocks, including those that were decided before.
   const [oldest] = state.open
   const isPruned = oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height
   if (isPruned) return
 
+  // Keep the descendants of `final`, which stay open, and the main chain below it.
   const kept = new Set(above(node, final).map(({ block }) => block.id))
   const isInChain = (id: BlockId): boolean => chain.at(chain.tree.get(id)?.height ?? 0) === id
   chain.tree.forget(state.open.filter((id) => !kept.has(id) && !isInChain(id)))

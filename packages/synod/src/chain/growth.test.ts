@@ -11,6 +11,7 @@ type Node = SignedChainNode<SignedBlock, object>
 
 const length = 1000
 
+/** An empty block by the producer p. Its ID is its slot, and its parent is the block of the previous slot. */
 function blockAt(slot: number, change: Partial<SignedBlock> = {}): SignedBlock {
   const signature = new Uint8Array()
   return { id: `${slot}`, parent: `${slot - 1}`, producer: 'p', slot, payments: [], signature, ...change }
@@ -32,7 +33,9 @@ function nodeWithLongChain(): Node {
   return node
 }
 
-/** Counts how often the action reads an entry of the tree. */
+/**
+ * Counts how often the action reads an entry of the tree. A search would read about 1,000, so 20 is a generous limit.
+ */
 function readsDuring({ state }: Node, action: () => void): number {
   let reads = 0
   state.tree.entries = new Proxy(state.tree.entries, {
@@ -56,6 +59,7 @@ test('an equivocation is found without a search', () => {
 
 test('rejecting a block does not visit older blocks', () => {
   const node = nodeWithLongChain()
+  // The payer has no money, so the ledger rejects the block.
   const order = { chain: '0', from: 'nobody', to: 'p', amount: 1, sequence: 1, expiry: 2 * length }
   placeBlock(node, blockAt(length + 1, { payments: [{ ...order, signature: new Uint8Array() }] }))
 
@@ -67,6 +71,7 @@ test('rejecting a block does not visit older blocks', () => {
 
 test('blocks that were decided before a restart do not stay open', () => {
   const node = nodeWithLongChain()
+  // After a restart, all stored blocks are listed as open (not final), although all but the last were decided.
   for (let height = 1; height < length; height++) node.state.decided.push(`${height}`)
 
   finalize(node, `${length - 1}`)

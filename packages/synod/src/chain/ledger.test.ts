@@ -2,12 +2,15 @@ import { expect, test } from 'vitest'
 import { initialLedger, Ledger, moneyIn, type LedgerBlock, type LedgerState } from './ledger.ts'
 import type { PaymentOrder } from './payment.ts'
 
-// Goal: the ledger rejects invalid payments, and undoes blocks exactly. Method: two accounts and a few blocks.
+// Goal: the ledger rejects invalid payments, and undoes blocks exactly. Method: two accounts and a few blocks, on a
+// chain named x. `apply` returns the reason if it rejects a block, and otherwise an object with the data to undo it.
 
+/** A ledger in which each block earns its producer 5, which can be spent `maturity` blocks later. */
 function ledgerOf(state: LedgerState, maturity = 2): Ledger {
   return new Ledger(() => state, { reward: 5, maturity })
 }
 
+/** A payment. `sequence` numbers the payments of one payer, from 1. */
 function pays(from: string, to: string, amount: number, sequence = 1, more: Partial<PaymentOrder> = {}): PaymentOrder {
   return { chain: 'x', from, to, amount, sequence, expiry: 100, ...more }
 }
@@ -48,8 +51,9 @@ test('pitfall M14: a sequence number can be used only once', () => {
 test('pitfall M15: undoing a block removes the accounts that it created', () => {
   const state = initialLedger('x', { alice: 10 })
   const before = structuredClone(state)
+  const immediateRewards = 0
 
-  const undo = ledgerOf(state, 0).apply(
+  const undo = ledgerOf(state, immediateRewards).apply(
     block(pays('alice', 'bob', 4), pays('bob', 'bob', 4), pays('bob', 'carol', 3, 2)),
   )
 
@@ -61,7 +65,7 @@ test('pitfall M15: undoing a block removes the accounts that it created', () => 
   })
 
   if (typeof undo === 'string') throw new Error(undo)
-  ledgerOf(state, 0).undo(undo)
+  ledgerOf(state, immediateRewards).undo(undo)
   expect(state).toEqual(before)
   expect(Object.keys(state.accounts)).toEqual(['alice'])
 })
@@ -72,6 +76,7 @@ test('pitfall M16: a payment is valid on one chain only, and expires', () => {
 
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { chain: 'y' })))).toBe('other-chain')
 
+  // After this block, the next has height 2. A payment is valid up to the height of its expiry.
   ledger.apply(block())
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 1 })))).toBe('expired')
   expect(ledger.apply(block(pays('alice', 'bob', 1, 1, { expiry: 2 })))).toHaveProperty('accounts')

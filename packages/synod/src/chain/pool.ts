@@ -7,7 +7,7 @@ export interface PoolState {
   payments: Payment[]
   /** The affected accounts, with the pending payments applied. */
   accounts: Record<NodeId, Account>
-  /** The lowest expiry of a pending payment, or undefined if there is none. */
+  /** The lowest height at which a pending payment expires, or undefined if there are no payments. */
   expiry?: number | undefined
 }
 
@@ -31,12 +31,13 @@ export class Pool extends Subprotocol<PoolState> {
     return this.state.accounts[id] ?? this.ledger.account(id)
   }
 
-  /** Adds a payment whose signature has been verified. Returns the reason if it is rejected. */
+  /** Adds a payment whose signature has been verified. Returns undefined if it is accepted, or else the reason. */
   take(payment: Payment): PaymentRefusal | 'full' | undefined {
     const { state, ledger } = this
     if (state.payments.length >= this.max) return 'full'
 
     const transfer = ledger.transfer(payment, (id) => this.account(id))
+    // The result is either the reason for a refusal, or the two accounts after the payment.
     if (typeof transfer === 'string') return transfer
 
     state.payments.push(payment)
@@ -53,6 +54,7 @@ export class Pool extends Subprotocol<PoolState> {
   advance({ accounts: changed }: Undo): readonly Payment[] {
     const { state, ledger } = this
     const hasExpired = (state.expiry ?? Infinity) <= ledger.height
+    // An account's sequence number changes when it pays. Its pending payments may then be duplicates or lack funds.
     const hasPaid = changed.some(
       ([id, before]) => id in state.accounts && ledger.account(id).sequence !== (before?.sequence ?? 0),
     )

@@ -4,7 +4,8 @@ import { resendPayments } from './exchange.ts'
 import type { Payment } from './payment.ts'
 
 // Goal: a pending payment reaches the other nodes although its broadcast was lost, and the traffic is bounded.
-// Method: payments are put into one node's pool without a broadcast.
+// Method: payments are put into one node's pool without a broadcast. A call of `resendPayments` sends them only if the
+// oldest was already waiting at the previous call, so the first call sends nothing. `holds` gives a node blocks.
 
 function payments(count: number): Payment[] {
   const order = { chain: 'genesis', from: 'payer', to: 'shop', amount: 1, expiry: 100, signature: new Uint8Array() }
@@ -29,6 +30,7 @@ test('waiting payments are sent again in order, a hundred at a time, to each pee
 test('payments that a reorganization returned to the pool are sent again', () => {
   const network = new LongestChainNetwork(['a', 'b'])
   const node = network.node('a')
+  // A block contains both payments, and is then replaced by a longer branch of two empty blocks.
   node.holds([{ id: 'paid', parent: 'genesis', producer: undefined, payments: payments(2) }])
   node.holds(branch('longer', 2))
 

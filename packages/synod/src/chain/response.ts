@@ -4,8 +4,9 @@ import type { Chain, ChainBlock } from './chain.ts'
 import type { Ask } from './exchange-messages.ts'
 
 /**
- * The number of blocks that a node walks back along a side branch for one request. It has abandoned that branch, so
- * beyond this it does not respond, and the requester downloads the head that it announces next.
+ * The maximum number of blocks that a node walks back along a side branch, one that is not its main chain, for one
+ * request. If the branch is longer, the node does not respond. The requester then downloads the node's main chain
+ * instead, when the node next announces its head.
  */
 const sideBranchMax = 1000
 

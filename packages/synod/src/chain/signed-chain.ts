@@ -26,8 +26,9 @@ export interface SignedChainNode<Block extends SignedBlock, Derived> extends Fin
 }
 
 /**
- * Adds a block whose signature has been verified, and checks its producer for equivocation. Returns false if the block
- * is an orphan or invalid. Such a block can still be evidence.
+ * Adds a block whose signature has been verified, and checks its producer for equivocation: signing two blocks for one
+ * slot. Returns whether any block was connected to the tree, which is false for a duplicate, an orphan or an invalid
+ * block. Such a block can still be evidence of equivocation.
  */
 export function placeBlock<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
@@ -63,7 +64,10 @@ function recordEquivocation<Block extends SignedBlock, Derived>(
   env.persist({ type: 'caught', equivocation })
 }
 
-/** Finds the tree's first block with the same producer and slot. It first indexes the blocks that were added since. */
+/**
+ * Finds the tree's first block with the same producer and slot, if any. The index is brought up to date first, with the
+ * blocks that have arrived since the previous call.
+ */
 function firstInSlot<Block extends SignedBlock, Derived>(
   { state, chain }: SignedChainNode<Block, Derived>,
   wanted: Block,

@@ -31,6 +31,7 @@ export function bitsOf(target: Target): number {
     mantissa >>>= 8
     length++
   }
+  // The length goes in the top byte, above the 24 bits of the mantissa.
   return length * 0x100_0000 + mantissa
 }
 

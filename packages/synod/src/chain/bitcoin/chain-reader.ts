@@ -187,8 +187,10 @@ export class ChainReader {
       throw new Malformed(`it contains ${seen.name} blocks, but the network is ${this.network?.name}`)
   }
 
+  /** Adds a file's headers to the anchored segments, and links its blocks or leaves them waiting. */
   private addEntries({ height: firstHeight, entries }: BlockFile, name: string): void {
     let count = 0
+    // The file's previous header, if any.
     let last: { readonly offset: number; readonly tree: HeaderTree; readonly height: number } | undefined
 
     for (const { offset, header, block } of entries) {
@@ -199,18 +201,21 @@ export class ChainReader {
         continue
       }
 
-      let tree = last?.tree ?? this.segmentFor(header, firstHeight, position, firstHeight !== undefined)
+      const startsAfterGap = firstHeight !== undefined
+      let tree = last?.tree ?? this.segmentFor(header, firstHeight, position, startsAfterGap)
       // After empty slots, the header may start a new segment. Its height follows from the distance to the last one.
       if (last !== undefined && offset > last.offset + headerBytes) {
         const slots = (offset - last.offset) / headerBytes
         const height = last.tree.heightsKnown ? last.height + slots : undefined
-        tree = this.segmentFor(header, height, position, true)
+        const isAfterGap = true
+        tree = this.segmentFor(header, height, position, isAfterGap)
       }
 
       const added = withPosition(position, () => tree.add(header))
       last = { offset, tree, height: added.height }
     }
 
+    // A file of blocks has no bare headers, and so leaves `last` unset.
     if (last === undefined) return
     this.hasHeaders = true
 
@@ -220,7 +225,10 @@ export class ChainReader {
     for (const block of blocks) this.addOrWait(block)
   }
 
-  /** The segment for a header at the start of a file or after empty slots. `height` is derived from its slot. */
+  /**
+   * The segment for a header at the start of a file or after empty slots. `height` is derived from its slot. The header
+   * continues the growing segment, unless it follows a gap and does not connect to that segment.
+   */
   private segmentFor(
     header: Uint8Array,
     height: number | undefined,
@@ -279,6 +287,7 @@ export class ChainReader {
     this.addOrWait({ hash, previous: readHeader(header).previous, header, coinbase, position })
   }
 
+  /** Links the block and its waiting descendants to the growing segment, or keeps it until its parent arrives. */
   private addOrWait(block: WaitingBlock): void {
     const { hash, previous } = block
     const tree = this.growingSegment(hash, previous)

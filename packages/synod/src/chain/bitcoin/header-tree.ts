@@ -45,6 +45,7 @@ interface Difficulty {
 
 /** How far a miner's clock may be ahead, in seconds. */
 const futureMax = 7200
+/** No height requires a header version above this one. */
 const newestVersion = 4
 /** BIP 94: how much earlier than its parent the first block of a difficulty period may be, in seconds. */
 const timewarpMax = 600
@@ -197,6 +198,7 @@ export class HeaderTree {
       throw new InvalidHeader('it is more than two hours in the future', { code: 'in-the-future' })
 
     if (version >= newestVersion || !heightsKnown) return
+    // The minimum version starts at 1, and rises by one at each of the network's `versionHeights`.
     const versionMin = 1 + network.versionHeights.filter((from) => height >= from).length
     if (version < versionMin)
       throw new InvalidHeader(`its version is ${version}, but at least ${versionMin} is required`, {
@@ -204,7 +206,7 @@ export class HeaderTree {
       })
   }
 
-  /** Checks the hash that was just computed. */
+  /** Throws unless `bits` is a valid target that the hash in `hasher` meets. Leaves it decoded in `difficulty`. */
   private checkWork(bits: number): void {
     if (bits !== this.difficulty.bits) {
       const target = targetOf(bits)
@@ -218,6 +220,7 @@ export class HeaderTree {
     throw new InvalidHeader(message, { code: 'no-proof-of-work' })
   }
 
+  /** Stores the hash in `hasher` as that of this header, and counts the header. */
   private storeHash(header: AcceptedHeader): void {
     if (hashWords * this.size === this.hashes.length) {
       const larger = new Int32Array(2 * this.hashes.length)

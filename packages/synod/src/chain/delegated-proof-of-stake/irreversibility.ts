@@ -47,7 +47,10 @@ export interface Agreement {
 
 export const firstAgreement: Agreement = { height: 0, proposed: 0, irreversible: 0, confirmations: [], last: {} }
 
-/** The agreement with which a new schedule begins. Nothing that its predecessors did above `electedAt` counts. */
+/**
+ * The agreement with which a new schedule begins at `height`. `electedAt` is the height of the block that elected it.
+ * The former producers' confirmations of later blocks do not count.
+ */
 export function freshAgreement(height: number, electedAt: number): Agreement {
   const confirmedHeights = Array.from({ length: height - electedAt }, (_, i) => electedAt + 1 + i)
   const confirmations = confirmedHeights.map(() => [])
@@ -80,7 +83,7 @@ export function agreementAfter(
   const confirmed = tallies.findLast(({ by }) => by.length >= needed)
   const proposed = Math.min(confirmed?.height ?? before.proposed, upTo)
 
-  // The second stage.
+  // The second stage. Record what this producer knows to be proposed, and any heights that it has left unconfirmed.
   const leavesGap = confirmsFrom > previous.height + 1
   const skipped = leavesGap ? confirmsFrom - 1 : (previous.skipped ?? 0)
   const last = { ...before.last, [producer]: { height, proposed, skipped } }

@@ -1,6 +1,9 @@
 import type { BlockId } from '../block-tree.ts'
 
-/** What the fork choice rule compares. All heights are those of one branch, as of its last block. */
+/**
+ * What the fork choice rule compares. All heights are those of one branch, as of its last block. A block is "proposed"
+ * once more than two thirds of the producers have confirmed it, and "irreversible" once it is final.
+ */
 export interface Rank {
   readonly height: number
   /** The height of the block that elected the branch's producers. Each schedule has its own term. Default: 0. */
@@ -35,6 +38,7 @@ export function longestAboveIrreversible(blocks: readonly TurnBlock[], irreversi
   return head?.id ?? irreversible
 }
 
+/** Whether `one` ranks higher, or ranks the same and arrived earlier. */
 function isBetter(one: TurnBlock, other: TurnBlock): boolean {
   const lead = compareBranches(one, other) || other.arrival - one.arrival
   return lead > 0

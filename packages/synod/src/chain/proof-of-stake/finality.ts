@@ -12,6 +12,7 @@ export interface SupportedLink extends Link {
   readonly stake: number
 }
 
+/** The checkpoints that are justified, and those among them that are finalized and so can never be reverted. */
 export interface Finality {
   readonly justified: readonly Checkpoint[]
   readonly finalized: readonly Checkpoint[]

@@ -70,6 +70,7 @@ export function heaviestHead(choice: ForkChoice): BlockId {
     if (other === none || isHeavier(block, other)) heaviestChild[parent] = block
   }
 
+  // Descend from the justified checkpoint, always to the heaviest child, until there is none.
   let head = numbers.get(choice.justified.root) ?? none
   for (let next = head; next !== none; next = heaviestChild[next] ?? none) head = next
   return ids[head] ?? choice.justified.root
@@ -145,7 +146,7 @@ function eligibleBlocks({ parents, numbers }: NumberedTree, choice: ForkChoice):
     if (keepsFinality && isSame(branchJustified, justified)) eligible[block] = 1
   }
 
-  // The ancestors of an eligible block are eligible too.
+  // The ancestors of an eligible block are eligible too. For the root, the write to index `none` has no effect.
   for (let block = parents.length - 1; block >= 0; block--)
     if (eligible[block] === 1) eligible[parents[block] ?? none] = 1
   return eligible

@@ -13,6 +13,9 @@ export type Verdict =
  * Slashing protection: checks whether a validator may sign a vote, given those it has already signed. The validator
  * must check every vote, and persist it before sending it. An incomplete history, as after restoring a backup or
  * starting a second instance, can get it slashed.
+ *
+ * A vote spans the epochs from its source to its target. Two votes conflict if they differ and have the same target (a
+ * double vote), or if one's span lies strictly within the other's (a surround).
  */
 export function judgeVote(vote: Span, signed: readonly Span[]): Verdict {
   if (vote.source > vote.target) return 'source-exceeds-target'

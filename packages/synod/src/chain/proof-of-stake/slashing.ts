@@ -20,6 +20,7 @@ export interface CastVote extends Span {
  */
 export type Offence = 'double-vote' | 'surround'
 
+/** The offence that one validator commits by signing both votes, or undefined if they are compatible. */
 export function offenceOf(one: Span, other: Span): Offence | undefined {
   if (one.target === other.target) return isSame(one, other) ? undefined : 'double-vote'
   return surrounds(one, other) || surrounds(other, one) ? 'surround' : undefined
@@ -30,6 +31,7 @@ function surrounds(outer: Span, inner: Span): boolean {
   return outer.source < inner.source && inner.target < outer.target
 }
 
+/** Whether two votes with the same target are identical. */
 function isSame(one: Span, other: Span): boolean {
   return one.source === other.source && one.root === other.root
 }

@@ -31,7 +31,8 @@ export const roundsKeptAhead = 64
  * 3. Confirmation, only with a confirmed common coin: the value that a majority has proposed, or `?`.
  *
  * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). Its own votes are in
- * `state.said`, and those that it has received are in `state.heard`.
+ * `state.said`, and those that it has received are in `state.heard`. Rounds count from 1, so round 0 means that the
+ * node has no input yet. There is only one decision, which is reported with index 1.
  */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
   state: BenOrState = initialState()
@@ -99,7 +100,10 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     this.advance()
   }
 
-  /** With crash faults, one report is enough. With Byzantine faults, f + 1 must agree, so that one is honest. */
+  /**
+   * Handles another node's announcement of its decision, and decides the same once there are enough. With crash faults,
+   * one is enough. With Byzantine faults, f + 1 must agree, so that one of them is honest.
+   */
   private onDecided(message: Decided, from: NodeId): void {
     const { state, options } = this
     if (hasStopped(state) || from in state.deciders) return
@@ -116,6 +120,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     this.advance()
   }
 
+  /** The announcements from other nodes that they have decided this value. */
   private reportsOf(value: Bit): readonly Decided[] {
     return Object.values(this.state.deciders).filter((report) => report.value === value)
   }
@@ -140,7 +145,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
       return
     }
 
-    const { value, count } = leading(votes)
+    const { value, count } = mostVoted(votes)
     this.vote(next, this.state.round, count >= this.thresholds.majority ? value : '?')
   }
 
@@ -150,7 +155,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
    */
   private endRound(votes: readonly Choice[]): void {
     const { state, thresholds } = this
-    const { value, count } = leading(votes)
+    const { value, count } = mostVoted(votes)
     if (count >= thresholds.decide && state.decided === undefined) {
       this.decide(state.round, value)
       return
@@ -212,18 +217,19 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   /** Whether the others could wait forever if this node stopped voting. The README has the argument. */
   private isNeeded({ round, value }: Decided): boolean {
     const { state, options } = this
-    // With crash faults, this node's report is enough for every other node to decide.
+    // With crash faults, this node's announcement of its decision is enough for every other node to decide.
     if (options.faults === 'crash') return false
 
-    // The report replaces only the votes of later rounds.
+    // The announcement stands in for this node's votes only in later rounds, so it must have voted in this one.
     const hasCastAllVotes = state.said[round - 1]?.proposal !== undefined
     if (hasCastAllVotes) return false
 
-    // Of 2f + 1 deciders, f + 1 are honest, and their reports are enough for every other node. This node is one.
+    // Of 2f + 1 deciders, f + 1 are honest, and their announcements are enough for every other node. This node is one.
     const deciders = this.reportsOf(value).length + 1
     return deciders < 2 * options.f + 1
   }
 
+  /** Asks all nodes to send their votes for the current round again. */
   private requestVotes(): void {
     const { state, env, options } = this
     for (const id of this.nodes) env.sendAhead(id, { type: 'missing', round: state.round })
@@ -242,6 +248,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     if (decided !== undefined && to !== this.env.self) this.env.send(to, decided)
   }
 
+  /** Whether rounds have the third exchange, the confirmation. */
   private get confirms(): boolean {
     const { coin } = this.options
     return coin.type === 'common' && coin.confirmed
@@ -249,7 +256,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
 }
 
 /** The value with the most votes, and its vote count. */
-function leading(votes: readonly Choice[]): { readonly value: Bit; readonly count: number } {
+function mostVoted(votes: readonly Choice[]): { readonly value: Bit; readonly count: number } {
   const ones = votes.filter((vote) => vote === 1).length
   const zeros = votes.filter((vote) => vote === 0).length
   return ones > zeros ? { value: 1, count: ones } : { value: 0, count: zeros }

@@ -75,8 +75,12 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     return state.order ?? this.obeyed(state, [this.options.commander])
   }
 
-  /** The number of paths from the commander through one other general to this one. */
+  /**
+   * The most messages that one loyal general sends to this one in the round. There is one for each path from the
+   * commander that ends with that sender.
+   */
   mostMessages(round: number): number {
+    // Count the ways to fill the path between the commander and the sender. It excludes those two and this general.
     let paths = 1
     for (let between = 0; between < round - 2; between++) paths *= this.generals.length - 3 - between
     return paths
@@ -84,11 +88,11 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
 
   /** Step 3: the result of the call with this path. OM(0) uses the order as it was received. */
   private obeyed(state: OralState, path: readonly NodeId[]): Order {
-    const own = state.heard[this.key(path)] ?? this.retreat
-    if (path.length === this.rounds) return own
+    const received = state.heard[this.key(path)] ?? this.retreat
+    if (path.length === this.rounds) return received
 
     const others = this.generals.filter((id) => id !== this.self && !path.includes(id))
-    return this.majority([own, ...others.map((id) => this.obeyed(state, [...path, id]))])
+    return this.majority([received, ...others.map((id) => this.obeyed(state, [...path, id]))])
   }
 
   /** "The majority value among the vᵢ if it exists, otherwise the value RETREAT." */
@@ -97,6 +101,7 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     return this.options.orders.find(hasMajority) ?? this.retreat
   }
 
+  /** The default order, which is the first of the possible ones. */
   private get retreat(): Order {
     return present(this.options.orders[0], 'there is an order')
   }

@@ -26,7 +26,8 @@ type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
  * that suspects the coordinator moves to the next round. Wrong suspicions cost rounds, but never violate agreement.
  *
  * A node's "estimate" is the value that it would decide, and its "timestamp" is the round in which it adopted that
- * value. A message with `again` set is a retransmission, which always gets a response.
+ * value. A message with `again` set is a retransmission, which always gets a response. Rounds count from 1, so round 0
+ * means that the node has not begun. There is only one decision, which is reported with index 1.
  */
 export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durable> {
   state: ChandraTouegState = initialChandraTouegState()
@@ -62,9 +63,11 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   restore(record: Durable): void {
     const { state } = this
     switch (record.type) {
+      // The node has started. Its incarnation counts its starts, for the failure detector.
       case 'life':
         state.incarnation = record.incarnation
         return
+      // The node has entered a round, or adopted an estimate.
       case 'stand':
         Object.assign(state, { round: record.round, estimate: record.estimate, timestamp: record.timestamp })
         return
@@ -155,6 +158,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     this.env.persist({ type: 'stand', round, estimate, timestamp })
   }
 
+  /** Sends our estimate to the round's coordinator. `again` is true for a retransmission. */
   private sendEstimate(again: boolean): void {
     const { round, estimate, timestamp } = this.state
     this.env.send(this.coordinator(round), { type: 'estimate', round, estimate, timestamp, again })
@@ -188,6 +192,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       case 'nack':
         return this.onResponse(message, from)
       case 'round':
+        // The coordinator still lacks our estimate. If we have only just entered its round, `enter` has sent it.
         if (again && !isNew && !state.acknowledged) this.sendEstimate(false)
     }
   }
@@ -221,7 +226,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     this.env.send(from, { type: 'ack', round, again: false })
   }
 
-  /** Phase 3, or later in the round: a coordinator that has crashed will not decide it. */
+  /**
+   * Moves on if the coordinator is suspected, with a nack unless we have already acknowledged its proposal (phase 3).
+   */
   private checkCoordinator(): void {
     const { round, decided, acknowledged } = this.state
     const coordinator = this.coordinator(round)

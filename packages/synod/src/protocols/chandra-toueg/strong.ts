@@ -23,6 +23,9 @@ export type StrongEnvironment = Environment<StrongMessage, never> & Decides
  * For n − 1 rounds, all nodes relay the values that they have learned. Every node then knows all values known to the
  * correct node that is never suspected. The nodes keep only the values that all of them know, and decide the first.
  *
+ * `state.said` holds the values that this node has sent in each round, and `state.heard` those that it has received.
+ * Round 0 means that it has not begun. A message with `again` set is a retransmission, which asks for a response.
+ *
  * Crashed nodes must not restart. Agreement can be violated if the detector suspects every node at some point.
  */
 export class StrongConsensus implements Protocol<StrongState, StrongMessage, never> {
@@ -54,6 +57,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
   }
 
   start(): void {
+    // The detector's incarnation is always 1, because nodes do not restart.
     this.detector.start(1)
   }
 
@@ -142,7 +146,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     this.sendValues(next, next === nodes.length ? state.known : learned)
   }
 
-  /** Phase 3: discards any value that some node does not know. */
+  /** Phase 3: decides the first value, in node order, that all messages of the last round contain. */
   private decide(heard: readonly Values[]): void {
     const { state } = this
     const first = this.nodes.find((id) => heard.every((values) => values[id] !== undefined))
@@ -154,6 +158,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     this.env.decide(1, state.round, value)
   }
 
+  /** Sends this round's values again to the nodes that we are waiting for, and asks for theirs. */
   private retransmit(): void {
     const { round, said } = this.state
     for (const id of this.awaitedNodes())

@@ -14,7 +14,10 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
 const never = Number.MAX_SAFE_INTEGER
 
-/** Extends a branch by the rules that this node follows. A journal without a `rules` record has the earlier ones. */
+/**
+ * Returns the state of the branch after this block, or undefined if the block is invalid under the rules that this node
+ * follows. A journal without a `rules` record has the earlier ones.
+ */
 export function extend({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
   return branchAfter(parent, block, options, state.safeElectionsFrom ?? never)
 }
@@ -24,9 +27,10 @@ export function keepsEarlierRules({ state }: Node): boolean {
   return state.safeElectionsFrom === never
 }
 
-/** No activation is planned this far ahead, so a larger number is a timestamp. */
+/** No activation is planned this far ahead, so a later slot must be a timestamp that was passed by mistake. */
 const centuryMs = 100 * 365 * 24 * 60 * 60 * 1000
 
+/** Throws if the option `safeElectionsFrom` is misspelled, or is not a plausible slot number. */
 export function checkActivationSlot(options: DelegatedProofOfStakeOptions): void {
   checkSpelling('DelegatedProofOfStake', options, ['safeElectionsFrom'])
 
@@ -43,6 +47,7 @@ export function activate(node: Node): void {
   const { state, env, options } = node
   const stored = state.safeElectionsFrom ?? never
   const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
+  // The option takes precedence. Without it, a new chain is safe from slot 0, and a stored one keeps its slot.
   const wanted = Math.min(options.safeElectionsFrom ?? (isNewChain ? 0 : stored), never)
 
   changeRules(node, wanted)
@@ -75,7 +80,10 @@ export function changeRules(node: Node, wanted: number): void {
   renewLock(node)
 }
 
-/** A lock on a dropped block could never be met again, so the lock follows from the node's remaining blocks. */
+/**
+ * Computes the node's lock again, from those of its own blocks that remain. A producer builds only on branches that
+ * reach its lock (`producing.ts`), so a lock from a dropped block would stop it for good.
+ */
 function renewLock({ state, env, chain }: Node): void {
   const ownBlocks = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)
   const highest = ownBlocks.toSorted(compareLocks).at(-1)
@@ -97,7 +105,9 @@ function contradictionError(node: Node, slot: number, stored: number): RangeErro
   )
 }
 
-/** A peer with an empty journal assumes a new chain, so it must learn if that is wrong. */
+/**
+ * Tells the peers our activation slot, unless it is 0. A peer with an empty journal assumes 0, which would be wrong.
+ */
 export function reportRules(node: Node): void {
   const { safeElectionsFrom = 0 } = node.state
   if (safeElectionsFrom > 0) tellOthers(node, { type: 'rules', safeElectionsFrom })

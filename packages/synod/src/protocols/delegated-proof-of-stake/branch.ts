@@ -22,7 +22,9 @@ export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOpti
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
 }
 
-/** Turns follow the clock, so an offline producer misses its own turns without shifting the others. */
+/**
+ * Whose turn this slot is. Turns follow the clock, so an offline producer misses its own without shifting the others.
+ */
 export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>): NodeId | undefined {
   return schedule[slot % schedule.length]
 }
@@ -52,6 +54,7 @@ export function branchAfter(
   const branch = { ...office, choices, barred }
   if (office.next !== undefined) return branch
 
+  // Slots before `safeElectionsFrom` keep the election rules with which the chain began (`earlier-rules.ts`).
   if (block.slot < safeElectionsFrom) return { ...branch, next: earlierElection(parent, branch, options) }
 
   // Counting visits every stakeholder, so it is skipped while the parent's result stands.
@@ -62,7 +65,10 @@ export function branchAfter(
   return schedule === undefined ? branch : { ...branch, next: { height: branch.height, schedule } }
 }
 
-/** Counts the block's confirmations, and begins the next schedule if they make its election irreversible. */
+/**
+ * Counts the block's confirmations, and begins the next schedule if they make its election irreversible. Returns
+ * undefined if the block confirms a height twice.
+ */
 function officeAfter(parent: Branch, block: Block): Office | undefined {
   const { schedule, next, electedAt = 0, term = 0 } = parent
   if (next?.followsEarlierRules === true) return earlierHandover(parent, next, block)

@@ -20,10 +20,12 @@ export function signChoice(chain: BlockId, content: Omit<Choice, 'signature'>, s
   return { ...content, signature: signer.sign(statementOf(chain, content)) }
 }
 
+/** Whether the holder has signed this vote for this chain, which is named by the ID of its genesis block. */
 export function isSigned(chain: BlockId, choice: Choice, verifier: Pick<Signs, 'verify'>): boolean {
   return verifier.verify(choice.holder, statementOf(chain, choice), choice.signature)
 }
 
+/** The bytes that a holder signs. They name the chain, so that the vote cannot be replayed in another. */
 function statementOf(chain: BlockId, { producers, sequence }: Omit<Choice, 'signature'>): Uint8Array {
   const out = new Writer(256)
   out.text('synod choice')

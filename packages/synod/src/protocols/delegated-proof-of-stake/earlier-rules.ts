@@ -7,7 +7,11 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // may sign the blocks of stored chains, so they must not change. They are unsafe in two ways: the first voter decides
 // an election alone, and a handover during a fork can make two branches irreversible.
 
-/** Elects a schedule if the result differs from the current one, or a current producer is barred. */
+/**
+ * Returns the next schedule of producers, or undefined if there is no change. `branch` is the state after the new
+ * block, and `parent` the state before it. A schedule is elected if the vote's result differs from the current one, or
+ * if a current producer has been barred for signing two blocks in one slot.
+ */
 export function earlierElection(
   parent: Branch,
   branch: Branch,
@@ -40,7 +44,11 @@ export function electedBy(
   return ranked.slice(0, producers).map(([id]) => id)
 }
 
-/** Counts the block's confirmations, and begins the next schedule once a quorum knows its election to be proposed. */
+/**
+ * Counts the block's confirmations while the `next` schedule waits to take over. It takes over once a quorum of the
+ * current producers has acknowledged its election. Returns the schedule and confirmations after the block, or undefined
+ * if the block is invalid.
+ */
 export function earlierHandover(parent: Branch, next: NextSchedule, block: ProducedBlock): Office | undefined {
   const { schedule, electedAt = 0, term = 0 } = parent
 
@@ -55,6 +63,7 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
   return { ...agreement, confirmations, schedule: next.schedule, electedAt: next.height, term, next: undefined }
 }
 
+/** Whether a quorum of the producers have each signed a block in which this height, or a later one, was proposed. */
 function isAcknowledged({ last }: Agreement, height: number, producers: readonly NodeId[]): boolean {
   const informed = producers.filter((id) => (last[id]?.proposed ?? 0) >= height)
   return informed.length >= producersNeeded(producers.length)

@@ -18,7 +18,7 @@ interface Candidate {
   readonly hasSeat: boolean
 }
 
-/** The schedule that the stakeholders want, or undefined if it has the current producers. */
+/** The schedule that the stakeholders want, or undefined if the current producers stay. */
 export function electedSchedule(
   electorate: Electorate,
   { genesis, producers }: DelegatedProofOfStakeOptions,
@@ -26,8 +26,10 @@ export function electedSchedule(
   const { schedule } = electorate
   const candidates = candidatesOf(electorate, genesis.stakes)
 
-  // Without the threshold for newcomers, any stake would be enough to fill the vacant seats with its own names.
-  // A producer leaves without a successor only if nobody supports it, and no holder's candidate misses the threshold.
+  // A newcomer must pass the threshold. Otherwise any stake would be enough to fill the vacant seats with its own
+  // names.
+  // A current producer stays eligible without passing it, unless the schedule may shrink. It may only if every
+  // candidate with any support passes the threshold, so that those who drop out have no support at all.
   const supported = candidates.filter(({ support }) => support > 0)
   const mayShrink = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
   const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !mayShrink))

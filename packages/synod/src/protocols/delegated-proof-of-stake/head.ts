@@ -11,6 +11,9 @@ import { rankOf } from './branch.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 import { forgetIrreversibleChoices } from './voting.ts'
 
+// The fork choice: which branch a node follows. A block is "irreversible" once it is final, and only branches that
+// contain the last irreversible block are considered. `rankOf` gives the values by which they are compared.
+
 /** Switches to the best branch among all blocks, and decides what it proves irreversible. */
 export function followBestBranch(node: Node): void {
   followBest(node, () => bestOfAll(node))
@@ -18,8 +21,8 @@ export function followBestBranch(node: Node): void {
 }
 
 /**
- * Does the same after `added` have joined the tree. Only they can beat the head, so the cost does not grow with the
- * number of blocks that wait for finality.
+ * Like `followBestBranch`, for when the blocks `added` have just joined the tree. Only they can beat the head, so the
+ * cost does not grow with the number of blocks that wait for finality.
  */
 export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
   const { chain } = node
@@ -46,7 +49,10 @@ function bestOfAll(node: Node): BlockId {
   return longestAboveIrreversible(blocks, root)
 }
 
-/** After a restart, the tree also holds the branches that finality had pruned. */
+/**
+ * Whether the branch that ends in `tip` contains the last irreversible block. It may not, because after a restart the
+ * tree also holds the branches that finality had pruned.
+ */
 function containsIrreversible(node: Node, tip: Entry): boolean {
   const { state, chain } = node
 
@@ -55,6 +61,7 @@ function containsIrreversible(node: Node, tip: Entry): boolean {
   return fork.height >= entryOf(node, state.irreversible).height
 }
 
+/** Decides the blocks that the head's branch proves irreversible. A branch holds a height, the state a block ID. */
 function decideIrreversible(node: Node): void {
   const { state, chain } = node
 

@@ -22,7 +22,8 @@ export function produce(node: Node, slot: number): void {
   const isOwnTurn = slot > parent.block.slot && producerOf(slot, parent) === env.self
   if (!isOwnTurn || hasSigned(state, slot)) return
 
-  // The fork choice has not seen our last block if it waits for the disk, or arrived after the clock was set back.
+  // The head is below our lock, so we must not build on it. The fork choice has not seen our last block, which is still
+  // waiting for the disk or arrived after the clock was set back. Publish that block again instead.
   if (compareLocks(parent, lockOf(state)) < 0) {
     publish(node, state.produced.block)
     return
@@ -45,15 +46,16 @@ export function produce(node: Node, slot: number): void {
 }
 
 function hasSigned({ produced, producedSlots }: DelegatedProofOfStakeState, slot: number): boolean {
-  // A state that a program has built for an earlier release has only `produced`.
+  // `producedSlots` is optional, because a program may have built this state before the field existed.
   return producedSlots === undefined ? slot <= produced.block.slot : slot in producedSlots
 }
 
-/** A state that a program has built for an earlier release has no lock. */
+/** The node's lock. Its fields may be missing from a state that a program built before they existed. */
 function lockOf({ lockedTerm = 0, locked = 0 }: Partial<DelegatedProofOfStakeState>): Lock {
   return { term: lockedTerm, proposed: locked }
 }
 
+/** The lowest height that our block for this slot confirms: above all that we have signed, and not too far back. */
 function firstHeightToConfirm(node: Node, parent: Entry, slot: number): number {
   const { state, env, chain } = node
 
@@ -80,6 +82,7 @@ export function rememberProduced(node: Node, block: Block): void {
   state.producedSlots ??= {}
   state.producedSlots[block.slot] = true
 
+  // Raise the lock to that of the new block, unless the block is invalid or its lock is lower.
   const branch = extend(node, parent, block)
   if (branch === undefined || compareLocks(branch, lockOf(state)) < 0) return
   state.lockedTerm = branch.term ?? 0

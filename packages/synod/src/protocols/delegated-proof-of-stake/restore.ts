@@ -33,6 +33,7 @@ export function restore(node: Node, record: Durable): void {
   }
 }
 
+/** Puts a stored block back into the tree. One of our own may be there already, from its `produced` record. */
 function restoreBlock(node: Node, block: Block): void {
   const { state, chain } = node
   if (chain.tree.has(block.id)) return
@@ -44,8 +45,8 @@ function restoreBlock(node: Node, block: Block): void {
 
 /**
  * Restores a block that this node produced. It may have been sent just before a power failure lost its `block` record.
- * The `produced` record is written before validation, so an invalid block only counts as signed, as it did before the
- * restart.
+ * The `produced` record is written before the block is validated. If the block is invalid, the node remembers that it
+ * has signed for that slot, but does not add it to the tree, just as before the restart.
  */
 function restoreProduced(node: Node, block: Block): void {
   rememberProduced(node, block)

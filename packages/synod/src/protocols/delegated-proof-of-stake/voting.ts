@@ -33,6 +33,7 @@ function signVote(node: Node, producers: readonly NodeId[]): void {
   const choice = signChoice(state.ledger.chain, nextVote(node, producers), ownSigner(env))
 
   rememberChoice(node, choice)
+  // Releases that know only the earlier election rules cannot read this record, and the node may yet go back to one.
   if (!keepsEarlierRules(node)) env.persist({ type: 'voted', choice })
   sendChoice(node, choice)
 }
@@ -53,12 +54,13 @@ export function onChoicesInBlocks(node: Node, choices: readonly Choice[]): void 
   for (const choice of choices) rememberChoice(node, choice)
   if (ownChoice === undefined) return
 
-  // That happens if the node has lost its disk, and has voted before it fetched its earlier votes.
+  // Another vote can have our number if this node lost its disk, and voted before it had fetched its earlier votes.
   const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === ownChoice.sequence)
   const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(ownChoice.producers)
   if (isDisplaced) signVote(node, ownChoice.producers)
 }
 
+/** Whether the vote is from a stakeholder, is well-formed, is new, and is not too far ahead of the head's branch. */
 function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
   const { options, chain } = node
   const { holder, sequence } = choice
@@ -70,6 +72,7 @@ function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
   return sequence > recorded && sequence <= recorded + choicesAheadMax && !isPending(node, choice)
 }
 
+/** Whether a vote with this holder and number is being kept. A holder's pending votes are sorted by number. */
 function isPending({ state }: Node, { holder, sequence }: Pick<Choice, 'holder' | 'sequence'>): boolean {
   const pending = state.pendingChoices?.[holder] ?? []
   return pending.findLast((other) => other.sequence <= sequence)?.sequence === sequence
@@ -95,6 +98,7 @@ export function rememberChoice(node: Node, choice: Choice): void {
   if (sequence > (state.choices[holder]?.sequence ?? 0)) state.choices[holder] = choice
 }
 
+/** Drops the pending votes that an irreversible block contains. */
 export function forgetIrreversibleChoices(node: Node): void {
   const { pendingChoices = {}, irreversible } = node.state
   const final = entryOf(node, irreversible)

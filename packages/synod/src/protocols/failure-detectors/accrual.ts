@@ -73,8 +73,10 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     const before = this.state.arrivals[from]
     if (fresh === 'stale' || before === undefined) return
 
-    // The interval counts even after a wrong suspicion, so the detector learns from its mistakes.
-    this.setArrivals(from, arrived(before, this.clock.now(), fresh === 'another life', this.options))
+    // The interval counts even after a wrong suspicion, so the detector learns from its mistakes. It does not count if
+    // the sender has restarted in between.
+    const hasRestarted = fresh === 'another life'
+    this.setArrivals(from, arrived(before, this.clock.now(), hasRestarted, this.options))
     this.become({ suspected: without(this.state.suspected, from) })
   }
 
@@ -102,6 +104,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
 
   /** This process received nothing while it was paused, so that time does not count as the others' silence. */
   private discountPause(now: Milliseconds): void {
+    // A check that is a whole period late shows that this process was paused.
     const late = now - this.state.nextLook
     if (late < this.options.lookEvery) return
 

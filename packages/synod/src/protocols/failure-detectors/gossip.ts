@@ -96,6 +96,7 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
     Object.assign(this.state, { suspected: without(output, sender) })
   }
 
+  /** Sends the inner detector's suspects to all others, and adds them to this detector's own. */
   private gossip(): void {
     const { gossipMin, gossipMax } = this.options
     const { incarnation } = this.state

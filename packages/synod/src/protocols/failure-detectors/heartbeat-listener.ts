@@ -39,7 +39,7 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     Object.assign(this.state, change)
   }
 
-  /** Begins an incarnation without any knowledge of the others. */
+  /** Begins an incarnation, which is one run of this process between restarts, without any knowledge of the others. */
   protected begin(incarnation: number): void {
     this.become({ ...initialDetectorState, incarnation })
   }
@@ -59,7 +59,10 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     return { incarnation, sequence: sequence + 1 }
   }
 
-  /** Remembers the stamp of a message unless it is stale. */
+  /**
+   * Remembers the stamp of a message unless it is stale. Returns how it compares with the sender's previous one: stale,
+   * newer, or from another incarnation.
+   */
   protected recordStamp({ incarnation, sequence }: Stamp, from: NodeId): Freshness {
     const fresh = freshness(this.state, { incarnation, sequence }, from)
     if (fresh !== 'stale') this.become({ heard: { ...this.state.heard, [from]: { incarnation, sequence } } })

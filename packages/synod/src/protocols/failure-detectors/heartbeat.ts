@@ -54,6 +54,7 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     this.options = options
   }
 
+  /** `incarnation` counts this process's starts, so that the others can tell that it has restarted. */
   start(incarnation: number): void {
     this.begin(incarnation)
     Object.assign(this.state, { timeouts: Object.fromEntries(this.others.map((id) => [id, this.options.timeout])) })
@@ -65,7 +66,8 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
     const fresh = this.recordStamp(message, from)
     if (fresh === 'stale') return
 
-    // A process that was down and has restarted was rightly suspected.
+    // 'newer' means that the sender has not restarted since its last message, so a suspicion of it was wrong. A process
+    // that was down and has restarted was rightly suspected.
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
     this.become({ suspected: without(this.state.suspected, from) })
     this.env.clearTimer(`doubt ${from}`)

@@ -31,7 +31,7 @@ export interface ArrivalOptions {
 
 /**
  * The state before any heartbeat: two assumed intervals, a quarter below and above the expected one. A single interval
- * would have no deviation, and with none, no process could be suspected.
+ * would have no deviation, and without any interval no process could be suspected.
  */
 export function noArrivals(now: Milliseconds, options: ArrivalOptions): Arrivals {
   const { expected } = options
@@ -63,12 +63,12 @@ function capped(interval: Milliseconds, recent: readonly Milliseconds[], { expec
   return Math.min(interval, outageFactor * Math.max(median, expected))
 }
 
-/** Skips a period in which this process could not receive anything. */
+/** Moves the last heartbeat forward `by` a period in which this process could not receive anything. */
 export function later(arrivals: Arrivals, by: Milliseconds): Arrivals {
   return { ...arrivals, last: arrivals.last + by }
 }
 
-/** Sums squared differences, because E[x²] − E[x]² could round to less than zero. */
+/** Computes the mean and standard deviation. It sums squared differences, because E[x²] − E[x]² could round below 0. */
 function withStatistics(
   last: Milliseconds,
   intervals: readonly Milliseconds[],

@@ -104,13 +104,16 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
 
   private onAlive({ incarnation, sequence }: Stamp, from: NodeId): void {
     const stamp = { incarnation, sequence }
+    // A message is 'stale' if a later one has arrived, and 'newer' if it is not and its sender has not restarted. A
+    // suspected process that responds without having restarted was suspected wrongly, and so gets a longer timeout.
     const fresh = freshness(this.state, stamp, from)
     if (fresh === 'stale') return
 
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
 
-    // A suspected process precedes the target on the ring, so it becomes the new target.
+    // Only the target's response matters, or that of a suspected process. The latter precedes the target on the ring,
+    // so it becomes the new target.
     const isNearer = this.suspects(from)
     if (!isNearer && from !== this.target) return
     this.update({ suspected: without(this.state.suspected, from) })
@@ -131,12 +134,12 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     this.update({ timeouts: { ...timeouts, [id]: (timeouts[id] ?? 0) + this.options.growth } })
   }
 
-  /** The first trusted successor, or undefined if all are suspected. */
+  /** The process that this one monitors: its first trusted successor, or undefined if all are suspected. */
   private get target(): NodeId | undefined {
     return this.successors.find((id) => !this.suspects(id))
   }
 
-  /** Asks the suspected processes too, since a suspicion may be a mistake. */
+  /** Polls the target, and also the suspected processes before it, since a suspicion may be a mistake. */
   private ask(): void {
     const { intervalMin, intervalMax } = this.options
     const { target } = this
@@ -154,6 +157,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     this.env.setTimer(`silence ${target}`, timeout, timeout)
   }
 
+  /** Numbers the next outgoing message, so that its receiver can recognize a stale one. */
   private stamp(): Stamp {
     const { incarnation, sequence } = this.state
     this.update({ sequence: sequence + 1 })

@@ -52,6 +52,7 @@ interface Evidence {
 /** A vote for a digest. An honest replica casts only one vote for each value of `about`. */
 interface Vote {
   readonly signer: NodeId
+  /** The subject of the vote in words, such as "commit for sequence number 7 in view 2". */
   readonly about: string
   readonly digest: Digest
   readonly signature: Signature
@@ -67,15 +68,18 @@ interface SignedCommit extends Proposal {
 /** Collects signed messages from the journal records of any number of replicas, and finds contradictions. */
 export class Audit {
   private readonly auditor: Auditor
+  /** The first vote of each signer on each subject. A forged one is replaced by the next that arrives. */
   private readonly votes = new Map<string, Vote>()
   private readonly commits: SignedCommit[] = []
   private readonly viewChanges = new Map<string, ViewChange>()
+  /** The first contradiction that was found for each signer. */
   private readonly found = new Map<NodeId, Contradiction>()
 
   constructor(auditor: Auditor) {
     this.auditor = auditor
   }
 
+  /** Collects the signed messages in one journal record, and compares its votes with those seen so far. */
   add(record: Durable): void {
     switch (record.type) {
       case 'prePrepared':
@@ -104,6 +108,7 @@ export class Audit {
       }
       case 'repairing':
         return this.add(record.head)
+      // These records contribute no evidence.
       case 'repaired':
       case 'checkpoint':
       case 'voting':

@@ -16,7 +16,12 @@ import { decidedOf } from './state.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
 // §4.3, and how a lagging replica catches up. No time passes: the tests deliver messages and fire timers by hand.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
+/** A vote for a checkpoint, signed by `id`. The empty string is the cluster's default name. */
 function checkpointVote(world: PbftWorld, id: string, sequence: number, digest: string): Checkpoint {
   const signature = keyOf(world, id).env.sign(checkpointStatement('', { sequence, digest }))
   return { type: 'checkpoint', sequence, digest, signature }
@@ -30,7 +35,8 @@ test('pitfall I16: a checkpoint is stable once a quorum sends the same digest, a
   loseAll(world)
 
   // One wrong and two correct votes are not enough.
-  tell(world, 'd', 'a', checkpointVote(world, 'd', 1, 'f'.repeat(64)))
+  const wrongDigest = 'f'.repeat(64)
+  tell(world, 'd', 'a', checkpointVote(world, 'd', 1, wrongDigest))
   for (const id of ['a', 'b']) tell(world, id, 'a', checkpointVote(world, id, 1, digest))
   expect(world.node('a').state.stable.sequence).toBe(0)
 
@@ -95,6 +101,7 @@ test('pitfall I29: forged decisions are rejected, and the next replica is asked'
 })
 
 test('a lagging replica fetches batch after batch without waiting for the next status message', () => {
+  // With this limit, each response holds a single request.
   const world = aheadOfD({ maxMessageBytes: 1 })
 
   reportProgressToD(world)
@@ -129,6 +136,7 @@ test('a snapshot is kept even if later ones became due while it was being writte
     world.deliverAll()
   }
 
+  // Snapshots are now due at 1, 2 and 3. Two replicas, the f + 1 that must attest to it, finish writing the first.
   const { membership } = world.node('a').state
   for (const id of 'ab') world.ask(id, (pbft) => pbft.compact({ index: 1, term: 0, membership }, 1))
   world.deliverAll()

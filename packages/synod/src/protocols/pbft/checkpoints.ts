@@ -7,12 +7,14 @@ import { multicast, record, type PbftContext } from './pbft-context.ts'
 import { quorumOf } from './quorums.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
-// §4.3, garbage collection. A request's certificates can be discarded once a quorum has proved that it executed the
-// request.
+// §4.3, garbage collection. At regular sequence numbers, each replica signs the digest of its state: a checkpoint vote.
+// A checkpoint is "stable" once a quorum has signed the same digest. That proves that the requests up to it were
+// executed, so their certificates are discarded, and the window of usable sequence numbers moves up.
 
 /** Called by all replicas at the same sequence numbers, immediately after executing them. */
 export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   const { state, env, options } = pbft
+  // `since` is the checkpoint at which the current voters took over. It needs no votes, nor does any before it.
   if (sequence <= state.since.sequence) return
 
   const digest = stateDigest(env, sequence, state)
@@ -43,10 +45,10 @@ export function onCheckpoint(pbft: PbftContext, message: Checkpoint, from: NodeI
   if (!isSigned) return
   votes[from] = message
 
-  const same = Object.entries(votes).filter(([, vote]) => vote.digest === digest)
-  if (same.length < quorumOf(state)) return
+  const matchingVotes = Object.entries(votes).filter(([, vote]) => vote.digest === digest)
+  if (matchingVotes.length < quorumOf(state)) return
 
-  const proof = same.map(([signer, { signature }]): Signed => ({ signer, signature }))
+  const proof = matchingVotes.map(([signer, { signature }]): Signed => ({ signer, signature }))
   stabilize(pbft, { sequence, digest, votes: proof })
 }
 
@@ -61,6 +63,7 @@ export function onStabilized(pbft: PbftContext, stable: StableCheckpoint): void 
 export function stabilize(pbft: PbftContext, stable: StableCheckpoint): void {
   const { state } = pbft
   const { sequence } = stable
+  // There is a local digest to compare with only if our latest vote was for this very checkpoint.
   const localDigest = state.checkpoint?.sequence === sequence ? state.checkpoint.digest : stable.digest
   assert(localDigest === stable.digest, 'the local checkpoint must match the stable checkpoint')
 

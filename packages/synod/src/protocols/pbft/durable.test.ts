@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { pbftWorld, propose } from '../../../test/fixtures/pbft/pbft-world.ts'
 import { headOf } from './durable.ts'
 
-// The head is the first record of a journal segment. Its `slots` hold the undecided requests. a is the primary.
+// The head is the first record of a journal segment. Its `slots` hold the undecided requests. Of the four replicas, a
+// is the primary. Messages stay in flight until `deliverAll` delivers those that match its filter.
 
 test('a segment head keeps a request from its pre-prepare until its decision', () => {
   const world = pbftWorld('abcd')

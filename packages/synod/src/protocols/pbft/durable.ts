@@ -28,6 +28,9 @@ import { extendedHistory, nullRequest } from './statements.ts'
 //
 // The journal consists of segments. Each begins with a "head", a record that holds all persistent state except the
 // decided requests. If the journal has a gap, the replica discards its state and begins a repair (`repair.ts`).
+//
+// A "configuration" is a numbered period with one set of voters, which are in `state.replicas`. That list is empty
+// until the first head has been applied.
 
 /** Applies a record to the state, both at run time and when replaying the journal. */
 export function fold(pbft: Folding, record: Durable): void {
@@ -54,9 +57,10 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 }
 
 /**
- * Returns the repair state while the membership found on the damaged disk may be newer than the executed one. A replica
- * that replays the log from the start sees outdated peer addresses, until it executes a request that it signed after
- * the loss.
+ * Returns the repair state if the voters that were found on the damaged disk are to be used instead of
+ * `state.membership`, and otherwise undefined. That is the case while the replica waits for a snapshot, and while it
+ * replays the log from the start. A replay passes through outdated peer addresses, until the replica executes a request
+ * that it signed after the loss, which sets `bound`.
  */
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
@@ -76,6 +80,7 @@ function resetState(state: PbftState, { membership, configuration }: KnownVoters
   Object.assign(state, blank, { membership: first ?? simpleMembership([]), first, repair })
 }
 
+/** Whether this is the record with which a repair starts, as opposed to a later segment head during that repair. */
 function beginsRepair(record: Durable): boolean {
   return record.type === 'repairing' && record.isAnew
 }
@@ -94,7 +99,8 @@ function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
   const head = record.type === 'repairing' ? record.head : record
   if (head.type === 'head') state.first ??= head.first
 
-  // A snapshot may be older than the segment head that precedes it.
+  // A snapshot may be older than the segment head that precedes it. Its voters therefore count as newer only if they
+  // belong to a later configuration, while those of a head also count for the same one.
   const isNewer = namedVoters.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
   resetState(state, isNewer || state.replicas.length === 0 ? namedVoters : repair)
 }
@@ -149,6 +155,7 @@ function apply(pbft: Folding, record: Durable): void {
       if (state.replicas.length === 0) foldHead(state, record)
       return
     case 'repairing':
+      // As above, a later head of a repair that is already under way adds nothing.
       if (state.replicas.length > 0 && !record.isAnew) return
       Object.assign(state, initialState([]), {
         repair: { membership: record.membership, configuration: record.configuration, isBegun: true },
@@ -158,6 +165,7 @@ function apply(pbft: Folding, record: Durable): void {
     case 'repaired':
       state.repair = undefined
       return
+    // A mark changes no state.
     case 'mark':
   }
 }
@@ -249,7 +257,10 @@ function withContact(
   return applyMembershipSteps(membership, [{ id: command.origin, become: 'same', contact }])
 }
 
-/** A snapshot that is ahead of this replica's decisions came from a peer, and replaces the whole log. */
+/**
+ * Makes this the latest snapshot, and discards the decided requests up to `through`. A snapshot that is ahead of this
+ * replica's decisions came from a peer, and replaces the whole log.
+ */
 function foldSnapshot(state: PbftState, snapshot: Snapshot, through: number): void {
   const { index } = snapshot.id
   state.snapshot = snapshot
@@ -273,6 +284,7 @@ function restoreExecutedState(state: PbftState, executed: Snapshot['executed']):
   Object.assign(state, executed, { lastExecuted: { ...executed.lastExecuted } })
 }
 
+/** Restores the persistent state from a segment head. The decided requests before the head are not in the log. */
 function foldHead(state: PbftState, head: Head): void {
   const { replicas, view, changing, newView, stable, seals, checkpoint, snapshot, decided, executed, voting, slots } =
     head
@@ -281,6 +293,7 @@ function foldHead(state: PbftState, head: Head): void {
   state.log = []
   state.compacted = decided
   restoreExecutedState(state, executed)
+  // If nothing has been decided, the current membership is still the initial one.
   state.first = decided === 0 && !isJoining(state) ? state.membership : head.first
 
   for (const { sequence, accepted, prepared, requests } of slots) {

@@ -11,7 +11,9 @@ import { takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt } from './state.ts'
 import { digestOf, nullRequest } from './statements.ts'
 
-// §4.2: a request is executed when it is committed and all requests with lower sequence numbers are executed.
+// §4.2: a request is executed when it is committed and all requests with lower sequence numbers are executed. It is
+// then called "decided", and is passed to the "member": the code around this replica, which runs the state machine.
+// The commits come either from the replica's own voting (`executeCommitted`) or from a peer's log (`onEntries`).
 
 /** Executes committed requests in order, stopping at the first one that is uncommitted or has not been received. */
 export function executeCommitted(pbft: PbftContext): void {
@@ -46,7 +48,9 @@ function decide(pbft: PbftContext, certificate: CommitCertificate, request: Requ
   forgetExecuted(pbft)
   // The next pre-prepare may have been held back by the limit on undecided bytes.
   acceptProposed(pbft, sequence + 1)
+  // One of our own requests completes the reads that began before we signed it.
   if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
+  // During a repair, it also tells us from where we may vote again (`repair.ts`).
   if (request !== undefined) learnBound(pbft, certificate, request)
 
   if (sequence % options.checkpointInterval !== 0) return
@@ -66,7 +70,7 @@ export function reportDecision({ state, env }: PbftContext, sequence: number): v
 
 /** Handles decided requests and their commit certificates, from any replica. Returns whether any was new. */
 export function onEntries(pbft: PbftContext, entries: readonly Entry[]): boolean {
-  const before = decidedOf(pbft.state)
+  const decidedBefore = decidedOf(pbft.state)
   for (const entry of entries) {
     const next = decidedOf(pbft.state) + 1
     if (entry.certificate.sequence < next) continue
@@ -75,7 +79,7 @@ export function onEntries(pbft: PbftContext, entries: readonly Entry[]): boolean
   }
 
   writeRecords(pbft)
-  return decidedOf(pbft.state) > before
+  return decidedOf(pbft.state) > decidedBefore
 }
 
 /** Whether a quorum has committed the entry's digest, and the entry holds the request with that digest. */

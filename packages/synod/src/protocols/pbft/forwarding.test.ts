@@ -4,11 +4,21 @@ import type { PbftWorld } from '../../../test/fixtures/pbft/pbft-world.ts'
 
 // Goal: a backup blames the primary only for a request that the primary has been sent, and does blame it for those.
 // Method: the faulty member d sends requests to single replicas. The test fires the status timers. a is the primary.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `requestOf(world, member, text, number)` signs a request. A link counts as busy while its `backlog` is above zero.
+//
+// A request is late after 2 status intervals, plus the time for its transfer if it is large.
 
 /** Needs two status intervals of 100 ms for its transfer and its repetition on the narrowest link. */
 const largeText = 'x'.repeat(125_000)
 
-/** Fires b's status timer until it starts its view-change timer. Returns the interval of each event, from 1. */
+/**
+ * Fires b's status timer until b starts its view-change timer. Returns the intervals in which b `forwarded` a request,
+ * and the one in which it started the timer (`timed`), counted from 1.
+ */
 function watchBackup(world: PbftWorld): { forwarded: number[]; timed: number | undefined } {
   const forwarded: number[] = []
   for (let interval = 1; interval <= 10; interval++) {
@@ -26,7 +36,8 @@ test('a backup forwards a request although an older one of the same member is or
   propose(world, 'd', 'ordinary')
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')
 
-  tell(world, 'd', 'b', requestOf(world, 'd', 'withheld', 100))
+  const laterNumber = 100
+  tell(world, 'd', 'b', requestOf(world, 'd', 'withheld', laterNumber))
 
   expect(watchBackup(world)).toEqual({ forwarded: [2], timed: 2 })
 })
@@ -46,6 +57,7 @@ test('a large request is forwarded once over a link that stays busy, and is time
 
   tell(world, 'd', 'b', requestOf(world, 'd', largeText))
 
+  // The request is late after 2 + 2 intervals, and then gets 2 more to reach the primary.
   expect(watchBackup(world)).toEqual({ forwarded: [4], timed: 6 })
 })
 
@@ -53,9 +65,11 @@ test('a request that was sent to one primary is sent to the next before it is ti
   const world = pbftWorld('abcd')
   world.node('c').env.backlog = () => 1
   tell(world, 'd', 'c', requestOf(world, 'd', largeText))
+  // In the fourth interval, c forwards the request to a.
   for (let i = 0; i < 4; i++) world.fire('c', 'status')
   loseAll(world)
 
+  // b becomes the primary, and another four intervals pass.
   for (const id of ['a', 'b']) world.ask(id, (pbft) => pbft.resign())
   world.deliverAll()
   for (let i = 0; i < 4; i++) world.fire('c', 'status')
@@ -70,6 +84,7 @@ test('a request that is withheld or has no predecessor does not make the primary
   world.node('b').env.backlog = () => 1
 
   tell(world, 'd', 'b', requestOf(world, 'd', largeText))
+  // c's request number 2 is pipelined behind its number 1, which never arrives.
   tell(world, 'c', 'b', { ...requestOf(world, 'c', 'x', 2), after: 1 })
   for (let i = 0; i < 3; i++) world.fire('b', 'status')
 

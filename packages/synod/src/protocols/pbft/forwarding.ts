@@ -9,7 +9,10 @@ import type { Waiting } from './state.ts'
 // primary only after it has sent it there, or has seen it ordered. `Waiting.ageAtPrimary` counts from that moment, and
 // both the view-change timer and `pace.ts` depend on it.
 
-/** A request may arrive just before a status interval ends, so only the second one shows that it has waited. */
+/**
+ * A request is late at this age, in status intervals. It may arrive just before an interval ends, so an age of 1 does
+ * not show that it has waited.
+ */
 const lateIntervals = 2
 
 /** Called each status interval. Ages the waiting requests, and sends the late ones again. */
@@ -22,6 +25,7 @@ export function forwardLateRequests(pbft: PbftContext): void {
     waiting.ageOfOrigin++
 
     let primaryHasIt = isPrimary || isOrdered(state, waiting.request)
+    // Only the simulator sets this option, to replay old files. It times a request even if nobody has forwarded it.
     if (options.blamesUnforwarded === true) {
       primaryHasIt ||= orderedOf(state, origin).length === 1
       waiting.ageAtPrimary = waiting.ageOfOrigin - 1
@@ -39,8 +43,8 @@ export function forwardLateRequests(pbft: PbftContext): void {
 /** Resends our own requests to all replicas, until they are executed. */
 function resendOwnIfLate(pbft: PbftContext, waiting: Waiting): void {
   const { state, env } = pbft
-  const expected = transferIntervals(pbft, waiting.request) + transitIntervals(pbft, waiting.request)
-  if (waiting.ageOfOrigin < lateIntervals + expected) return
+  const travelIntervals = transferIntervals(pbft, waiting.request) + transitIntervals(pbft, waiting.request)
+  if (waiting.ageOfOrigin < lateIntervals + travelIntervals) return
 
   const primary = primaryOf(state, state.view)
   const others = state.replicas.filter((id) => id !== env.self)
@@ -49,14 +53,16 @@ function resendOwnIfLate(pbft: PbftContext, waiting: Waiting): void {
     else resendRequest(pbft, id, waiting.request)
   }
 
+  // Resend the requests that we have pipelined behind it too. Each names its predecessor in `after`.
   for (const { request, after } of queueOf(state, env.self))
     for (const id of others) resendRequest(pbft, id, { ...request, after })
   pausePipeline(pbft)
 }
 
 /**
- * A large request waits for an idle link, but its first copy does not wait forever. A faulty primary could otherwise
- * keep the link busy, and would never be timed.
+ * Sends a waiting request to the primary, and starts to count `ageAtPrimary`. A large request is normally sent only
+ * when the link is idle. Once it is late, though, its first copy is sent regardless: a faulty primary could otherwise
+ * keep the link busy, so that the view-change timer would never start.
  */
 function sendToPrimary(pbft: PbftContext, waiting: Waiting): void {
   const { state, env } = pbft

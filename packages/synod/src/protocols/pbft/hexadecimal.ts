@@ -7,7 +7,10 @@ import type { Digest } from '../../core/index.ts'
 let parsed: Digest = ''
 const words = new Int32Array(8)
 
-/** Parses a digest into eight words, which are valid until the next call. A multicast parses its digest only once. */
+/**
+ * Parses the 64 digits of a digest into eight 32-bit words, which are valid until the next call. The last result is
+ * kept, because a message that goes to all replicas is encoded once for each.
+ */
 export function wordsOf(digest: Digest): Int32Array {
   if (digest === parsed) return words
 
@@ -16,7 +19,7 @@ export function wordsOf(digest: Digest): Int32Array {
     for (let at = 8 * i; at < 8 * i + 8; at++) {
       const code = digest.charCodeAt(at)
       // The low four bits of the character code are the value for 0-9, and the value minus 9 for a-f.
-      const isLetter = code > 64
+      const isLetter = code > 64 // In ASCII, the digits are below 64 and the letters above.
       word = (word << 4) | ((code & 15) + (isLetter ? 9 : 0))
     }
     words[i] = word

@@ -19,38 +19,54 @@ import { newViewStatement, nullRequest, signedPhase, viewChangeStatement } from 
 
 // §4.4: starting a new view. a, b and c are the primaries of views 0, 1 and 2, and `resign` requests the next view. No
 // time passes: the tests deliver messages and fire timers by hand.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
 
 const noSignature = new Uint8Array(0)
 const digestP = 'a'.repeat(64)
 const digestQ = 'b'.repeat(64)
 const digestR = 'c'.repeat(64)
 
-function prepared(sequence: number, view: number, digest: string): PreparedCertificate {
+function prepared({ sequence, view }: { sequence: number; view: number }, digest: string): PreparedCertificate {
   return { sequence, view, digest, prePrepare: noSignature, prepares: [] }
 }
 
-function viewChangeOf(signer: string, stable: number, ...certificates: PreparedCertificate[]): ViewChange {
+/** An unsigned view-change message for view 9, which is later than the view of any certificate here. */
+function viewChangeOf(
+  signer: string,
+  { stable }: { stable: number },
+  ...certificates: PreparedCertificate[]
+): ViewChange {
   const checkpoint: StableCheckpoint = { sequence: stable, digest: nullRequest, votes: [] }
   return { type: 'viewChange', view: 9, signer, stable: checkpoint, prepared: certificates, signature: noSignature }
 }
 
 test('pitfall I6: a new view starts at the highest stable checkpoint, takes the highest-view certificates, and fills gaps', () => {
   const viewChanges = [
-    viewChangeOf('a', 2, prepared(3, 1, digestP), prepared(4, 5, digestQ)),
-    viewChangeOf('b', 3, prepared(4, 7, digestR)),
+    viewChangeOf(
+      'a',
+      { stable: 2 },
+      prepared({ sequence: 3, view: 1 }, digestP),
+      prepared({ sequence: 4, view: 5 }, digestQ),
+    ),
+    viewChangeOf('b', { stable: 3 }, prepared({ sequence: 4, view: 7 }, digestR)),
     viewChangeOf(
       'c',
-      0,
-      prepared(1, 8, digestP),
-      prepared(2, 8, digestP),
-      prepared(4, 2, digestP),
-      prepared(6, 1, digestP),
+      { stable: 0 },
+      prepared({ sequence: 1, view: 8 }, digestP),
+      prepared({ sequence: 2, view: 8 }, digestP),
+      prepared({ sequence: 4, view: 2 }, digestP),
+      prepared({ sequence: 6, view: 1 }, digestP),
     ),
   ]
 
   for (const order of [viewChanges, viewChanges.toReversed()]) {
     const { stable, digests } = inheritanceOf(order)
     expect(stable.sequence).toBe(3)
+    // Sequence number 4 gets the request from view 7, nobody has prepared 5, and only c has prepared 6.
     expect(digests).toEqual([digestR, nullRequest, digestP])
   }
 })
@@ -84,6 +100,7 @@ test('pitfall I7: a backup rejects a new view that does not follow from its view
   const { world, newView } = interruptedView()
   expect(newView.prePrepares).toHaveLength(1)
 
+  // b replaces the prepared request with the null request.
   const prePrepares = newView.prePrepares.map((prePrepare) =>
     signedPhase(keyOf(world, 'b'), 'prePrepare', { ...prePrepare, digest: nullRequest }),
   )
@@ -200,9 +217,11 @@ test('a new view omits a view-change message for a lost request if the others fo
 
   // With d's message, b can start the view without a's.
   tell(world, 'd', 'b', emptyViewChange(world, 'd', 1))
+  // The new-view message goes to three backups, and has no pre-prepares.
   expect(inFlight(world, 'newView').map(({ prePrepares }) => prePrepares)).toEqual([[], [], []])
 
-  // Without the last view-change message, the view starts after one status interval.
+  // Back in the earlier state, d's message never arrives. After one status interval, b uses a's, and inherits its
+  // request.
   loseAll(world)
   world.node('b').state = waitingState
   world.fire('b', 'status')

@@ -20,9 +20,9 @@ import { leaveView } from './view-change.ts'
  * view-change messages alone, so every replica can verify them.
  */
 export interface Inheritance {
-  /** min-s: the highest stable checkpoint in any of the view-change messages. */
+  /** The highest stable checkpoint in any of the view-change messages (min-s in the paper). */
   readonly stable: StableCheckpoint
-  /** The digests for min-s + 1 to max-s. */
+  /** The digest for each sequence number after that checkpoint, up to the highest prepared one (max-s). */
   readonly digests: readonly Digest[]
 }
 
@@ -64,6 +64,7 @@ export function beginView(pbft: PbftContext): void {
 
   const requested = Object.values(state.viewChanges).filter((message) => message.view === view)
   const complete = requested.filter((message) => hasRequests(pbft, message))
+  // Once the primary has stopped waiting in this view, it also uses messages whose requests it lacks.
   const usable = state.waitedFor >= view ? requested : complete
   if (usable.length < quorumOf(state)) return
 
@@ -126,6 +127,7 @@ function isNewView(pbft: PbftContext, message: NewView): boolean {
   )
 }
 
+/** Enters the view that a valid new-view message starts, adopts its checkpoint, and votes on its pre-prepares. */
 function enterView(pbft: PbftContext, newView: NewView): void {
   const { state } = pbft
   record(pbft, { type: 'newView', newView })

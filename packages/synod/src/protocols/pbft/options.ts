@@ -74,8 +74,9 @@ export interface PbftOptions {
   /** The current voters, for a replica that is joining a running cluster. They are stored at bootstrap. */
   readonly introduced?: readonly NodeId[]
   /**
-   * @internal Only for the simulator's replay files of versions 2 and 3. Backups then blame the primary for requests
-   * that they have not forwarded, as those releases did, so a faulty member can depose honest primaries.
+   * @internal Only for the simulator's replay files of format versions 2 and 3. Backups then blame the primary for
+   * requests that they have not forwarded to it, as they did when those files were recorded. This lets a faulty member
+   * depose honest primaries.
    */
   readonly blamesUnforwarded?: boolean
 }
@@ -126,6 +127,7 @@ export function checkOptions(options: PbftOptions): void {
 export const replicasMin: number = byzantineFaults.initialMembers.min
 export const replicasMax: number = byzantineFaults.initialMembers.max
 
+/** Throws a `RangeError` unless there are from `least` to `replicasMax` replicas, all with different names. */
 export function checkReplicas(replicas: readonly string[], least: number = replicasMin): void {
   if (replicas.length < least || replicas.length > replicasMax)
     throw new RangeError(`PBFT: needs ${least} to ${replicasMax} replicas, not ${replicas.length}`)

@@ -15,6 +15,12 @@ import { signedPhase } from './statements.ts'
 
 // §4.2. In all these tests, a is the primary of view 0, and one of the four replicas may be faulty. No time passes: the
 // tests deliver messages and fire timers by hand. A vote goes to all four replicas, so it appears as four messages.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
+// With disks that are synced 'by hand', a record becomes durable only at `world.sync`.
 
 /** Makes b accept x for sequence number 1. It has received no prepare yet, not even its own. */
 function acceptAtB(world: PbftWorld): ReturnType<typeof prePrepareOf> {
@@ -213,6 +219,7 @@ test('pitfall I14: messages that a lagging backup dropped are resent once its wi
   // c does not know that the first checkpoints are stable, so sequence number 3 is above its window.
   expect(decidedOf(world.node('c').state)).toBe(2)
 
+  // Status messages bring c the stable checkpoints, and make the others repeat their votes.
   for (let i = 0; i < 4; i++) {
     for (const id of ['a', 'b', 'c']) world.fire(id, 'status')
     world.deliverAll()
@@ -224,6 +231,7 @@ test('pitfall I14: messages that a lagging backup dropped are resent once its wi
 // Method: d proposes, so only d and the primary, a, need the commits immediately.
 test('delayed commits are sent with the next message, with a read response, or after commitDelay', () => {
   const world = pbftWorld('abcd', { commitDelay: 5 })
+  // The number of decisions at a, b, c and d.
   const decided = (): number[] => world.ids.map((id) => decidedOf(world.node(id).state))
 
   propose(world, 'd', '1')
@@ -283,6 +291,7 @@ test('a decision is reached again if all replicas lose power before writing it',
 
 test('a faulty primary cannot keep a replica from fetching decisions from an honest one', () => {
   const world = pbftWorld('abcd')
+  // The primary leaves c with a request to fetch as well. Then a and b both claim to be ahead of c.
   tell(world, 'a', 'c', prePrepareOf(world, 'a', 0, 2, requestOf(world, 'a', 'withheld')))
 
   const askedPeers = new Set<string>()

@@ -16,6 +16,9 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 //
 // A quorum of commits decides the request (`onCommit`). Pre-prepare and prepare order requests within a view. Prepare
 // and commit preserve that order across view changes. A "slot" is the replica's state for one sequence number.
+//
+// Two kinds of number appear here. `sequence` is a position in the common order, while `command.sequence` numbers the
+// requests of one member, their "origin".
 
 /**
  * Whether the sequence number is between the watermarks h and H. Nothing outside them is ordered or stored, so a faulty
@@ -23,6 +26,7 @@ import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
  */
 export function isInWindow({ state, options }: PbftContext, sequence: Sequence): boolean {
   const { stable, next } = state
+  // New voters take over after `next.at`, so the current ones must order nothing beyond it.
   if (next !== undefined && sequence > next.at) return false
   return sequence > stable.sequence && sequence <= stable.sequence + options.window
 }
@@ -39,7 +43,7 @@ export function orderRequests(pbft: PbftContext): void {
 
   for (const origin in state.queues) orderQueue(pbft, origin)
 
-  // A membership change needs a checkpoint, even if clients are idle.
+  // A membership change needs the checkpoint at `state.filled`. If clients are idle, null requests lead up to it.
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
     order(pbft, nullRequest, undefined)
 }
@@ -51,7 +55,8 @@ function orderQueue(pbft: PbftContext, origin: NodeId): void {
 
   for (const { request, digest, after } of queueOf(state, origin)) {
     if (request.command.sequence <= last) continue
-    // Leave the end of the window to waiting requests. A backup's window may also be one checkpoint behind.
+    // Stop if the request's predecessor (`after`) has not been ordered. Also leave the last checkpoint interval of the
+    // window to requests that are not pipelined. A backup's window may be one checkpoint behind ours, too.
     if (after > last || !isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
 
     order(pbft, digest, request, after)
@@ -59,7 +64,10 @@ function orderQueue(pbft: PbftContext, origin: NodeId): void {
   }
 }
 
-/** Assigns the next sequence number, and sends the pre-prepare once it is durable. */
+/**
+ * Assigns the next sequence number, and sends the pre-prepare once it is durable. `request` is undefined for the null
+ * request. For a pipelined request, `after` is the number of its member's previous one.
+ */
 function order(pbft: PbftContext, digest: Digest, request: Request | undefined, after?: number): void {
   const { state, env } = pbft
   const sequence = state.lastOrdered + 1
@@ -164,6 +172,7 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
 // persists the range of sequence numbers that it will vote on. After a restart, it repeats only the votes that it
 // remembers in that range.
 
+/** Whether the proposal is within this range of votes: in the same view, and at or below its last sequence number. */
 function covers(voting: Voting | undefined, { view, sequence }: Proposal): boolean {
   return voting?.view === view && sequence <= voting.through
 }
@@ -177,6 +186,7 @@ function votingFor({ options }: PbftContext, { view, sequence }: Proposal): Voti
 function sendPrepare(pbft: PbftContext, prepare: Prepare): void {
   const { state } = pbft
   if (!covers(state.voting, prepare)) record(pbft, { type: 'voting', ...votingFor(pbft, prepare) })
+  // `state.voting` is the range that has been recorded, and `state.promised` is the part that has reached the disk.
   const when = covers(state.promised, prepare) ? 'ahead' : 'durable'
   for (const id of state.replicas) sendTogether(pbft, id, [prepare], when)
 }
@@ -236,6 +246,7 @@ function sendCommit(pbft: PbftContext, commit: Commit): void {
   const immediate = state.replicas.filter((id) => options.commitDelay === 0 || isAwaited(id))
 
   for (const id of immediate) sendTogether(pbft, id, [commit])
+  // Note who is still owed this commit. `holdBackCommit` queues it for them once it is durable.
   if (immediate.length < state.replicas.length)
     state.unsaid[commit.sequence] = state.replicas.filter((id) => !immediate.includes(id))
 }
@@ -254,6 +265,7 @@ function holdBackCommit({ state, env, options }: PbftContext, commit: Commit): v
 
 /** Sends the delayed commits that no other message has carried yet. */
 export function sendHeldBack(pbft: PbftContext): void {
+  // `sendTogether` adds a replica's delayed commits to whatever it is given, here nothing.
   for (const id of Object.keys(pbft.state.heldBack)) sendTogether(pbft, id, [])
 }
 

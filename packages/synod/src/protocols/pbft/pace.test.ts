@@ -10,6 +10,12 @@ import {
 
 // Goal: a primary that responds just before the timeout is replaced, but one that is only as slow as the others is not.
 // Method: there is no clock. The status timers fire a given number of times before a request's messages are delivered.
+// Backups judge the primary after every 8 decisions. They tolerate an average wait of 3 intervals, plus 4 times that
+// under other primaries. The view-change timeout is 10 intervals, so a wait of 8 is slow, but never times out.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
 /** Decides requests one after another, each after a wait of `intervals` status intervals. */
 function decide(world: PbftWorld, { requests, intervals }: { requests: number; intervals: number }): void {
@@ -54,6 +60,7 @@ test('a faulty member that keeps replacing its request at the backups does not m
   const world = pbftWorld('abcd')
   const honest = ['a', 'b', 'c']
 
+  // In each interval, d sends a newer request to the backups only. An honest request is decided in every tenth.
   for (let interval = 1; interval <= 100; interval++) {
     for (const id of ['b', 'c']) tell(world, 'd', id, requestOf(world, 'd', 'again', interval))
     if (interval % 10 === 0) propose(world, 'b', 'honest')
@@ -73,17 +80,13 @@ test('backups time an ignored request even while the primary keeps ordering its 
   // In each status interval, the faulty primary orders one request of its own, and sends the next.
   for (let sequence = 1; sequence <= 6; sequence++) {
     if (sequence === 3) propose(world, 'b', 'ignored')
-    for (const id of backups)
-      tell(
-        world,
-        'a',
-        id,
-        prePrepareOf(world, 'a', 0, sequence, primaryRequest(sequence)),
-        primaryRequest(sequence + 1),
-      )
+    const view = 0
+    const prePrepare = prePrepareOf(world, 'a', view, sequence, primaryRequest(sequence))
+    for (const id of backups) tell(world, 'a', id, prePrepare, primaryRequest(sequence + 1))
     world.deliverAll(({ to }) => to !== 'a')
     for (const id of backups) world.fire(id, 'status')
   }
 
+  // All six of a's requests were executed, and yet c's view-change timer is waiting for b's.
   expect(world.node('c').state).toMatchObject({ lastExecuted: { a: 6 }, awaited: { origin: 'b' } })
 })

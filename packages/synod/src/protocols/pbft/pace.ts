@@ -15,9 +15,12 @@ const slowdownMax = 4
 const toleranceIntervals = 3
 
 /**
- * Returns whether the primary should be replaced. Called each status interval. By Little's law, the waiting requests
- * counted at these calls, divided by the decisions, give the average wait in intervals. If the whole cluster has become
- * slow, the next primaries measure as slow too, which costs at most one round of view changes.
+ * Returns whether the primary should be replaced. Called each status interval, with the number of requests that were
+ * `decided` in it.
+ *
+ * Each call adds the number of waiting requests to `pace.waited`. That sum, divided by the number of decisions, is the
+ * average wait of a request in intervals (Little's law). If the whole cluster has become slow, the next primaries
+ * measure as slow too, so this costs at most one view change for each replica.
  */
 export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
   const { state, env } = pbft
@@ -39,6 +42,7 @@ export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
 
   const otherWaits = Object.entries(state.waits).flatMap(([id, other]) => (id === primary ? [] : [other]))
   const sorted = otherWaits.toSorted((a, b) => a - b)
+  // Until another primary has been measured, only the tolerance applies.
   const median = sorted[Math.floor(sorted.length / 2)] ?? 0
   return wait > slowdownMax * median + toleranceIntervals
 }

@@ -82,12 +82,14 @@ function followConfiguration({ state, env }: PbftContext, former: Membership): v
   state.suspectsPrimary = undefined
   state.silentIntervals = undefined
   state.former = former
+  // Forget the votes, reports and timeouts of the old voters. `state.ts` describes each field.
   Object.assign(state, { failedViews: 0, crossed: [], viewChanges: {}, checkpoints: {}, missing: [], claims: {} })
   state.lastOrdered = decided
 
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
   // The new configuration may have another primary.
   for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined
+  // Reads in progress must collect their responses again, from the new voters.
   for (const pending of state.reads) pending.answers = {}
 
   env.reconfigured(state.membership, decided)
@@ -116,6 +118,7 @@ export function sendTogether(
   if (held !== undefined) delete state.heldBack[to]
 
   for (let start = 0; start < messages.length; start += bundleMax) {
+    // Most calls have a single message, which needs no copy.
     const batch = messages.length === 1 ? messages : messages.slice(start, start + bundleMax)
     const [first] = batch
     if (first === undefined) return

@@ -43,7 +43,10 @@ import { onVouch } from './vouchers.ts'
 
 /** Messages that only voters exchange. */
 const voteTypes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
-/** Messages that lead a replica to vote. Commits and checkpoints only report decisions. */
+/**
+ * Messages that lead a replica to vote, and are therefore ignored during a repair. Commits and checkpoints only report
+ * decisions.
+ */
 const callsForVote: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'viewChange'])
 /** Messages that are also accepted from learners and removed voters. */
 const followerTypes: ReadonlySet<Message['type']> = new Set([
@@ -75,6 +78,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     this.options = options
   }
 
+  /** f + 1: the number of replicas that must agree on something for an honest one to be among them. */
   get witnesses(): number {
     return weakQuorumOf(this.state)
   }
@@ -91,6 +95,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return headOf({ ...initialState(replicas), membership })
   }
 
+  /** Returns the first record for a new journal segment. This has nothing to do with the paper's checkpoints. */
   checkpoint(): Durable {
     return segmentHeadOf(this.state)
   }
@@ -99,10 +104,12 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return { type: 'mark' }
   }
 
+  /** Applies one record of the journal. Called for each record, in order, before `start`. */
   restore(record: Durable): void {
     fold(this, record)
   }
 
+  /** Reports a gap in the journal. The replica discards its state, and must be repaired before it votes again. */
   lost(): void {
     lose(this.state)
   }
@@ -155,6 +162,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return canPipeline(this, bytes)
   }
 
+  /** Proposes new metadata for this member, as its request number `sequence`. Returns false if it cannot yet. */
   publishContact(contact: string, sequence: number): boolean {
     const bytes = encodeUtf8(contact)
     return this.request({ origin: this.env.self, sequence, checksum: crc32(bytes), bytes }, 'contact')
@@ -168,6 +176,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return isAccepted
   }
 
+  /** Starts a linearizable read, which `env.readable` completes. Any replica can serve one, so this returns true. */
   read(id: ReadId): boolean {
     this.runHandler(() => read(this, id))
     return true
@@ -256,6 +265,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   private accepts(message: SingleMessage, from: NodeId): boolean {
     const { state, env } = this
     const { type } = message
+    // A joining replica can do nothing until a voter has offered it a snapshot.
     if (isJoining(state)) return type === 'offer' && isVoter(state, from)
 
     if ('view' in message && type !== 'status' && configurationOf(message.view) !== state.configuration) return false
@@ -291,6 +301,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
       case 'fetchRequest':
         return onFetchRequest(this, message, from)
       case 'entries':
+        // `onEntries` returns whether it learned a new decision. If so, the sender may have more.
         if (onEntries(this, message.entries)) fetchMore(this, from)
         return undefined
       case 'askCommitted':

@@ -6,6 +6,11 @@ import { queueOf } from './pipelining.ts'
 
 // A distant member sends further requests while its first is in flight. A "pipelined" request names its predecessor in
 // `after`, and a "plain" one does not. a is the primary. The tests deliver messages and fire timers by hand.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `propose(world, member, text, number)` returns whether the member has sent the request with that number.
 
 /** The distant member d has three requests in flight. */
 function pipelining(): PbftWorld {
@@ -46,6 +51,7 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   expect(propose(world, 'd', 'x', 4)).toBe(true)
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
+  // The pause lasts 100 status intervals. Requests are late, and so resent, after 2.
   for (let i = 0; i < 100; i++) world.fire('d', 'status')
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
@@ -78,6 +84,7 @@ test('the pipeline drains for metadata, and no command follows metadata', () => 
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 
   world.deliverAll()
+  // The refused metadata has paused the pipeline for two status intervals.
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   world.ask('d', (pbft) => expect(pbft.publishContact('new', 6)).toBe(true))
   expect(propose(world, 'd', 'x', 7)).toBe(false)
@@ -93,6 +100,7 @@ test('a queue is bounded, and only its own member can add to it', () => {
   }
 
   expect(queueOf(world.node('a').state, 'd')).toHaveLength(0)
+  // A member queues up to 16 requests of its own, and its peers accept twice as many.
   expect(queueOf(world.node('b').state, 'd')).toHaveLength(32)
 })
 

@@ -4,8 +4,9 @@ import type { Request } from './messages.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { isExecuted, type PbftState, type Queued } from './state.ts'
 
-// Not in the paper, where a client has one request in flight. A distant member sends more, each with the number of the
-// one before it. Replicas queue them behind the member's waiting request, and the primary orders them in turn.
+// Not in the paper, where a client has one request in flight. A member that is far from the others sends several, each
+// with the number of the one before it (`after`). Every replica keeps a member's oldest request in `state.waiting`, and
+// the later ones in that member's queue. The primary orders them in turn.
 //
 // Execution is unchanged, so safety does not depend on the queue. Only the waiting request is forwarded and timed, so a
 // faulty member cannot use its queue to get the primary replaced.
@@ -31,6 +32,7 @@ function fits(queue: readonly Queued[], bytes: number, factor: number): boolean 
 /** Whether this member has a request in flight, and may send a command of this size after it. */
 export function canPipeline({ state, env }: PbftContext, bytes: number): boolean {
   const oldest = state.waiting[env.self]?.request
+  // Pipeline only behind operations, not metadata, and only behind a request that we signed since we started.
   if (oldest?.content !== 'operations' || oldest.command.sequence < state.firstSigned) return false
   if (state.changing !== undefined || state.pipelinePause !== undefined) return false
 
@@ -45,6 +47,7 @@ export function canQueue(state: PbftState, { command }: Request): boolean {
   return fits(queue, bytes.length, 2) && queue.every(({ request }) => request.command.sequence !== sequence)
 }
 
+/** Adds a request to its member's queue, which is kept in the member's order even if requests arrive out of order. */
 export function enqueue(state: PbftState, queued: Queued): void {
   const { origin } = queued.request.command
   const queues = (state.queues ??= {})
@@ -78,7 +81,7 @@ export function pausePipeline({ state, env }: PbftContext, intervals: number = p
   if (queueOf(state, env.self).length > 0) state.pipelinePause = Math.max(state.pipelinePause ?? 0, intervals)
 }
 
-/** Called each status interval. */
+/** Called each status interval. Ages our queued requests, and counts down a pause in pipelining. */
 export function agePipeline({ state, env }: PbftContext): void {
   for (const queued of queueOf(state, env.self)) queued.age++
 

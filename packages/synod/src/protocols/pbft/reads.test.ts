@@ -4,7 +4,13 @@ import { readIndexOf } from './reads.ts'
 
 // Goal: a read sees every write that was acknowledged before it began, whatever one of the four replicas reports.
 // Method: d has missed a request that the others have executed.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `pbft.read(1)` starts a read with the ID 1. Once it may be served, it appears in `world.answered`.
 
+/** All but d have executed one request. */
 function aheadOfD(): PbftWorld {
   const world = pbftWorld('abcd')
   propose(world, 'a', 'x')
@@ -53,6 +59,7 @@ test("an invented sequence number delays a read only until the reader's next req
 })
 
 test('with all responses, f faulty replicas cannot choose the read index', () => {
+  // Each response is the sequence number up to which one replica claims to have committed. Honest ones report 7 or 6.
   const four = { replicas: ['a', 'b', 'c', 'd'] }
 
   expect(readIndexOf(four, [7, 7, 7, 2 ** 40])).toBe(7)

@@ -11,7 +11,7 @@ import { decidedOf, type PbftState } from './state.ts'
 // serves the read once it has executed that far. Any write that was acknowledged before the read began is decided, so a
 // quorum had already sent commits for it.
 
-/** Starts a read: notes this replica's own response, and asks the others for theirs. */
+/** Starts a read: notes this replica's own response, and asks the others for theirs. Always returns true. */
 export function read(pbft: PbftContext, id: ReadId): boolean {
   const { state, env } = pbft
   const { configuration } = state
@@ -30,6 +30,7 @@ function mayAnswer({ state, env }: PbftContext, configuration: number): boolean 
   return mayVote(state, env.self) && configuration === state.configuration && !isLastExecuted(state)
 }
 
+/** Tells a reader how far this replica has voted to commit. */
 export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskCommitted, from: string): void {
   const { state, env } = pbft
   if (!mayAnswer(pbft, configuration)) return
@@ -39,6 +40,7 @@ export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskComm
   env.sendAhead(from, { type: 'tellCommitted', id, sequence: committedOf(state) })
 }
 
+/** Stores a replica's response to one of our reads. Only its first response counts. */
 export function onTellCommitted({ state }: PbftContext, { id, sequence }: TellCommitted, from: string): void {
   const pending = state.reads.find((candidate) => candidate.id === id)
   if (pending !== undefined) pending.answers[from] ??= sequence
@@ -82,6 +84,7 @@ export function answerReads({ state, env }: PbftContext): void {
   if (state.reads.length === 0) return
 
   const decided = decidedOf(state)
+  // Keep the reads that must still wait, and complete the others.
   state.reads = state.reads.filter(({ id, answers }) => {
     const index = readIndexOf(state, Object.values(answers))
     if (index === undefined || index > decided) return true
@@ -90,7 +93,10 @@ export function answerReads({ state, env }: PbftContext): void {
   })
 }
 
-/** Completes the reads that began before our `request` was signed. It is ordered after everything they must see. */
+/**
+ * Called when our own request with the number `request` has been decided at `sequence`. Completes the reads that began
+ * before that request was signed, because it is ordered after everything that they must see.
+ */
 export function answerReadsBefore({ state, env }: PbftContext, request: number, sequence: Sequence): void {
   const isBefore = (firstRequest: number | undefined): boolean => firstRequest !== undefined && firstRequest <= request
   const answered = state.reads.filter((pending) => isBefore(pending.request))

@@ -8,7 +8,12 @@ import { decidedOf, executedOf, initialState, type PbftState } from './state.ts'
 // Goal: membership changes by the consent of a quorum, at the same sequence number on all replicas, and two
 // configurations never decide or serve reads at the same time.
 // Method: replicas without members around them, usually five, of which e is removed. A string such as 'abc' stands for
-// the replicas a, b and c. The voters change at sequence number 8.
+// the replicas a, b and c. The fourth consent, which makes a quorum, is request 4. The window is 4, so the voters
+// change at sequence number 8. A "configuration" is a numbered period with one set of voters.
+//
+// `pbftWorld` creates a replica per letter, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
 const options = {
   checkpointInterval: 2,
@@ -73,9 +78,11 @@ test('the handover lasts until a quorum of the new voters has the configuration 
     world.deliverAll()
   }
   consent(world, 'abcd', 'remove e')
+  // Run until the voters have changed. The limit on rounds only guards against an endless loop.
   for (let round = 0; round < 100 && world.node('a').state.configuration === 0; round++) syncAndDeliver('abcde')
   expect(ofEach(world, ({ configuration }) => configuration)).toEqual([1, 1, 1, 1, 1])
 
+  // Each new voter's status waits for its disk. Two of the four are not a quorum, but three are.
   for (const id of 'abcd') world.fire(id, 'status')
   syncAndDeliver('bc')
   expect(['a', 'b', 'e'].map(isHandingOver)).toEqual([true, true, true])
@@ -118,6 +125,7 @@ test('an added member does not count toward the quorum until it has caught up', 
     world.deliverAll()
   }
 
+  // Three consents, a null request up to the next checkpoint, and the six commands.
   expect(ofEach(world, decidedOf, 'abc')).toEqual([10, 10, 10])
   expect(ofEach(world, ({ replicas }) => replicas.join(''), 'abc')).toEqual(['abcd', 'abcd', 'abcd'])
 })

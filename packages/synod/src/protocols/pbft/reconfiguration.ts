@@ -65,7 +65,8 @@ export function changeProblem(
     case 'addVoter':
     case 'addLearner':
       if (!isNodeId(id) || members.includes(id)) return { code: 'exists', message: `${id} is already a member` }
-      // Otherwise the consents from its first addition would add it again.
+      // `lastExecuted` keeps an entry for every former member (`removeMembers`). Such a member must not return, or the
+      // consents from its first addition would add it again after each removal.
       if (lastExecuted[id] !== undefined)
         return { code: 'exists', message: `${id} was a member before: to rejoin, it needs a new key` }
       if (members.length < replicasMax) return undefined
@@ -108,7 +109,9 @@ function applyChange({ state, options }: Folding, change: MembershipChange, sequ
 
 /** Forces a snapshot at the next checkpoint, and ensures that the checkpoint is reached even if clients are idle. */
 function demandSnapshot(state: PbftState, sequence: Sequence, options: Folding['options']): void {
+  // A snapshot is due once `bytesSince` reaches `snapshotBytes`, so pretend that this much has been written.
   state.bytesSince = Math.max(state.bytesSince, options.snapshotBytes)
+  // The primary orders null requests up to `filled`.
   state.filled = Math.max(state.filled, checkpointFrom(sequence + 1, options.checkpointInterval))
 }
 
@@ -118,6 +121,7 @@ function removeMembers(state: PbftState, ids: readonly NodeId[]): void {
     state.membership,
     ids.map((id) => ({ id, become: 'gone' })),
   )
+  // An entry in `lastExecuted` marks a former member, even one that never had a request executed.
   for (const id of ids) state.lastExecuted[id] ??= 0
 }
 
@@ -154,6 +158,7 @@ export function enterNextConfiguration(pbft: Folding): void {
   const { next, membership, stable } = state
   if (next === undefined || !isLastExecuted(state) || stable.sequence < next.at) return
 
+  // The checkpoint at which the new configuration begins.
   const since = { sequence: next.at, digest: stateDigest(env, next.at, state), votes: [] }
   const isSame = stable.sequence !== next.at || stable.digest === since.digest
   assert(isSame, 'the state digest must match the checkpoint that starts the configuration')
@@ -182,6 +187,7 @@ export function isLastExecuted(state: PbftState): boolean {
 /** Resets the ordering state for a new configuration. Votes from earlier configurations no longer matter. */
 export function beginOrdering(state: PbftState): void {
   const { membership } = state
+  // While a change is only scheduled, the outgoing voters are still the ones that vote.
   state.replicas = isJoint(membership) ? membership.outgoing : membership.voters
   state.view = firstViewOf(state.configuration)
   state.changing = undefined

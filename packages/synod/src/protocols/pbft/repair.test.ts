@@ -16,6 +16,11 @@ import { decidedOf, executedOf, initialState } from './state.ts'
 // Goal: a replica that has lost its records never contradicts anything that it may have signed.
 // Method: checkpoints are 2 apart, the window is 4, and a is the primary of view 0. The tests inspect everything that
 // the damaged replica sends.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `pbft.checkpoint()` returns the first record of a new journal segment, its "head".
 
 const options = { checkpointInterval: 2, window: 4, commitDelay: 0 }
 const voteTypes = ['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange', 'newView', 'tellCommitted']
@@ -83,6 +88,7 @@ test('a repaired replica abstains in the view of its repair, and votes in the ne
   propose(world, 'b', 'y')
   world.ask('c', (pbft) => pbft.resign())
   expect(votesOf(world, 'd')).toContain('commit')
+  // Six requests were decided during the repair, followed by x and y.
   expect(['b', 'c', 'd'].map((id) => decidedOf(world.node(id).state))).toEqual([8, 8, 8])
 })
 
@@ -140,6 +146,7 @@ test('a restart does not resume a finished repair', () => {
   world.crash('d')
   world.start('d')
 
+  // The repair took six requests, and ended with a request for view 1, which the status calls the term.
   expect(world.node('d').status).toMatchObject({ repairing: false, decided: 6, term: 1 })
 })
 
@@ -158,6 +165,8 @@ test('a repair trusts the newest voters on disk, even after the gap, and rejects
     pbft.start()
   })
 
+  // Each letter of `from` is a replica. It offers twice: offers first confirm a snapshot, and a further one installs
+  // it.
   const decidedAfterOffers = (snapshot: Snapshot, from: string): number => {
     for (const id of from) tell(world, id, 'd', { type: 'offer', snapshot }, { type: 'offer', snapshot })
     return world.node('d').status.decided

@@ -12,11 +12,15 @@ import { askForView } from './view-change.ts'
 //
 // It learns that bound from a request that it signs after the loss. Suppose that a quorum commits this request with
 // sequence number s in view v. Then:
-// - Every checkpoint that was stable before the loss is below s, so the replica has not voted above s + L.
+// - Every checkpoint that was stable before the loss is below s. A replica votes at most one window (L sequence
+//   numbers) above its stable checkpoint, so this one has not voted above s + L.
 // - Before the replica requested a view w, a quorum had requested w − 1 or later. An honest member of that quorum has
 //   since committed in v. The replica has therefore requested no view after v + 1, and voted in none after v.
 
-/** Returns the first record for a new journal segment. */
+/**
+ * Returns the first record for a new journal segment. During a repair, the usual head is wrapped in a `repairing`
+ * record. `isAnew` marks the one that starts the repair.
+ */
 export function segmentHeadOf(state: PbftState): Durable {
   const { repair } = state
   const head = headOf(state)
@@ -24,7 +28,10 @@ export function segmentHeadOf(state: PbftState): Durable {
   return { type: 'repairing', head, ...knownVotersOf(state), isAnew: !repair.isBegun }
 }
 
-/** Called at startup. Writes the record after which journal records are valid again. */
+/**
+ * Called at startup. If the journal had a gap, all records after the gap were ignored. This writes the record from
+ * which they count again.
+ */
 export function beginRepair(pbft: PbftContext): void {
   if (pbft.state.repair?.isBegun === false) record(pbft, segmentHeadOf(pbft.state))
 }
@@ -49,5 +56,6 @@ export function endRepair(pbft: PbftContext): void {
 
   record(pbft, { type: 'repaired' })
   state.bound = undefined
+  // The replica ignored the current view's first pre-prepares during the repair, and may now vote on them.
   proposeInherited(pbft)
 }

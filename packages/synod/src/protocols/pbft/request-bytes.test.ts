@@ -16,7 +16,12 @@ import { decidedOf, executedOf } from './state.ts'
 import { digestOf, requestStatement, signedPhase } from './statements.ts'
 
 // Goal: large requests from a faulty replica neither overflow a frame nor exhaust memory.
-// Method: a is a faulty primary. To save time, digests cover only the first bytes.
+// Method: a is a faulty primary. To save time, digests cover only the first bytes. A backup that accepts a request
+// sends its prepare to all four replicas. It stores at most 64 MiB of undecided requests, or four of the maximum size.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
 const digest = (bytes: Uint8Array): string => virtualDigests.digest(bytes.subarray(0, 256))
 const zeros = new Uint8Array(requestBytesMax + 1)
@@ -27,7 +32,10 @@ function largeWorld(): PbftWorld {
   return world
 }
 
-/** The primary assigns this sequence number to its own request of `length` bytes. */
+/**
+ * The primary assigns this sequence number to its own request of `length` bytes, and tells the replicas in `to`.
+ * `commandNumber` is the request's number among those of the primary.
+ */
 function order(
   world: PbftWorld,
   sequence: number,
@@ -101,7 +109,8 @@ test('a replica that repeatedly fetches a large request gets it at most twice pe
 test('a request deferred by the size limit is prepared once a snapshot covers the earlier ones', () => {
   const world = largeWorld()
   for (const sequence of [3, 4, 5, 6]) order(world, sequence, requestBytesMax, ['b'])
-  order(world, 2, requestBytesMax, ['b'], 7)
+  const newestCommandNumber = 7
+  order(world, 2, requestBytesMax, ['b'], newestCommandNumber)
   const { state } = world.node('b')
   expect(state.slots[2]?.accepted).toBe(undefined)
 

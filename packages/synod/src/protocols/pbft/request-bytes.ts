@@ -25,6 +25,7 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
   let bytes = command.bytes.length
   if (bytes <= smallBytes || sequence <= decided + 1) return true
 
+  // Add the sizes of the requests that are stored for all other undecided sequence numbers.
   for (const [other, { requests, arrived }] of Object.entries(state.slots)) {
     if (Number(other) <= decided || Number(other) === sequence) continue
     const stored = new Set([...Object.values(requests), arrived?.request])
@@ -44,9 +45,10 @@ export const freeBytes = 4096
 export function tryChargeResponse(state: PbftState, to: NodeId, bytes: number): boolean {
   if (bytes <= freeBytes) return true
 
-  const before = state.handedOn[to] ?? 0
-  if (before > requestBytesMax) return false
+  const alreadySent = state.handedOn[to] ?? 0
+  // The budget is the size of the largest request. The response that crosses it is still sent.
+  if (alreadySent > requestBytesMax) return false
 
-  state.handedOn[to] = before + bytes
+  state.handedOn[to] = alreadySent + bytes
   return true
 }

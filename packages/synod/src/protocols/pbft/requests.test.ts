@@ -14,6 +14,12 @@ import { decidedOf } from './state.ts'
 
 // §4.1: the guarantees that members get as clients. a is the primary. No time passes: the tests deliver messages and
 // fire timers by hand.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+// `prePrepareOf(world, signer, view, sequence, request)` signs a pre-prepare in the name of a faulty replica.
+// The last argument of `propose` and `requestOf`, if it is a number, numbers the request among those of its member.
 
 /** The text of each command that this replica has decided. Undefined stands for a request that had no effect. */
 function executed(world: PbftWorld, id: string): (string | undefined)[] {
@@ -71,6 +77,7 @@ test('a member has one command in flight, and resends it unchanged', () => {
   const [first] = inFlight(world, 'request')
 
   loseAll(world)
+  // A request is sent again after two status intervals, to each of the three peers.
   for (let i = 0; i < 2; i++) world.fire('d', 'status')
   expect(inFlight(world, 'request')).toEqual([first, first, first])
 
@@ -138,6 +145,7 @@ test('a faulty member that sends its requests only to the primary does not delay
 
 test.each([
   { origin: 'x', is: 'was removed', prepares: 4 },
+  // Every JavaScript object has a property of this name, which must not be mistaken for a former member's entry.
   { origin: 'constructor', is: 'was never a member', prepares: 0 },
 ])(
   'a request from a node that $is gets $prepares prepares from a backup that has to fetch it',
@@ -147,6 +155,7 @@ test.each([
     world.node('c').state.lastExecuted['x'] = 0
     const request = { ...requestOf(world, origin, 'late'), signature: new Uint8Array(4) }
 
+    // The request is ignored until a pre-prepare refers to it.
     tell(world, 'a', 'c', request)
     world.ask('c', ({ state }) => expect(state.waiting).toEqual({}))
 

@@ -22,6 +22,8 @@ const gatheringsMax = 5
  */
 export function isGathering({ state }: PbftContext, command: Command): boolean {
   const size = command.bytes.length
+  // `last` is the size of the previous command, `offered` the size of this one when it was last deferred, and `times`
+  // the number of its deferrals.
   const { last, offered, times } = state.gathering
   // The command is less than three quarters of the previous one.
   const isMuchSmaller = 4 * size < 3 * last
@@ -36,12 +38,13 @@ export function isGathering({ state }: PbftContext, command: Command): boolean {
 export function request(pbft: PbftContext, command: Command, content: Content): boolean {
   const { state, env, options } = pbft
   const lastInFlight = queueOf(state, env.self).at(-1) ?? state.waiting[env.self]
+  // The number of our newest request in flight, or undefined if there is none.
   const after = lastInFlight?.request.command.sequence
 
   // Metadata is never pipelined, because the member is not told when it is executed. Let the pipeline drain for it.
   if (content === 'contact') pausePipeline(pbft, 2)
   if (after !== undefined && (content === 'contact' || !canPipeline(pbft, command.bytes.length))) return false
-  // Another process with this member's key has signed the waiting request.
+  // A request of ours with this number or a higher one is in flight. Another process with our key must have signed it.
   if (after !== undefined && after >= command.sequence) return false
   if (!isMember(state, env.self)) return false
   // A learner's first request announces that it has caught up.
@@ -59,6 +62,7 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
     state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
   else enqueue(state, { request: signed, digest, after, age: 0 })
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
+  // Reads in progress can complete when this request is decided (`reads.ts`).
   for (const pending of state.reads) pending.request ??= command.sequence
 
   // The primary sends its own request with the pre-prepare (§4.2).
@@ -84,7 +88,9 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isVoid && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
 
-  // A peer's copy of our own queued request must not replace the one before it.
+  // A request without `after` would become its member's waiting request. That is refused for our own while we have a
+  // queue, because a peer's copy of a queued request must not replace the one before it. A request with `after` is
+  // pipelined, and is accepted only from its member.
   const isAdmitted =
     after === undefined
       ? origin !== env.self || queueOf(state, origin).length === 0
@@ -101,6 +107,7 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
   if (!isNewer && awaitingSequences.length === 0) return []
   if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
 
+  // Only the simulator sets this option, to replay old files in which a request inherited its predecessor's age.
   const ageOfOrigin = options.blamesUnforwarded === true ? (known?.ageOfOrigin ?? 0) : 0
   if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
   else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
@@ -136,6 +143,7 @@ export function forgetExecuted(pbft: PbftContext): void {
 /** Whether the view-change timer still has something to wait for. It never starts if requests execute promptly. */
 function isAwaiting(state: PbftState): boolean {
   const { awaited } = state
+  // The timer is not running, or is waiting for a new-view message rather than for an execution.
   if (typeof awaited !== 'object') return false
   if ('decided' in awaited) return decidedOf(state) < awaited.decided
   return state.waiting[awaited.origin]?.request.command.sequence === awaited.sequence

@@ -10,6 +10,8 @@ import { nullRequest } from './statements.ts'
  */
 export function restoredHead(snapshot: SnapshotId): Durable {
   const { index: sequence, membership } = snapshot
+  // The snapshot stands in for a stable checkpoint. Like the one at which an empty cluster begins, it has no votes, and
+  // a digest of zeros.
   const beginning: StableCheckpoint = { sequence, digest: nullRequest, votes: [] }
   const state = {
     ...initialState(membership.voters),

@@ -89,6 +89,7 @@ function choosePeer({ state, env }: PbftContext, among: readonly NodeId[]): Node
   return rotated.find((id) => among.includes(id))
 }
 
+/** Asks one peer for the requests that have been ordered or committed, but have not arrived here. */
 function fetchRequests(pbft: PbftContext): void {
   const { state, env } = pbft
   if (state.missing.length === 0) return
@@ -113,6 +114,7 @@ function missingDigest({ state }: PbftContext, sequence: Sequence): string | und
   return requestOf(state, sequence, digest) === undefined ? digest : undefined
 }
 
+/** Asks one of the peers that claim to be ahead for the decisions that follow ours. */
 function fetchDecided(pbft: PbftContext): void {
   const { state, env } = pbft
   const after = decidedOf(state)
@@ -132,6 +134,7 @@ function isBehind({ state }: PbftContext): boolean {
 
 /** Whether this replica is missing a decision that f + 1 replicas reported in the previous status interval. */
 function hasLagged(state: PbftState): boolean {
+  // `claimed` is infinite if fewer than f + 1 replicas reported anything.
   return Number.isFinite(state.claimed) && decidedOf(state) < state.claimed
 }
 
@@ -160,8 +163,9 @@ function watchPrimary(pbft: PbftContext): void {
 }
 
 /**
- * Skips the measurement while this replica lags, the view is ending, or a quorum's disks are slow, because the primary is
- * not the cause.
+ * Requests the next view if the primary is much slower than the others were (`pace.ts`). `decided` is the number of
+ * decisions in this interval. The measurement is discarded while this replica lags, the view is ending, or a quorum's
+ * disks are slow, because the primary is then not the cause.
  */
 function watchPace(pbft: PbftContext, decided: number): void {
   const { state, env } = pbft
@@ -182,6 +186,7 @@ function watchProgress({ state }: PbftContext): void {
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
   state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
 
+  // For the next interval, keep the highest sequence number that f + 1 replicas claim to have decided.
   const claims = Object.values(state.claims).toSorted((a, b) => b - a)
   state.claimed = claims[weakQuorumOf(state) - 1] ?? Infinity
 }
@@ -217,6 +222,7 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
 /** Removed voters keep following, and help others catch up, until a quorum of the new voters has stored the change. */
 function noteHandover({ state }: PbftContext, { view }: Status, from: NodeId): void {
   if (state.former === undefined || configurationOf(view) < state.configuration) return
+  // `crossed` lists the new voters whose status shows that they are in the new configuration.
   if (isVoter(state, from) && !state.crossed.includes(from)) state.crossed.push(from)
   if (state.crossed.length >= quorumOf(state)) state.former = undefined
 }
@@ -257,7 +263,8 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
   if (request === undefined || isResponseInTransit(pbft, from, sequence)) return
   if (!tryChargeResponse(state, from, request.command.bytes.length)) return
 
-  // A repeated pre-prepare overtakes the request that this replica has sent to everyone.
+  // If the request is one of ours that is still in flight, we have already sent it to everyone. A repeated pre-prepare
+  // may merely have overtaken it, so `resendRequest` does not send a large one again while the link is busy.
   if (state.waiting[env.self]?.digest === digest) {
     resendRequest(pbft, from, request)
     return

@@ -6,12 +6,14 @@ import { nullRequest } from './statements.ts'
 /**
  * Called in disaster recovery, when a cluster is rebuilt from this replica alone. Returns the executed requests after
  * the snapshot, followed by the pre-prepared ones up to the first gap. Another replica may have executed the latter and
- * responded to its clients.
+ * responded to its clients. A request without effect appears as undefined, and `omitted` counts the pre-prepared
+ * requests after the gap.
  */
 export function salvage(pbft: Folding): SalvagedLog {
   const { state } = pbft
   const base = state.snapshot?.id.index ?? 0
-  // The record of a newer snapshot was lost, and the requests that it covers are gone.
+  // If the log begins after the snapshot's end, the record of a newer snapshot was lost, and the requests between the
+  // two are gone. Treat that like any other loss of data.
   if (state.compacted > base) lose(state)
 
   const decided = decidedOf(state)
@@ -39,6 +41,7 @@ function decideAccepted(pbft: Folding, slots: PbftState['slots']): void {
     const request = slot.requests[digest]
     if (request === undefined && digest !== nullRequest) break
 
+    // There are no commits to prove this decision, and applying the record does not check for them.
     fold(pbft, { type: 'decided', certificate: { view, sequence, digest, commits: [] }, request })
     // During a repair, the record may have been ignored.
     if (decidedOf(state) < sequence) break

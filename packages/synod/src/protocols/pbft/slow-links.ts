@@ -5,6 +5,10 @@ import { faultsOf } from './quorums.ts'
 import { freeBytes } from './request-bytes.ts'
 
 // Not in the paper: a request that is only slow to arrive is not sent again, and the primary is not blamed for it.
+// Delays are counted in status intervals, the period of the timer that resends messages (`retransmission.ts`).
+//
+// "Transit" is the delay that the replicas' distance causes, and is zero if they are close. "Transfer" is the time that
+// a request's bytes need on the narrowest link, at any distance.
 
 /** The narrowest supported link, 10 Mbit/s. */
 const bytesPerMillisecond = 1250
@@ -22,7 +26,10 @@ export function transitIntervals({ state, env, options }: PbftContext, { command
   return Math.round(transitTime / options.statusInterval)
 }
 
-/** The additional status intervals before a member resends its own request. A narrow link need not be a distant one. */
+/**
+ * The additional status intervals before a member resends its own request: twice its transfer time, which is capped at
+ * the view-change timeout. This applies to nearby replicas too, because their link may still be narrow.
+ */
 export function transferIntervals({ options }: PbftContext, { command }: Request): number {
   const transfer = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
   return Math.round((2 * transfer) / options.statusInterval)
@@ -45,7 +52,10 @@ export function resendRequest(pbft: PbftContext, to: NodeId, request: Request): 
   if (mayResend(pbft, to, request)) pbft.env.sendAhead(to, request)
 }
 
-/** Whether this request, or an earlier response with it, may still be on its way. A lagging replica asks again each interval. */
+/**
+ * Whether a fetch for this sequence number should be ignored, because the link to the peer is congested, or an earlier
+ * response with that request may still be on its way. A lagging replica asks again each interval.
+ */
 export function isResponseInTransit({ state, env, options }: PbftContext, to: NodeId, sequence: Sequence): boolean {
   const backlog = env.backlog?.(to) ?? 0
   const roundTrip = env.roundTrip?.(to) ?? 0
@@ -55,7 +65,7 @@ export function isResponseInTransit({ state, env, options }: PbftContext, to: No
   return sequence <= lastSent && isInTransit(env, to)
 }
 
-/** Remembers a large response, so that it is not sent again while it is still in transit. */
+/** Remembers a large response with the requests up to `through`, so that it is not sent again while in transit. */
 export function noteResponse({ state, options }: PbftContext, to: NodeId, through: Sequence, bytes: number): void {
   if (bytes <= freeBytes) return
 

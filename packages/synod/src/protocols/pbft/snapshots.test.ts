@@ -7,6 +7,10 @@ import { digestOfSnapshot } from './vouchers.ts'
 
 // Snapshots replace requests, which replicas must not discard too early. `compacted` is the last discarded sequence
 // number. A snapshot is due at every second one, and a "voucher" is a replica's signed attestation of its snapshot.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
 
 const options = { checkpointInterval: 2, window: 8, snapshotInterval: 2 }
 
@@ -21,7 +25,10 @@ function withoutCheckpoint(): PbftWorld {
   return world
 }
 
-/** Tells a replica that its snapshot is written, and delivers the attestations to all but d. */
+/**
+ * Tells a replica that its snapshot at `index` is written, and delivers the attestations to all but d. `digest` stands
+ * for the file's content.
+ */
 function writeSnapshot(world: PbftWorld, id: string, index: number, digest = '1'.repeat(64)): void {
   const { membership } = world.node(id).state
   world.ask(id, (pbft) => pbft.compact({ index, term: 0, membership, digest }, index))
@@ -71,6 +78,7 @@ test('a view change continues after a snapshot is installed during it', () => {
 
   world.crash('a')
   world.ask('d', (pbft) => pbft.resign())
+  // b's first offer confirms the snapshot, through its attestations, and the second installs it.
   const offer: Offer = { type: 'offer', snapshot }
   tell(world, 'b', 'd', { type: 'stabilized', stable }, offer, offer)
   expect(world.node('d').status).toMatchObject({ decided: 2, leader: undefined, term: 1 })
@@ -195,6 +203,7 @@ test('attestations for one snapshot are not valid for the next', () => {
   tell(world, 'd', 'a', { type: 'vouch', index: 4, digest, vouchers: snapshot.vouchers, asks: false })
   for (const id of 'ab') writeSnapshot(world, id, 4)
 
+  // Had a kept the replayed attestations, they would have taken the place of the genuine ones.
   expect(world.node('a').status.compacted).toBe(4)
 })
 

@@ -32,6 +32,7 @@ export function takeSnapshotIfDue({ state, env }: PbftContext, sequence: Sequenc
 export function compact(pbft: PbftContext, id: SnapshotId, through: Index): void {
   const { state } = pbft
   const begun = state.taking.find((other) => other.snapshot.id.index === id.index)
+  // Ignore a snapshot that we are no longer waiting for, or that is no newer than the adopted one.
   if (begun === undefined || id.index <= (state.snapshot?.id.index ?? 0)) return
 
   state.taking = state.taking.filter((other) => other.snapshot.id.index > id.index)
@@ -78,8 +79,10 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
 }
 
 /**
- * A single offer may be forged, so the first offers are only counted. Once f + 1 replicas have offered or attested to
- * the same snapshot, the member downloads it. The next offer is delivered when the snapshot is on disk.
+ * Handles a peer's offer of a snapshot, in two stages. A single offer may be forged, so at first offers are only
+ * counted. Once f + 1 replicas have offered or attested to the same snapshot, it is "confirmed", and the member
+ * downloads it. The member delivers the next offer of a confirmed snapshot only when the file is on disk, so that offer
+ * installs it.
  */
 export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): void {
   const { state, env } = pbft

@@ -55,6 +55,7 @@ export interface Slot {
   prepares: Record<NodeId, Prepare>
   /** The latest commit from each replica. */
   commits: Record<NodeId, Commit>
+  /** The commits of a quorum, once they have arrived. */
   committed: CommitCertificate | undefined
 }
 
@@ -139,13 +140,20 @@ export interface PbftState {
   snapshot: Snapshot | undefined
   /** A digest of all decided requests. This field and the following ones, through `filled`, form `ExecutedState`. */
   history: Digest
+  /** The number of each member's last executed request. Former members keep their entry. */
   lastExecuted: Record<NodeId, number>
   membership: Membership
+  /** The sequence number at which the latest snapshot became due. */
   snapshotDue: Sequence
+  /** The size of the requests since `snapshotDue`. It is raised artificially to force a snapshot. */
   bytesSince: number
+  /** How often the voters have changed. */
   configuration: number
+  /** The checkpoint at which the current voters took over. */
   since: StableCheckpoint
+  /** A change of voters that is agreed, but has not taken effect yet. */
   next: NextVoters | undefined
+  /** The primary must reach this sequence number, with null requests if necessary. */
   filled: Sequence
   /** The latest snapshot that became due since the journal's first record, whether or not it was taken. */
   due: Snapshot | undefined
@@ -156,7 +164,7 @@ export interface PbftState {
 
   // Volatile
 
-  /** The number of the first request that the replica has signed since it started. */
+  /** The number of the first request that the replica has signed since it started, or infinity if there is none. */
   firstSigned: number
   /** During a repair, the highest view and sequence number that a lost vote can have. Undefined until known. */
   bound: Voting | undefined
@@ -223,16 +231,17 @@ export interface PbftState {
   former: Membership | undefined
   /** The voters that have the new configuration on disk, which may include this replica. */
   crossed: NodeId[]
-  /** The current measurement of the primary's latency. See `pace.ts`. */
+  /** The current measurement of the primary's latency: the intervals that requests waited, and the decisions. */
   pace: { waited: number; decided: number }
   /** The latest average wait of a request under each primary, in status intervals. */
   waits: Record<NodeId, number>
   /** Whether this replica has caught up with the others. A learner sends no requests until then. */
   caughtUp: boolean
-  /** The sequence number that f + 1 replicas had executed in the previous status interval. */
+  /** The sequence number that f + 1 replicas had executed in the previous status interval, or infinity if unknown. */
   claimed: Sequence
 }
 
+/** A recovery from data loss, with the newest voters that the damaged disk named. */
 export interface Repair extends KnownVoters {
   /** False while replaying records that follow a gap in the journal, which are ignored. */
   readonly isBegun: boolean

@@ -29,10 +29,15 @@ import type {
 /** The digest of the null request, which has no effect and fills gaps in a new view. It has no known preimage. */
 export const nullRequest: Digest = '0'.repeat(64)
 
+/** The byte that identifies each kind of statement. The numbers are signed, so they must never change. */
 const kinds = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, newView: 7, snapshot: 8 } as const
 
-/** Reused between calls, because allocating a buffer takes longer than writing a statement. */
+/**
+ * Reused between calls, because allocating a buffer takes longer than writing a statement. The bytes that have been
+ * written are the first `length` of the writer's `control` buffer.
+ */
 const scratch = new Writer()
+/** Finished statements are copied here, out of `scratch`. */
 const statements = new Slab()
 
 function emptyWriter(): Writer {
@@ -53,6 +58,7 @@ function statement(instance: string, kind: keyof typeof kinds, write: (out: Writ
 /** Digests a request. The command's bytes are hashed separately, so that large commands are not copied. */
 export function digestOf(env: Digests, { origin, sequence, bytes }: Command, content: Content = 'operations'): Digest {
   const out = emptyWriter()
+  // The usual kind of content is implied. Only the other kind, metadata, is named in the digest.
   if (content !== 'operations') out.text(content)
   out.text(origin)
   out.u53(sequence)
@@ -82,7 +88,10 @@ function voteStatement(instance: string, { view, sequence, digest }: Proposal, l
   })
 }
 
-/** Derives the key deterministically, so that it survives a restart. The signature used as the secret is never sent. */
+/**
+ * Derives the key that the commit for this proposal reveals. It is deterministic, so that it survives a restart. Its
+ * secret is this replica's signature of a fixed statement, which is never sent.
+ */
 function keyOf({ env, options }: Signing, { view, sequence, digest }: Proposal): Uint8Array {
   const secret = env.sign(statement(options.instance, 'keys', () => {}))
   const out = emptyWriter()
@@ -138,7 +147,10 @@ export function viewChangeStatement(
   })
 }
 
-/** Covers the set V through its signatures. The set O follows from V, and each of its messages is signed. */
+/**
+ * Covers the view-change messages (V in the paper) through their signatures. The pre-prepares (O) are left out: they
+ * follow from the view-change messages, and each is signed itself.
+ */
 export function newViewStatement(
   instance: string,
   { view, viewChanges }: Pick<NewView, 'view' | 'viewChanges'>,

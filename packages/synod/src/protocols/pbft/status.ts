@@ -13,7 +13,10 @@ import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
 
-/** A live, read-only view of the replica's state for the member. */
+/**
+ * A live, read-only view of the replica's state, in the terms that all protocols share. `EngineStatus` documents each
+ * property. A PBFT view is reported as a term, its primary as the leader, and a sequence number as an index.
+ */
 export class PbftStatus implements EngineStatus {
   private readonly pbft: Pick<PbftContext, 'state' | 'env' | 'options'>
 
@@ -46,7 +49,9 @@ export class PbftStatus implements EngineStatus {
 
   readonly remembersDecided = true
 
-  /** Requests accepted beyond this index are stored in the segment head. */
+  /**
+   * The log holds only decided requests. Those accepted beyond it are stored in each journal segment's first record.
+   */
   get lastIndex(): Index {
     return decidedOf(this.pbft.state)
   }
@@ -68,7 +73,10 @@ export class PbftStatus implements EngineStatus {
     return this.pbft.state.compacted
   }
 
-  /** A removed member sees its removal last, because peers may need its data until the new voters have taken over. */
+  /**
+   * The membership that the member should act on. During a repair, it may be the one found on the damaged disk. A
+   * removed member still reports the `former` one until the new voters have taken over, because they may need its data.
+   */
   get membership(): Membership {
     const { state, env } = this.pbft
     const { former, membership } = state
@@ -105,6 +113,7 @@ export class PbftStatus implements EngineStatus {
     return this.pbft.state.repair !== undefined
   }
 
+  /** Whether the disk has lost even the names of the peers, so that there is nobody to repair from. */
   get unrepairable(): boolean {
     return this.repairing && this.pbft.state.replicas.length === 0
   }

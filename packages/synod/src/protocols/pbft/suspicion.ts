@@ -13,7 +13,10 @@ import { currentTimeout, onViewChangeTimeout } from './view-change.ts'
 // the next view in its status messages, which commits it to nothing, and leaves the view once a quorum has done the
 // same. A view change needs that quorum anyway.
 
-/** Whether this replica would like to leave its view. A restart can keep it from voting there (`ordering.ts`). */
+/**
+ * Whether this replica would like to leave its view: it suspects the primary, or it cannot vote here. After a restart,
+ * it abstains from the range of sequence numbers in which it may have `forgotten` its prepares (`ordering.ts`).
+ */
 function wantsNextView({ state, env, options }: PbftContext): boolean {
   if (state.changing !== undefined) return false
   if (state.suspectsPrimary === true) return true
@@ -38,8 +41,9 @@ function statusOf(pbft: PbftContext): Status {
 }
 
 /**
- * Sends this replica's status, normally without waiting for the disk. During a handover, the status tells its receivers
- * that this replica has stored the new configuration. It then waits for the disk, and goes to this replica too.
+ * Sends this replica's status, normally without waiting for the disk. While new voters are taking over from `former`
+ * ones, the status tells its receivers that this replica has stored the new configuration. It then waits for the disk,
+ * and goes to this replica too.
  */
 export function sendStatus(pbft: PbftContext, receivers: readonly NodeId[]): void {
   const { state, env } = pbft
@@ -93,6 +97,7 @@ export function noteWantedView(pbft: PbftContext, { view }: Status, from: NodeId
   leaveIfQuorumSuspects(pbft)
 }
 
+/** Leaves the view, as if the timer had expired, once a quorum wants a later one. This replica counts toward it. */
 function leaveIfQuorumSuspects(pbft: PbftContext): void {
   const { state } = pbft
   if (!wantsNextView(pbft)) return

@@ -14,6 +14,13 @@ import { decidedOf } from './state.ts'
 
 // §4.4 and §4.5.2: leaving a view. The timeout starts at 1,000 ms, b is the primary of view 1, and `resign` requests
 // the next view. No time passes: the tests deliver messages and fire timers by hand.
+//
+// `pbftWorld('abcd')` creates four replicas, of which a is the first primary. Their messages stay in flight until
+// `deliverAll` delivers those that match its filter, or `loseAll` drops them. `tell(world, from, to, message)` hands a
+// message straight to a replica, and `world.fire(id, timer)` expires one of its timers.
+//
+// `emptyViewChange(world, signer, view)` is a request for that view from a replica that has prepared nothing. A backup
+// starts its timer for a request after two status intervals. Each of its `failedViews` doubles the timeout.
 
 /** The duration of the replica's view-change timer, or undefined if it is not running. */
 function timeoutOf(world: PbftWorld, id: string): number | undefined {

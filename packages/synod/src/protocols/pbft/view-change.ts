@@ -100,12 +100,16 @@ export function currentTimeout({ state, options }: PbftContext): Milliseconds {
 }
 
 /**
- * The syncs in a row that a request may take: the primary's pre-prepare, the backups' first vote in a range, and their
- * prepared certificates. Each may have to wait for one in progress.
+ * The number of disk syncs that a request may wait for, one after another. It needs three: for the primary's
+ * pre-prepare, the backups' first vote in a range, and their prepared certificates. Each may first wait for a sync in
+ * progress.
  */
 const requestSyncs = 6
 
-/** Not in the paper: the primary is not blamed for the time that a quorum's disks need, because any primary needs it. */
+/**
+ * Starts the view-change timer. Not in the paper: it is extended by the time that a quorum's disks need, because any
+ * other primary would need that time too.
+ */
 export function startTimer(pbft: PbftContext): void {
   const timeout = currentTimeout(pbft)
   pbft.env.setTimer('viewChange', timeout, timeout)

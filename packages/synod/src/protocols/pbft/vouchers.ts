@@ -7,9 +7,12 @@ import type { OwnSnapshot } from './state.ts'
 import { snapshotStatement, type Verifying } from './statements.ts'
 
 // Not in the paper. A member that is busy or out of disk space skips a snapshot, so honest replicas may have different
-// ones. Each replica therefore signs an attestation (a "voucher" in the code) for every snapshot that it writes. With f
-// + 1 attestations, a single replica can prove a snapshot to a lagging one. No replica discards requests until it has
+// ones. Each replica therefore signs an attestation (a "voucher" in the code) for every snapshot that it writes. With
+// f + 1 attestations, a single replica can prove a snapshot to a lagging one. No replica discards requests until it has
 // them.
+//
+// The replica's own snapshots are in `state.taking` while they are written, in `state.taken` while they collect
+// attestations, and finally in `state.snapshot`.
 
 /** All releases must compute the same digest, so it always uses the encoding of format version 3. */
 export function digestOfSnapshot({ env }: Verifying, snapshot: Snapshot): Digest {
@@ -48,7 +51,10 @@ export function repeatVouchers(pbft: PbftContext): void {
   for (const local of pbft.state.taken) sendVoucher(pbft, local)
 }
 
-/** Waits until the checkpoint is stable, because a replica that installs the snapshot never votes for it. */
+/**
+ * Sends our attestation to all peers, and asks for theirs. Nothing is sent until the snapshot's checkpoint is stable,
+ * because a replica that installs the snapshot never votes for that checkpoint.
+ */
 function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSnapshot): void {
   const voucher = vouchers[env.self]
   if (voucher === undefined || snapshot.id.index > state.stable.sequence) return
@@ -64,7 +70,11 @@ function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSna
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
 }
 
-/** Also keeps attestations for a snapshot that is still being written: the sender may have moved on by its end. */
+/**
+ * Handles a peer's attestations. If the peer `asks` about the snapshot that we have adopted, it gets the attestations
+ * that we hold. Otherwise we keep the peer's, even for a snapshot that we are still writing: by the time that we
+ * finish, the peer may have stopped sending them.
+ */
 export function onVouch(pbft: PbftContext, { index, digest, vouchers, asks }: Vouch, from: NodeId): void {
   const { state, env } = pbft
   const { snapshot } = state

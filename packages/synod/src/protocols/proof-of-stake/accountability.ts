@@ -16,8 +16,11 @@ import { isOffence, type Vote } from './vote.ts'
 
 /** The stakes that may explain a conflict. */
 export interface Blame {
+  /** The total stake at the fork. */
   readonly total: number
+  /** The stake of the validators that can be slashed. */
   readonly guilty: number
+  /** The stake that the other validators have lost for inactivity, added up over both branches. */
   readonly leaked: number
 }
 
@@ -46,6 +49,7 @@ export function isExplained({ total, guilty, leaked }: Blame): boolean {
  */
 export function watchConflicts(options: ProofOfStakeOptions): (node: WatchedChain<ProofOfStakeState>) => Conflict[] {
   const seen = new Set<BlockId>()
+  // For each block, its children that some node has finalized. A second child is a conflict.
   const finalChildren = new Map<BlockId, readonly Finalization[]>()
 
   return ({ id, state }) => {
@@ -73,7 +77,10 @@ function entryIn({ tree }: ProofOfStakeState, id: BlockId): TreeEntry<Block, Bra
   return present(tree.entries[id], 'the tree has the decided blocks and their descendants')
 }
 
-/** Finds the earliest block whose branch finalizes `final`. If there is none, nothing can excuse a conflict. */
+/**
+ * Finds the earliest block whose branch finalizes `final`. If there is none, it returns `final` alone with its own
+ * stakes, so that no later votes or leaks can excuse a conflict.
+ */
 function finalizingBranch(
   state: ProofOfStakeState,
   final: TreeEntry<Block, Branch>,
@@ -82,6 +89,7 @@ function finalizingBranch(
   const later = Object.values(state.tree.entries).filter(({ height }) => height > final.height)
 
   for (const entry of later.toSorted((a, b) => a.arrival - b.arrival)) {
+    // A block's votes have all been counted two epochs after its own, which is the epoch of `checkpoints[1]`.
     const epoch = Math.min(epochOf(state.slot, options), entry.checkpoints[1].epoch + 2)
     const { finalized, stakes } = branchIn(epoch, entry, entry.block.id, options)
     if (entryIn(state, finalized.root).height < final.height) continue

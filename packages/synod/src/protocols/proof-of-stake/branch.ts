@@ -48,7 +48,10 @@ export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfSt
   return { stakes, justified: [first], finalized: first, checkpoints: [first, first], votes: [] }
 }
 
-/** Advances the branch through empty slots to this epoch. `last` is its last block. */
+/**
+ * Advances the branch through empty slots to this epoch. `last` is its last block, which becomes the checkpoint of each
+ * epoch that has no block.
+ */
 export function branchIn(epoch: number, branch: Branch, last: BlockId, options: ProofOfStakeOptions): Branch {
   let result = branch
   while (result.checkpoints[1].epoch < epoch) result = nextEpoch(result, last, options)
@@ -86,6 +89,7 @@ export function branchAfter(
   const { id, slot, producer, votes, proofs, equivocations } = block
   const before = branchFor({ id, slot }, parent, options)
   if (slot <= parent.block.slot || !hasStake(before, producer)) return undefined
+  // Each of the block's `proofs` must be a pair of conflicting votes by one validator.
   if (!proofs.every(isOffence)) return undefined
 
   // Slash the validators against which the block has evidence. None may be slashed twice.
@@ -172,6 +176,8 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
 /** The justified and finalized checkpoints after the branch's votes are counted. */
 function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlier' | 'finalized'> {
   const links = linksOf(branch)
+  // A link's source may be only in `justifiedEarlier`, which `finalityAfter` does not see. So the justified sources are
+  // put in front of its input, and are cut off its result again below.
   const sources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
   const before = { justified: [...sources, ...branch.justified], finalized: [branch.finalized] }
 
@@ -181,6 +187,7 @@ function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlie
   const finalized = counted.finalized.at(-1) ?? branch.finalized
   const justified = counted.justified.slice(sources.length).filter(({ epoch }) => epoch >= finalized.epoch)
 
+  // Checkpoints that no longer fit in `justified` move to the linked list, which is emptied when finality advances.
   let justifiedEarlier = isSame(finalized, branch.finalized) ? branch.justifiedEarlier : undefined
   for (const checkpoint of justified.slice(0, -justifiedMax)) justifiedEarlier = { checkpoint, rest: justifiedEarlier }
   return { justified: justified.slice(-justifiedMax), justifiedEarlier, finalized }

@@ -3,6 +3,9 @@
 // The "candidates" are one block, the "base", and its descendants. A "tip" is a block without children. The base is
 // normally the finalized block. Without finality its descendants grow without bound, so the base moves up to a recent
 // block for as long as the head is certain to descend from it.
+//
+// An entry's `checkpoints[1]` is the checkpoint of its own epoch. A checkpoint's or vote's `root` is a block ID, and
+// `places` has a key for each candidate.
 import {
   heaviestHead,
   isSame,
@@ -29,6 +32,7 @@ const epochsToCount = 2
 export function bestHead(node: Validator): BlockId {
   const { state } = node
 
+  // Try the candidates from the last call. If they may not contain the head, start again from the finalized block.
   const known = state.candidates
   if (known !== undefined && addNewBlocks(node, known)) {
     const tally = tallyOf(node, known)
@@ -64,6 +68,7 @@ export function withVotesCounted({ state, options }: Validator, entry: TreeEntry
   return branchIn(Math.min(epochOf(state.slot, options), last), entry, entry.block.id, options)
 }
 
+/** The base and its descendants. They can be used only while they justify `justifiedEpoch` or a later epoch. */
 function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number): Candidates {
   const { state, chain } = node
   const candidates = { ...strandsFrom(base), base, justifiedEpoch, examined: state.open.length }
@@ -91,6 +96,9 @@ interface Tally {
   /** The latest of those checkpoints. */
   readonly justified: Checkpoint
   readonly stakes: Readonly<Record<NodeId, number>>
+  /**
+   * The extra weight of a block that arrived early in the current slot, as a share of the stake that votes per slot.
+   */
   readonly boost: { readonly root: BlockId; readonly weight: number } | undefined
 }
 
@@ -103,6 +111,7 @@ function tallyOf(node: Validator, candidates: Candidates): Tally {
   const justified = [...tips.values()].reduce(laterCheckpoint)
 
   const stakes = { ...entryOf(node, justified.root).stakes }
+  // A validator against which we hold slashing evidence has no weight.
   for (const validator in state.proofs) stakes[validator] = 0
 
   const committee = totalOf(stakes) / options.slotsPerEpoch
@@ -111,7 +120,10 @@ function tallyOf(node: Validator, candidates: Candidates): Tally {
   return { tips, justified, stakes, boost }
 }
 
-/** A leak can let two branches justify the same epoch. The larger ID wins, so that all nodes choose the same one. */
+/**
+ * The checkpoint of the later epoch. Two branches can justify the same epoch, once the stake of the validators that are
+ * absent from each has leaked away. The larger ID then wins, so that all nodes choose the same one.
+ */
 function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
   if (first.epoch !== second.epoch) return first.epoch > second.epoch ? first : second
   return first.root > second.root ? first : second
@@ -129,6 +141,7 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
   const weights = Object.entries(state.latest).map(([id, { root }]) => ({ root, weight: stakes[id] ?? 0 }))
   if (boost !== undefined) weights.push(boost)
 
+  // The weight of the votes for the candidates, minus that of the votes for rival branches.
   let lead = 0
   for (const { root, weight } of weights) {
     const entry = chain.tree.get(root)
@@ -145,6 +158,7 @@ function search(node: Validator, candidates: Candidates, { tips, justified, stak
 
   // The justified checkpoint is either a candidate or an ancestor of them all.
   const start = { epoch: justified.epoch, root: justified.root in candidates.places ? justified.root : candidates.base }
+  // The base serves as the search's finalized checkpoint, because every block of the outline descends from it.
   const finalized = { epoch: 0, root: candidates.base }
 
   const marked = [start.root, ...Object.values(latest).map(({ root }) => root)]

@@ -1,6 +1,8 @@
-// A vote for a distant epoch would surround all of its signer's votes until that epoch, and so silence the validator.
-// A wrong clock must therefore not cause one. A validator votes only close to a slot that is confirmed, either by the
-// signatures of two thirds of the stake or by the time that has passed on its timers.
+// Protects a validator from its own wall clock. A vote links two epochs, and a validator is slashed if one of its links
+// surrounds another. After one vote for a distant epoch, it could therefore not vote again until that epoch.
+//
+// So a validator votes only close to a "confirmed" slot: one that has certainly begun, according to the signatures of
+// two thirds of the stake or to the time that has passed on its timers.
 import { isSupermajority } from '../../chain/index.ts'
 import type { Block } from './block.ts'
 import { totalOf } from './branch.ts'
@@ -45,10 +47,12 @@ export function confirmBySignatures(node: Validator): void {
 function supermajoritySlot(node: Validator): number {
   const { state, options } = node
   const { blockSlots } = evidenceOf(node)
-  // The head's stakes would not do, because a block from the future leaks them.
+  // Use the stakes at the last decided block. At the head, a block from the future would have drained the stakes of
+  // all validators, as the penalty for the epochs in which they seem to have been absent.
   const { stakes } = lastDecided(node)
   const total = Math.max(1, totalOf(stakes))
 
+  // The latest slot that each validator has signed something for. A vote shows that its target epoch has begun.
   const signers = Object.entries(stakes).map(([id, stake]) => {
     const voteSlot = (state.latest[id]?.targetEpoch ?? 0) * options.slotsPerEpoch
     return { stake, slot: Math.max(blockSlots[id] ?? 0, voteSlot) }

@@ -2,11 +2,16 @@ import { leaderOf, type BlockId } from '../../chain/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 
+// When a validator must act. Time is divided into slots, with at most one block each, and slots are grouped into
+// epochs, in each of which a validator votes once. `genesis.time` is in seconds, and all other times are in
+// milliseconds.
+
 /** The slot at this wall-clock time. Slot 0 is reserved for the genesis block. */
 export function slotAt(date: Milliseconds, { genesis, blockInterval }: ProofOfStakeOptions): number {
   return Math.max(0, Math.floor((date - genesis.time * 1000) / blockInterval))
 }
 
+/** The wall-clock time at which the slot begins. */
 export function beginningOf(slot: number, { genesis, blockInterval }: ProofOfStakeOptions): Milliseconds {
   return genesis.time * 1000 + slot * blockInterval
 }
@@ -16,14 +21,17 @@ export function epochOf(slot: number, { slotsPerEpoch }: ProofOfStakeOptions): n
 }
 
 /**
- * The validator that may propose this slot's block. The draw is independent of the chain's contents, so validators
- * cannot bias it by omitting votes, losing stake or grinding through candidate blocks.
+ * The validator that may propose this slot's block. `chain` is the ID of the genesis block. The draw is independent of
+ * all later blocks, so validators cannot bias it by omitting votes, losing stake or trying many candidate blocks.
  */
 export function leaderAt(slot: number, chain: BlockId, { genesis }: ProofOfStakeOptions): NodeId | undefined {
   return leaderOf(chain, slot, genesis.stakes)
 }
 
-/** The first slot of an epoch in which this validator votes. The rotation spreads votes across the epoch. */
+/**
+ * The first slot of an epoch in which this validator votes, or undefined if it is not a validator. The rotation spreads
+ * votes across the epoch.
+ */
 export function votingSlot(
   validator: NodeId,
   epoch: number,

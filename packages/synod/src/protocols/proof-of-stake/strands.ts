@@ -15,7 +15,7 @@ export interface Strands {
 }
 
 interface Strand {
-  /** The place of the first block's parent. */
+  /** The place of the first block's parent. Undefined for the strand that begins with the root. */
   readonly fork: Place | undefined
   readonly blocks: BlockId[]
 }
@@ -36,6 +36,7 @@ export function addToStrands({ strands, places }: Strands, { id, parent }: TreeB
   if (fork === undefined) return false
 
   const { blocks } = present(strands[fork.strand], 'a place is in a strand')
+  // Extend the parent's strand if the parent is its tip. Otherwise begin a new strand.
   if (blocks.at(-1) === parent) {
     places[id] = { strand: fork.strand, offset: blocks.length }
     blocks.push(id)

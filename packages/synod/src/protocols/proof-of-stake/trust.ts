@@ -1,4 +1,6 @@
-// Weak subjectivity (Casper §4.1): when a node needs a checkpoint from its operator, and which ones it accepts.
+// Weak subjectivity (Casper §4.1). A node that has been away for long cannot tell the real chain from one that former
+// validators have forged. It must be given a recent checkpoint (an epoch and its block, the `root`) by its operator.
+// This file decides when a node needs one, and which ones it accepts.
 import type { Checkpoint } from '../../chain/index.ts'
 import { epochOf } from './duties.ts'
 import { lastDecided, type Validator } from './validator.ts'
@@ -22,6 +24,7 @@ export function isTrustworthy(node: Validator, { epoch, root }: Checkpoint): boo
 
   // The tree has only the decided blocks and their descendants.
   if (chain.tree.get(root) !== undefined) return true
+  // An unknown block can only descend from the last decided one if its epoch begins after that block.
   return epoch * options.slotsPerEpoch > lastDecided(node).block.slot
 }
 
@@ -30,7 +33,9 @@ export function startFrom(node: Validator, checkpoint: Checkpoint): void {
   const { state, chain, options } = node
   const { block, height } = lastDecided(node)
 
+  // A checkpoint whose block has not arrived is not among the decided ones.
   const isDecided = (chain.tree.get(checkpoint.root)?.height ?? Infinity) < height
   state.finalized = isDecided ? { epoch: Math.ceil(block.slot / options.slotsPerEpoch), root: block.id } : checkpoint
+  // The fork choice must start again from the new checkpoint.
   state.candidates = undefined
 }

@@ -65,7 +65,10 @@ export function voteFor(
   return isSafe ? content : undefined
 }
 
-/** Restores a vote that this validator has signed. Build 467ed4c1 could sign them out of order. */
+/**
+ * Restores a vote that this validator has signed. The votes are kept sorted by target epoch, because a journal from
+ * build 467ed4c1 may hold them out of order.
+ */
 export function restoreSigned(node: Validator, ownVote: Vote): void {
   const { signed } = node.state
   signed.splice(positionOf(signed, ownVote.target.epoch), 0, ownVote)
@@ -90,6 +93,8 @@ export function acceptVote(node: Validator, received: Vote): boolean {
   const { state, options, env } = node
   const age = epochOf(state.slot, options) - received.target.epoch
   const isValidator = (options.genesis.stakes[received.validator] ?? 0) > 0
+  // An age of -1 is a vote for the next epoch, which is the furthest ahead that is accepted. `state.proofs` holds the
+  // validators against which we already have slashing evidence.
   if (age < -1 || age > options.evidenceAge || !isValidator || received.validator in state.proofs) return false
 
   if (isKnown(node, received) || !isSigned(state.ledger.chain, received, env)) return false
@@ -134,7 +139,7 @@ export function votesFrom(votes: readonly Vote[], epoch: number): readonly Vote[
   return position === 0 ? votes : votes.slice(position)
 }
 
-/** The number of votes whose target is before this epoch. */
+/** The number of votes whose target is before this epoch, by binary search. `votes` must be ordered by target. */
 function positionOf(votes: readonly Vote[], epoch: number): number {
   let low = 0
   let high = votes.length

@@ -7,10 +7,13 @@ import type { Choice, Exchange } from '../messages.ts'
 // Goal: pitfalls K1, K2 and K3: thresholds depend on the number of nodes, not on the number of votes received. One
 // proposal is enough to adopt a value and f + 1 to decide it, and Byzantine faults raise both thresholds. Method: one
 // node receives votes just below and at each threshold.
+//
+// `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
+// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
 
 /**
- * Delivers round 1's reports, and then its proposals, to p1 in a group of `n` nodes. Returns p1's own votes in that
- * round, its report in the next one, and whether it has decided.
+ * Delivers round 1's votes to p1 in a group of `n` nodes: the first list are reports, and the second are proposals.
+ * Returns p1's own votes in that round, its report in the `next` one, and whether it has decided.
  */
 function afterVotes(
   n: number,
@@ -33,8 +36,8 @@ function afterVotes(
 }
 
 describe('crash faults, n = 5, f = 2', () => {
-  const f = { f: 2 }
-  const proposed = (reports: readonly Choice[]): object | undefined => afterVotes(5, f, reports).ownVotes
+  const crashFaults = { f: 2 }
+  const proposed = (reports: readonly Choice[]): object | undefined => afterVotes(5, crashFaults, reports).ownVotes
 
   test('two of three received reports are not a majority of five', () => {
     expect(proposed([1, 1, 0])).toMatchObject({ proposal: '?' })
@@ -42,14 +45,16 @@ describe('crash faults, n = 5, f = 2', () => {
   })
 
   test('a node decides with three proposals, adopts with one or two, and tosses a coin with none', () => {
-    const ended = (proposals: readonly Choice[]): unknown => afterVotes(5, f, [1, 1, 0], proposals)
+    const ended = (proposals: readonly Choice[]): unknown => afterVotes(5, crashFaults, [1, 1, 0], proposals)
 
     expect(ended([1, 1, 1])).toMatchObject({ decided: true })
     expect(ended([1, 1, '?'])).toMatchObject({ decided: false, next: 1 })
 
     // With ten seeds, a coin toss yields both values.
     const next = (proposals: readonly Choice[]): Set<unknown> =>
-      new Set(Array.from({ length: 10 }, (_, seed) => afterVotes(5, { ...f, seed }, [1, 1, 0], proposals).next))
+      new Set(
+        Array.from({ length: 10 }, (_, seed) => afterVotes(5, { ...crashFaults, seed }, [1, 1, 0], proposals).next),
+      )
 
     expect(next([1, '?', '?'])).toEqual(new Set([1]))
     expect(next(['?', '?', '?'])).toEqual(new Set([0, 1]))
@@ -109,6 +114,7 @@ test('more than f Byzantine nodes can violate agreement', () => {
     }
   }
 
+  // A decision's checksum identifies its value. The four honest nodes have decided two different ones.
   const decisions = world.decided.map(({ command }) => command?.checksum)
   expect(decisions).toHaveLength(4)
   expect(new Set(decisions).size).toBe(2)

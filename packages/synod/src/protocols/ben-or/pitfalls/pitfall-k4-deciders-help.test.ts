@@ -3,6 +3,9 @@ import { benOrWorld, type BenOrWorld } from '../../../lab/ben-or/worst-scheduler
 
 // Goal: a node that has decided does not block the others. Method: p1 decides and stops voting, and p3 crashes. p2, now
 // in the next round, has only p1's decision to go on. In a second run, that message is lost and p2 requests it.
+//
+// `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
+// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
 
 /** Delivers the votes of round 1 from these senders, in this order. */
 function deliver(world: BenOrWorld, receiver: string, type: 'report' | 'proposal', ...senders: string[]): void {
@@ -38,6 +41,7 @@ test.each([false, true])(
 
 test('with Byzantine faults, a decision message counts as a vote only in later rounds', () => {
   const world = benOrWorld(6, { f: 1, faults: 'byzantine' })
+  /** Gives p1 this vote from each of the senders. */
   const votes = (type: 'report' | 'proposal', round: number, value: 1 | 0 | '?', ...from: readonly string[]): void => {
     for (const id of from) world.ask('p1', (benOr) => benOr.receive({ type, round, value }, id))
   }
@@ -63,8 +67,11 @@ test('with Byzantine faults, a decision message counts as a vote only in later r
 describe('with two Byzantine nodes', () => {
   const faulty = ['p10', 'p11']
 
-  /** Returns a world in which only p1 and p2 have decided, and p2 has not cast its proposal. */
-  function deserted(hasInput: boolean): BenOrWorld {
+  /**
+   * Returns a world in which p1 and p2 are the only honest nodes that have decided, and p2 has not cast its proposal.
+   * `hasInput` is whether p2 has proposed a value at all.
+   */
+  function deserted({ hasInput }: { hasInput: boolean }): BenOrWorld {
     const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
     const proposers = world.ids.filter((id) => hasInput || id !== 'p2')
     for (const id of proposers) world.ask(id, (benOr) => benOr.propose(1))
@@ -83,7 +90,7 @@ describe('with two Byzantine nodes', () => {
   }
 
   test.each([true, false])('all honest nodes decide (the early decider has an input: %s)', (hasInput) => {
-    const world = deserted(hasInput)
+    const world = deserted({ hasInput })
     expect(undecided(world)).toHaveLength(7)
 
     world.deliverAll()
@@ -93,7 +100,7 @@ describe('with two Byzantine nodes', () => {
   })
 
   test('the early decider keeps voting after a restart', () => {
-    const world = deserted(true)
+    const world = deserted({ hasInput: true })
 
     world.crash('p2')
     world.start('p2')
@@ -104,6 +111,7 @@ describe('with two Byzantine nodes', () => {
 
   test('a node votes until 2f + 1 have decided, and counts itself only once', () => {
     const world = benOrWorld(11, { f: 2, faults: 'byzantine' })
+    // The round is far ahead, so p1 has not voted in it. As long as p1 keeps voting, its `repeat` timer runs.
     const report = (from: string): void =>
       world.ask('p1', (benOr) => benOr.receive({ type: 'decided', round: 1000, value: 1 }, from))
 

@@ -3,6 +3,10 @@ import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
 // Goal: each node has one vote per exchange and round, early votes are buffered, and a lagging node can fetch the votes
 // that it missed. Method: duplicated, reordered and lost votes.
+//
+// `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
+// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
+// A node's `heard` holds the votes that it has received, and `said` its own, with one entry per round.
 
 test('only the first vote from a node counts, even if a later one differs', () => {
   const world = benOrWorld(5, { f: 2 })

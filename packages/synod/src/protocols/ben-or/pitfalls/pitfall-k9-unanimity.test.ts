@@ -4,6 +4,9 @@ import { benOrWorld } from '../../../lab/ben-or/worst-scheduler.ts'
 
 // Goal: if all honest nodes start with the same value, they decide in round 1 under any schedule and any tolerated
 // faults. Method: random delivery order, with two crashes or one Byzantine node.
+//
+// `benOrWorld(n, options)` creates the nodes p1 to pn. In each round, a node sends a report and then a proposal, and
+// waits for n − f of each. The proposal `?` stands for no value. The `term` of a decision is its round.
 
 const seeds = Array.from({ length: 20 }, (_, i) => i)
 
@@ -16,6 +19,7 @@ test.each(seeds)('unanimous nodes decide in round 1 despite two crashes (seed %i
   for (let inFlight = world.underWay.length; inFlight > 0; inFlight = world.underWay.length) {
     const envelope = world.underWay[choose(stream, inFlight)]
     if (envelope !== undefined) world.deliver(envelope)
+    // Two nodes crash part way through, as the number of messages in flight passes these arbitrary values.
     if (inFlight === 20) world.crash('p5')
     if (inFlight === 15) world.crash('p4')
   }
