@@ -11,6 +11,7 @@ export class Alarm {
   private readonly host: Pick<MemberHost, 'now' | 'startTimer'>
   private readonly work: () => void
   private isScheduled = false
+  /** The time for which the timer is set. Infinity if there is no timer. */
   private due = Infinity
   private cancelTimer: (() => void) | undefined
 
@@ -31,7 +32,7 @@ export class Alarm {
     this.work()
   }
 
-  /** Only the earliest time is kept, so the work must set the alarm again for whatever is due later. */
+  /** Runs the work at this time. Only the earliest is kept, so the work must set the alarm again for any later one. */
   at(time: number): void {
     if (time >= this.due) return
 

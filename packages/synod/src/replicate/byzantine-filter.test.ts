@@ -17,6 +17,9 @@ import { kindFeatures, versionsFeature } from './upgrade/versions.ts'
 
 // Goal: a Byzantine member can propose only its own commands. It cannot use another member's session or name, or send
 // bytes that halt the others. Method: call the machine directly, and tell it who proposed each command.
+//
+// `log.decide(proposer, ...operations)` returns false if the filter skips the entry. `open(member, opening)` opens a
+// session in the member's nth run, and `add(session, sequence, text)` is a command that adds the number in its text.
 
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
@@ -47,6 +50,7 @@ class Log {
   }
 }
 
+/** Encodes an operation for cluster level 1. */
 function bytesOf(operation: Operation): Uint8Array {
   return bytesAt(1, operation)
 }
@@ -93,6 +97,7 @@ test('a Byzantine member can neither impersonate others nor close their sessions
   expect(log.decide('b', bytesOf({ type: 'performed', effect: 1 }))).toBe(false)
 
   // It cannot evict a's session by opening many of its own, in many entries or in one.
+  // All members together can have fewer than 1,100 sessions.
   for (let i = 0; i < 1100; i++) log.decide('b', open('b'))
   expect(log.decide('b', ...Array.from({ length: 1100 }, () => open('b', 2)))).toBe(false)
   expect(log.decide('a', add(1, 1))).toBe(true)
@@ -105,9 +110,11 @@ test('malformed operations halt no member', () => {
   const log = new Log()
   log.decide('a', open('a'))
 
+  // These are empty, of an unknown type, truncated, and not JSON.
   const malformedOperations = [Uint8Array.of(), Uint8Array.of(99), add(1, 1).subarray(0, 5), add(1, 1, '{')]
   for (const bytes of malformedOperations) expect(log.decide('b', bytes)).toBe(false)
 
+  // The first ends within an operation's length, and the second claims a length beyond its end.
   const malformedEntries = [Uint8Array.of(1), Uint8Array.of(255, 255, 255, 255, 1)]
   for (const entry of malformedEntries) {
     log.filter.decided(9, 'b')
@@ -144,7 +151,7 @@ test('a command with effects fails on every member, since none can prove that it
   expect(machine.state.effects.size).toBe(0)
 })
 
-/** Four voters that advertise these versions. */
+/** Returns the voters a, b, c and d, which advertise these versions of the machine, in this order. */
 function supporting(...versions: readonly (readonly number[])[]): Membership {
   const contacts = versions.map((advertised, i) => {
     const features = [

@@ -47,6 +47,7 @@ export class ByzantineFilter implements EntryFilter {
     return isAllowed ? operations : undefined
   }
 
+  /** Returns what `decided` has recorded for this index, and forgets everything up to it. */
   private takeDecided(index: Index): Decided | undefined {
     const decided = this.proposers.get(index)
 
@@ -59,6 +60,7 @@ export class ByzantineFilter implements EntryFilter {
   }
 }
 
+/** Returns undefined if the entry is malformed. Strict commands count as such only if every member knows them. */
 function readOrSkip(
   entry: Uint8Array,
   membership: Membership | undefined,
@@ -102,6 +104,7 @@ function mayPropose(
       return operation.member === proposer
     case 'command':
       if (precedesFirstVersion(state, membership)) return false
+      // The session must be the proposer's. An unknown one has expired, and the machine handles that.
       return (state.sessions.owners.get(operation.session)?.member ?? proposer) === proposer
     case 'signedCommands':
     case 'orderedQueries':
@@ -146,5 +149,6 @@ function mayPropose(
  */
 function precedesFirstVersion(state: MachineState, membership: Membership | undefined): boolean {
   if (state.isSupported || membership === undefined) return false
+  // Fewer than a third of the voters can all be faulty.
   return 3 * supportersOf(membership, state.version).length < membership.voters.length
 }

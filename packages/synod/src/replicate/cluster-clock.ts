@@ -10,12 +10,13 @@ const toleranceMs = 1000
 /** How long a check stays valid if a majority agreed on the time, and if none did. */
 const agreedForMs = 600_000
 const disputedForMs = 10_000
-/** A clock that is this far behind the cluster's time is wrong, unless all are. */
+/** A clock that is this far behind the time in the replicated state is wrong, unless all clocks are. */
 const pastMs = 10_000
 
 interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
   readonly host: Pick<MemberHost, 'now' | 'wallClock' | 'random'>
+  /** `clock` is the cluster's time, as the replicated state has it. */
   readonly machine: { readonly clock: number }
   readonly signals: Signals
   readonly log: Logger
@@ -27,6 +28,7 @@ interface Check {
   readonly askedAt: number
   /** The offset of this member's own wall clock. */
   readonly own: number
+  /** The offset of each member that has responded. One that agrees with this member counts as exactly `own`. */
   readonly clocks: Map<NodeId, number>
   /** When to stop waiting for more responses. */
   until: number
@@ -47,11 +49,11 @@ export class ClusterClock {
   reading = 0
   private readonly parts: ClockParts
   private readonly alarm: Alarm
-  /** The result of the last check, and until when it is valid. */
+  /** The result of the last check: this member's offset then, what to add to its wall clock, and until when. */
   private checked = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
   /** The check in progress. */
   private check: Check | undefined
-  /** The newest request of each peer that has no response yet. */
+  /** The ID of each peer's newest request that has no response yet. */
   private readonly requests = new Map<NodeId, number>()
   private isResponding = false
 
@@ -78,6 +80,7 @@ export class ClusterClock {
         if (this.check === undefined) void this.ask(own)
         return false
       }
+      // There is nobody to ask, so this member trusts its own clock for a short while.
       this.adopt(own, own, disputedForMs)
     }
 
@@ -85,7 +88,10 @@ export class ClusterClock {
     return true
   }
 
-  /** Returns the time like `read`, but repeats no check on which the voters agreed, so an idle cluster stays silent. */
+  /**
+   * Returns the time, or undefined while the clock is being checked. Unlike `read`, it keeps using an expired check on
+   * which the voters agreed, so an idle cluster stays silent.
+   */
   estimate(): number | undefined {
     const { host } = this.parts
     const wall = host.wallClock()
@@ -108,7 +114,9 @@ export class ClusterClock {
     this.alarm.soon()
   }
 
-  /** Called inside the member. */
+  /**
+   * Called inside the member for each `clock` note. One without a time is a request, and one with a time a response.
+   */
   private decided(author: NodeId, { id, time }: ClockNote): void {
     const { check } = this
     const { host, member } = this.parts
@@ -148,9 +156,9 @@ export class ClusterClock {
     const { voters } = member.status.committedMembership
     const majority = Math.floor(voters.length / 2) + 1
 
-    // The latest clock comes first, so the last one of `leading` is a time that a majority has reached.
+    // The latest clock comes first, so the last one of `latestMajority` is a time that a majority has reached.
     const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
-    const leading = known.slice(0, majority)
+    const latestMajority = known.slice(0, majority)
     const isConfirmed = known.filter((clock) => clock === own).length >= majority
     if (!isConfirmed && known.length < voters.length && host.now() < until) return this.alarm.at(until)
 
@@ -159,11 +167,12 @@ export class ClusterClock {
     if (known.length < majority) return signals.clockChecked.emit()
 
     if (isConfirmed) this.adopt(own, own, agreedForMs)
-    else if (known.length === voters.length) this.adopt(own, Math.min(...leading), agreedForMs)
+    else if (known.length === voters.length) this.adopt(own, Math.min(...latestMajority), agreedForMs)
     else {
-      // Nobody can tell which clock is right. A time that is too early only holds the cluster's time for a while.
-      const plausible = leading.findLast((clock) => clock + host.now() > machine.clock - pastMs)
-      this.adopt(own, plausible ?? Math.min(...leading), disputedForMs)
+      // The clocks differ and some are missing, so nobody can tell which is right. Take the earliest plausible one,
+      // since a time that is too early only holds the cluster's time for a while.
+      const plausible = latestMajority.findLast((clock) => clock + host.now() > machine.clock - pastMs)
+      this.adopt(own, plausible ?? Math.min(...latestMajority), disputedForMs)
     }
     signals.clockChecked.emit()
   }

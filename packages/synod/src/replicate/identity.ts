@@ -64,13 +64,17 @@ export function initialIdentity({
   return { cluster, self: node, membership }
 }
 
-/** The ID of an added member is derived from its key. Its peers would ignore anything signed with another key. */
+/**
+ * Throws unless this member has the key with which it was added, since its peers would ignore anything signed with
+ * another. An added member's ID is derived from that key. An initial member's ID is its name, and is not checked.
+ */
 function checkKey(self: NodeId, { node, publicKeys }: ReplicaOptions): void {
   const key = publicKeys?.[node]
   if (key !== undefined && self !== node && self !== idWithKey(node, key))
     throw new TypeError(`signing.key: member ${node} was added with a different key: use that key`)
 }
 
+/** Returns the message for a failed start. `seeds` is the number of other members that were asked. */
 function explain(failure: JoinFailure, { node, data, engine, urls }: ReplicaOptions, seeds: number): string {
   switch (failure.code) {
     case 'no-seeds':

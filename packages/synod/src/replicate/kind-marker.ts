@@ -10,7 +10,10 @@ import { HaltedAtStart } from '../runtime/index.ts'
 
 const prefix = 'kind-'
 
-/** Throws if the directory with these files belongs to another kind of machine. A migration may have left two markers. */
+/**
+ * Throws if the directory with these file names belongs to another kind of machine. A migration from one kind to
+ * another leaves two markers, and one match is enough. A directory without a marker is accepted.
+ */
 export function checkKind(directory: string, names: readonly string[], code: MachineCode): void {
   const own = [...code.kinds.values()]
   const found = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))

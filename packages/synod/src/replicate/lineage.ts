@@ -1,6 +1,7 @@
 /**
  * A restore, or a recovery from a reverted majority, loses a part of the history, and begins a new _lineage_. Members
- * name it in each entry, so the machine notices it before the first command, and skips the effect IDs that are lost.
+ * name their lineage in each entry, so the machine notices a new one before its first command. It then skips the effect
+ * IDs that the lost part may have used.
  *
  * @module
  */

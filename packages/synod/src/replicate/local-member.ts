@@ -26,7 +26,7 @@ export function asRejected({ message, detail }: Failure): Rejected {
   return new Rejected(message, { code: detail.code === 'stopping' ? 'stopping' : 'no-leader' })
 }
 
-/** In election timeouts. The engine gives up after one, and a failed attempt may be followed by an election. */
+/** In election timeouts. The engine gives up a transfer of leadership after one, and an election may follow. */
 const transferTimeout = 5
 
 const nothing = (): void => undefined
@@ -94,8 +94,9 @@ export class LocalMember {
     return this.member.applied
   }
 
-  /** Returns how often the member was started before. The sequence numbers of its commands encode that. */
+  /** Counts the member's starts: 1 in its first run, and 0 before it has read its directory. */
   incarnation(): number {
+    // The count is the part of the member's sequence numbers above their lowest 32 bits.
     return Math.floor(this.member.nextSequence() / 2 ** 32)
   }
 
@@ -125,6 +126,7 @@ export class LocalMember {
 
   /** Whether this is the first start of an initial member, which has no history. */
   get isNewCluster(): boolean {
+    // Only an initial member's ID is just its name.
     return nameIn(this.self) === this.self && this.incarnation() === 1
   }
 
@@ -199,7 +201,7 @@ export class LocalMember {
     return this.written
   }
 
-  /** Call it inside `enter`. See `Member.sendToHost`. */
+  /** Sends a message to a peer's replica, outside the log. Returns false if it was not sent. Call it inside `enter`. */
   sendToPeer(peer: NodeId, bytes: Uint8Array): boolean {
     return this.member.sendToHost(peer, bytes)
   }
@@ -232,7 +234,9 @@ export class LocalMember {
     return this.call<MembershipChanged>((settle) => this.member.change(changes, settle))
   }
 
-  /** Transfers leadership, and waits until the successor leads. */
+  /**
+   * Transfers leadership, by default to any voter, and waits until the successor leads. Returns undefined on success.
+   */
   async transfer(to: NodeId | undefined): Promise<Failure | undefined> {
     const isDone = (): boolean => {
       const { leader } = this.status

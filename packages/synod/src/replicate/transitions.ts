@@ -55,7 +55,7 @@ export class Transitions {
 
     if (doubt === 'disputed' || doubt === 'repairing') return doubt
     if (!catchUp.isComplete) return 'catchingUp'
-    // A command may need what the next level is about to allow, as after the restore of an old backup.
+    // Calls wait for an imminent raise of the cluster level, since they may need it, as after restoring an old backup.
     const awaitsUpgrade = levelRaiser.isImminent || !versionSwitch.isReady
     if (awaitsUpgrade && state.name !== 'closing') return 'awaitingUpgrade'
     if (doubt === 'comparing') return 'comparing'

@@ -3,6 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
+// A command must behave alike on all members, so it must not see its caller's `AsyncLocalStorage`. The caller keeps its
+// own context. The cluster has the single member a.
+
 test('a command never runs in the async context of another request', async () => {
   const cluster = await LocalCluster.create()
   const request = new AsyncLocalStorage<string>()
@@ -25,5 +28,6 @@ test('a command never runs in the async context of another request', async () =>
     expect(await Promise.all(['x', 'y'].map(callAs))).toEqual(['x', 'y'])
   }
 
+  // `apply` has never seen a user.
   expect([...seen]).toEqual([undefined])
 })

@@ -12,6 +12,9 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: every kind of state comes back from a backup and from one directory, and a failure damages nothing. Method:
 // members in this process, on real files.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
 
 const inTables = collections({ totals: table<string, number>() }, ({ totals }, add: number) => {
   const total = counter.apply(totals.get('all') ?? 0, add)
@@ -48,13 +51,17 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
   const optionsIn = (folder: string) => ({ ...cluster.options('a', 'a', folder), machine, snapshotEntries: 8 })
   const start = async (folder: string) => cluster.start<unknown, number, unknown, unknown>(optionsIn(folder))
 
-  // The old member's session has a higher number of starts than the restored member's will.
+  // Start twice, so that the backup's session has a higher number of starts than the restored member's will.
   await (await start('old')).close()
   const old = await start('old')
+
+  // The backup has a total of 12. The directory also has a rejected command and 100 more, so 14 commands in all.
   for (let i = 0; i < 12; i++) await old.propose(1)
   await old.backup(saved)
   await expect(old.propose(-1)).rejects.toThrow('only grows')
   await old.propose(100)
+
+  // A directory can be read only once its member has stopped.
   await expect(backupFromDirectory(optionsIn('old'), recovered)).rejects.toMatchObject({ name: 'StartFailed' })
   await crash(old, optionsIn('old').data)
 
@@ -62,6 +69,7 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
   expect(await backupFromDirectory(optionsIn('old'), recovered)).toMatchObject({ commands: 14, damage: [] })
   expect(contentsOf(optionsIn('old').data)).toEqual(before)
 
+  // Each file is restored, and the new member survives a restart.
   for (const [file, total] of [
     [saved, 12],
     [recovered, 112],
@@ -80,6 +88,7 @@ test.each(kinds)('%s can be restored from a backup, and recovered from a directo
 test('a recovery keeps a rejected command rejected, and pending effects are performed after a restore', async () => {
   const cluster = await LocalCluster.create()
   const file = join(cluster.root, 'backup')
+  // Each command also requests its number as an effect. The old member has no `perform`, so that stays pending.
   const machineWith = (apply: typeof counter.apply) => ({
     ...counter,
     apply: (total: number, add: number) => reply(apply(total, add), null, [add]),
@@ -121,6 +130,7 @@ test('each restore of a backup from a lower level gives new effects unused IDs',
     await restored.close()
   }
 
+  // Each member performs the backup's pending effect, and then its own. New IDs skip far beyond any that may be lost.
   const [pending, first = 0, pendingAgain, second = 0] = ids
   expect([pending, pendingAgain]).toEqual([1, 1])
   expect(first).toBeGreaterThan(1e15)
@@ -141,7 +151,7 @@ test('a recovery ends if `apply` throws at a command whose outcome the member ha
   await expect(a.propose(-1)).rejects.toThrow('only grows')
   await crash(a, options.data)
 
-  // As after a power loss.
+  // Put back the record of outcomes that knows only command 1, as after a power loss.
   writeFileSync(outcomes, earlier)
 
   const stricter = { ...counter, apply: (total: number, add: number) => counter.apply(total, add > 1 ? -1 : add) }
@@ -159,6 +169,7 @@ test('a backup that fails leaves the previous file and the member intact', async
   const machine = {
     ...counter,
     *snapshot(total: number) {
+      // A piece this large is written before the snapshot continues.
       yield 'x'.repeat(300_000)
       duringSnapshot()
       yield total
@@ -169,6 +180,7 @@ test('a backup that fails leaves the previous file and the member intact', async
   await a.backup(file)
   const good = readFileSync(file)
 
+  // One backup is aborted halfway, and in another the machine throws.
   const abort = new AbortController()
   duringSnapshot = () => abort.abort(new Error('enough'))
   await expect(a.backup(file, abort)).rejects.toThrow('enough')
@@ -197,6 +209,7 @@ test('a restore refuses a damaged file and a directory in use, and a recovery re
   await a.backup(file)
   await a.close()
 
+  // Wrong files and directories are refused, and nothing is created.
   writeFileSync(truncated, readFileSync(file).subarray(0, -1))
   await expect(restoreFromBackup(fresh, truncated)).rejects.toThrow(
     'is damaged, or is not a backup: the file is truncated',
@@ -208,6 +221,7 @@ test('a restore refuses a damaged file and a directory in use, and a recovery re
   chmodSync(file, 0o400)
   await expect(restoreFromBackup(old, file)).rejects.toThrow('a restore needs an empty directory')
 
+  // A recovery that cannot load the snapshot leaves the existing backup as it is.
   const good = readFileSync(file)
   const stricter = { ...counter, snapshot: () => [], restore: (): number => JSON.parse('a bug') as number }
   await expect(backupFromDirectory({ ...old, machine: stricter }, file)).rejects.toThrow('the machine cannot load it')
@@ -260,6 +274,7 @@ test('a cluster is recovered from one PBFT member, and restored with the same en
 
   const options = { ...cluster.options('a', 'a'), machine: inTables, engine: 'multi-paxos' } as const
   await restoreFromBackup(options, file)
+  // Each of the two clusters has added 4.
   expect(await (await cluster.start(options)).propose(1)).toBe(9)
 })
 

@@ -5,6 +5,9 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a deployment that changes what a command does stops at the first member, and can be rolled back. Method: members
 // on real files add up prices. The new code rounds them differently.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 type Options = ReplicateOptions<unknown, number, unknown, unknown>
 type Round = (price: number) => number
@@ -23,6 +26,7 @@ const kinds = {
     }),
 } satisfies Record<string, (round: Round) => Options['machine']>
 
+/** Collects the types of a member's events until it stops, which it must do with an error. */
 async function eventTypesOf(member: Pick<Replicated<unknown, number, unknown>, 'events'>): Promise<string[]> {
   const types: string[] = []
   const events = async (): Promise<void> => {
@@ -42,6 +46,8 @@ test.each(['plain', 'collections', 'sqlite'] as const)(
     const [a, , c] = await Promise.all([start('a', Math.floor), start('b', Math.floor), start('c', Math.floor)])
     await c.propose(1)
     await c.close()
+
+    // While c is down, the others round this price to 2. Its changed code will make it 3.
     await a.propose(2.5)
 
     const changed = await start('c', Math.round)
@@ -64,6 +70,8 @@ test('a divergence names the runtimes if they differ', async () => {
 
   const members = ['a', 'b', 'c'].map((name) => cluster.options(name, 'abc'))
   const [first] = await Promise.all(members.slice(0, 2).map(async (options) => cluster.start(options)))
+
+  // Member c claims another runtime, and rounds the price, which the default machine of a and b does not.
   setNode('99.0.0')
   const other = await cluster.start({ ...members[2], machine: kinds.plain(Math.round) } as Options)
   await first?.propose(2.5)

@@ -51,6 +51,7 @@ test('sqlite infers the input and the result of each command and query', () => {
   expectTypeOf<ClientApi<typeof machine>['event']>().toEqualTypeOf<'sent'>()
   expectTypeOf<keyof Commands<ClientApi<typeof machine>>>().toEqualTypeOf<'add' | 'mail'>()
 
+  // `expectTypeOf` does not call this function. It only checks the type of what it returns.
   expectTypeOf(async () => {
     const member = await replicate({
       ...options,
@@ -153,7 +154,7 @@ test('a mistake in `execution` is a type error, and throws a TypeError that expl
 
   // @ts-expect-error -- a misspelled value
   throws(() => collections(schema, { commands, execution: 'Leader' }), `expected 'leader' or 'all', not "Leader"`)
-  // @ts-expect-error -- a misspelled value
+  // @ts-expect-error -- a value of the wrong type
   throws(() => sqlite({ migrations: [''], commands, execution: true }), `expected 'leader' or 'all', not true`)
   // @ts-expect-error -- an immutable state has no writes
   throws(() => versioned({ initial: apply, commands, execution: 'leader' }), 'needs `collections` or `sqlite`')

@@ -9,8 +9,14 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a machine's declared commands and queries are called by name, with validated inputs and faithful errors.
 // Method: simulated members without faults, and real ones where the test needs `replicate()` itself.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
+/** One run of the simulation, without injected faults. */
 const calm = { seeds: 1, disturbances: false }
+/** A crash without a power loss keeps the writes that are not synced yet. */
+const losesPower = false
 const schema = { names: table<string, number>() }
 const migrations = ['CREATE TABLE names (name TEXT)']
 const initial = (): string[] => []
@@ -57,15 +63,17 @@ test('a rejection keeps its code and data through a retry, a restart and a snaps
   })
 
   await simulateReplicas({ machine, ...calm, members: ['a'] }, async (replicas) => {
-    // The first restart replays the log, and the second follows a snapshot.
-    for (const fillCount of [1, 2 * Number(smallMemberOptions.snapshots?.entries), 0]) {
+    // After the first `fill`, `pay` would succeed, so only its key can repeat the rejection. The first restart replays
+    // the log, the second follows a snapshot, and the last round only checks.
+    const enoughForSnapshot = 2 * Number(smallMemberOptions.snapshots?.entries)
+    for (const fillCount of [1, enoughForSnapshot, 0]) {
       await expect(replicas.replica().commands.pay(undefined, { key: 'k' })).rejects.toMatchObject({
         detail: { code: 'thrown', errorCode: 'funds', data },
         cause: { name: 'RangeError', code: 'funds', data },
       })
 
       for (let i = 0; i < fillCount; i++) await replicas.replica().commands.fill(`${i}`)
-      replicas.crash('a', false)
+      replicas.crash('a', losesPower)
       replicas.start('a')
     }
   })
@@ -125,6 +133,7 @@ test('inputs are validated once, before the proposal, and commands keep their or
 
     expect(await member.commands.valibot({ tags: [' a '] })).toEqual(['a'])
 
+    // `calls.command(name, input, options, caller)` is how a client's call arrives, with an input of any type.
     for (const name of ['zod', 'valibot'])
       await expect(member.calls.command(name, { tags: ['', 1] }, {}, 'client')).rejects.toMatchObject({
         message: expect.stringContaining(`invalid input for ${name}: tags.1: `),
@@ -132,6 +141,7 @@ test('inputs are validated once, before the proposal, and commands keep their or
       })
     await expect(member.queries.first('the schema throws')).rejects.toMatchObject(rejected('invalid'))
 
+    // The invalid commands have not reached the log.
     expect(member.metrics().commands).toBe(3)
   })
 })
@@ -145,6 +155,7 @@ test('only declared names can be called, and internal ones not by clients', asyn
 
   await simulateReplicas({ machine, ...calm }, async (replicas) => {
     const member = replicas.replica()
+    // These names are inherited from `Object`, special to promises, or internal. The input 1 is arbitrary.
     for (const name of ['constructor', 'then', 'toString', 'purge', 'size']) {
       await expect(member.calls.command(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))
       await expect(member.calls.query(name, 1, {}, 'client')).rejects.toMatchObject(rejected('undeclared'))

@@ -5,7 +5,11 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: an upgrade of Synod stays reversible for as long as the operator holds it. Method: simulations, in which the
 // members in `holding` start with `holdUpgrade`, and one real member. A command with a `key` needs a finalized upgrade.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
+/** One run of the simulation, without injected faults. `counter` adds each command to a total, and returns that. */
 const calm = { machine: counter, seed: 1, disturbances: false }
 
 function isFinalized(member: { prometheusMetrics(): string }): boolean {
@@ -27,7 +31,8 @@ test('one member holds the upgrade, and so does one that is down', async () => {
     holding.clear()
     replicas.start('c')
     await replicas.sleep(2000)
-    expect([await a.propose(1), isFinalized(a)]).toEqual([2, false])
+    expect(await a.propose(1)).toBe(2)
+    expect(isFinalized(a)).toBe(false)
 
     replicas.start('b')
     await replicas.sleep(2000)
@@ -83,7 +88,9 @@ test('a member logs the state of the upgrade, and the finalization has its own c
   expect(countLogged('cannot go back')).toBe(1)
 
   await Promise.all([member.finalizeUpgrade(), member.finalizeUpgrade()])
-  expect([countLogged('upgrade is finalized'), member.metrics().commands]).toEqual([1, 4])
+  expect(countLogged('upgrade is finalized')).toBe(1)
+  // The three commands, and one finalization.
+  expect(member.metrics().commands).toBe(4)
 })
 
 test('a command waits for a finalization that is about to happen', async () => {

@@ -6,11 +6,16 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a member that halts because `apply` has changed leaves its database as the right code needs it. Method: one
 // member on real files, which rebuilds its database from the log.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 const countRows = 'SELECT count(*) AS count FROM t'
 
-/** Each command blocks for `delay` milliseconds, so that an entry is applied over several ticks. */
-function machineWithLimit(limit: number, delay = 0) {
+/**
+ * Rejects numbers above the limit. Each command blocks for `delay` ms, so that an entry is applied over several ticks.
+ */
+function machineWithLimit(limit: number, { delay = 0 } = {}) {
   return sqlite({
     migrations: ['CREATE TABLE t (n INTEGER)'],
     apply(db, number: number) {
@@ -25,13 +30,17 @@ test('a member that halts in the middle of an entry does not save the commands t
   const cluster = await LocalCluster.create()
   const options = cluster.options('a', 'a')
   const first = await cluster.start({ ...options, machine: machineWithLimit(Infinity) })
+
+  // The eight concurrent commands share one entry, and the ninth has its own.
   await Promise.all([1, 2, 3, 4, 5, 6, 7, 8].map(async (number) => first.propose(number)))
   await first.propose(0)
   await first.close()
+
+  // Without its database, the member must replay them, and the stricter code throws at the eighth.
   rmSync(join(options.data, 'state.sqlite'))
 
   const runStricter = async (): Promise<never> => {
-    const stricter = await cluster.start({ ...options, machine: machineWithLimit(7, 20) })
+    const stricter = await cluster.start({ ...options, machine: machineWithLimit(7, { delay: 20 }) })
     throw new Error((await stricter.closed)?.message)
   }
   await expect(runStricter()).rejects.toThrow('command 8 was applied before this restart')

@@ -8,10 +8,11 @@ import { sqlite, type ReadonlyDatabase } from '../../src/sqlite/index.ts'
 
 interface Kind<State> {
   readonly name: string
-  /** Rejects numbers above the limit. */
+  /** Version 1 of the machine. It rejects numbers above the limit. */
   first(limit: number): StorageMachine<State, number, unknown>
-  /** Adds 1,000 to each stored number, and then throws if it is broken. */
-  second(isBroken: boolean): StorageMachine<State, number, unknown>
+  /** Version 2. Its migration adds 1,000 to each stored number, and then throws if it is broken. */
+  second(options: { readonly isBroken: boolean }): StorageMachine<State, number, unknown>
+  /** Returns the stored numbers in order. */
   numbers(state: State): number[]
 }
 
@@ -28,7 +29,7 @@ const tables: Kind<ReadonlyTables<typeof schema>> = {
       numbers.set(number, true)
       throwIfOver(number, limit)
     }),
-  second: (isBroken) =>
+  second: ({ isBroken }) =>
     collections(schema, ({ numbers }, number: number) => numbers.set(number + 1000, true), {
       version: 2,
       previous: tables.first(Infinity),
@@ -58,8 +59,9 @@ function firstDatabase(limit: number) {
 const database: Kind<ReadonlyDatabase> = {
   name: 'sqlite',
   first: firstDatabase,
-  second: (isBroken) =>
+  second: ({ isBroken }) =>
     sqlite({
+      // The broken statement fails on malformed JSON.
       migrations: [create, `UPDATE t SET n = n + 1000; ${isBroken ? "UPDATE t SET n = json('{' || n)" : ''}`],
       previous: firstDatabase(Infinity),
       apply: (db, number: number) => void db.prepare('INSERT INTO t VALUES (?)').run(number + 1000),
@@ -88,6 +90,7 @@ test.each(kinds)('a rejected command stays rejected after a kill and a fix: $nam
     await replicas.replica().propose(1)
     await expect(replicas.replica().propose(30)).rejects.toBeInstanceOf(Rejected)
 
+    // The new code would accept 30, but the replay must not revive it.
     await replicas.heal()
     for (const member of replicas.members) replicas.deploy(member)
     await replicas.replica().propose(40)
@@ -98,14 +101,15 @@ test.each(kinds)('a rejected command stays rejected after a kill and a fix: $nam
 
 for (const kind of kinds) {
   test(`a migration that throws changes nothing, and its fix runs once: ${kind.name}`, async () => {
-    await simulateReplicas({ machine: kind.second(true), upgradeFrom: kind.first(50), ...calm }, async (replicas) => {
+    const options = { machine: kind.second({ isBroken: true }), upgradeFrom: kind.first(50), ...calm }
+    await simulateReplicas(options, async (replicas) => {
       await replicas.replica().propose(1)
 
       await expect(replicas.upgrade()).rejects.toThrow('the migration to version 2 has failed')
       await replicas.replica().propose(2)
       await expectNumbers(kind, replicas, [1, 2])
 
-      for (const member of replicas.members) replicas.deploy(member, kind.second(false))
+      for (const member of replicas.members) replicas.deploy(member, kind.second({ isBroken: false }))
       await replicas.sleep(4000)
       await expectNumbers(kind, replicas, [1001, 1002])
     })
@@ -114,7 +118,7 @@ for (const kind of kinds) {
 
 test('collections are upgraded under faults, and each acknowledged command is migrated once', async () => {
   await simulateReplicas(
-    { machine: tables.second(false), upgradeFrom: tables.first(999), seeds: 3 },
+    { machine: tables.second({ isBroken: false }), upgradeFrom: tables.first(999), seeds: 3 },
     async (replicas) => {
       const acknowledged: number[] = []
       const client = async (): Promise<void> => {

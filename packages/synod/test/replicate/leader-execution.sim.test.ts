@@ -10,6 +10,7 @@ import { runLedgerCampaign, type Plan } from '../fixtures/replicate/ledger-campa
 
 const seedsPerSetting = Number(process.env['LEDGER_SEEDS'] ?? 1)
 
+/** `changes` says what the deployments change: the commands' code, or the option `execution` itself. */
 const settings: readonly Omit<Plan, 'seed'>[] = [
   { engine: 'raft', kind: 'collections', changes: 'code' },
   { engine: 'multi-paxos', kind: 'collections', changes: 'code' },
@@ -26,6 +27,7 @@ const plans = settings.flatMap((setting, index) =>
 test.each(plans)('$kind on $engine stay linearizable while the $changes changes: seed $seed', async (plan) => {
   const situations = await runLedgerCampaign(plan)
 
+  // The campaign throws if a check fails. It must also have reached these situations, or it would prove little.
   const goals = ['outcome', 'rejected: aborted', 'rejected: invalid', 'unknown: aborted']
   if (plan.changes === 'code') goals.push('a command ran twice')
   expect(goals.filter((goal) => !situations.has(goal))).toEqual([])
@@ -73,6 +75,7 @@ test('a leader that cannot commit shows no write, result or rejection', async ()
     await leader.commands.book(2)
     for (const member of replicas.members) if (member !== name) replicas.crash(member)
 
+    // The leader runs both: the first books the seat, and the second finds it taken. Neither result may be seen.
     const calls = [leader.commands.book(3), leader.commands.book(3)]
     const first = await Promise.race([...calls, replicas.sleep(100).then(() => 'no response')])
 

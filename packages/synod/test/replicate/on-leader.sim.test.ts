@@ -8,6 +8,7 @@ import { elect } from '../fixtures/replicate/leadership.ts'
 // Goal: with `execution: 'leader'`, only the leader runs a command, and callers on any member still get one outcome.
 // Method: simulated members, where `elect` chooses the leader and `poison` makes a command kill it.
 
+/** One run of the simulation, without injected faults. */
 const calm = { seeds: 1, disturbances: false }
 const schema = { notes: table<number, string>() }
 
@@ -16,6 +17,7 @@ interface Hooks {
   running: (note: string) => void
 }
 
+/** `add` stores a note, and returns the number of notes. The other commands set timers that call it. */
 function machineWith(hooks: Hooks = { running: () => undefined }) {
   return collections(schema, {
     execution: 'leader',
@@ -28,6 +30,8 @@ function machineWith(hooks: Hooks = { running: () => undefined }) {
       plan(_, timers: [name: string, delay: number][], { now, schedule }) {
         for (const [name, delay] of timers) schedule(name, now + delay, ['add', name])
       },
+      // `planChain` lets this fire just before the timer `later`. Its follow-up is overdue, so it comes between the
+      // two.
       chain({ notes }, _: undefined, { now, schedule }) {
         notes.set(notes.size, 'chain')
         schedule('follow-up', now - 60_000, ['add', 'follow-up'])
@@ -81,7 +85,7 @@ test('a command sees the real clock and real random values, and all members stor
   })
   const notes = new Set<unknown>()
 
-  // The same seed gives a command that runs on every member the same values.
+  // Both runs have the same seed, so a command that ran on every member would draw the same UUID in each.
   for (let attempt = 0; attempt < 2; attempt++)
     await simulateReplicas({ ...calm, machine }, async (replicas) => {
       const { note, now, time, isReal } = await replicas.replica().commands.draw()
@@ -90,7 +94,8 @@ test('a command sees the real clock and real random values, and all members stor
       expect(time).not.toBe(now)
       for (const member of replicas.members)
         expect(await replicas.replica(member).read((state) => state.notes.get(0))).toBe(note)
-      notes.add(note?.slice(0, 36))
+      const uuid = note?.split(' ')[0]
+      notes.add(uuid)
     })
 
   expect(notes.size).toBe(2)
@@ -122,6 +127,7 @@ test('a very long error is cut, so that its run fits into a log entry', async ()
   await simulateReplicas({ ...calm, members: ['a'], machine }, async (replicas) => {
     const failure = await replicas.replica().commands.fail().catch(String)
 
+    // A message is cut to 2¹⁴ characters.
     expect(failure.length).toBe('Rejected: '.length + 2 ** 14)
   })
 })
@@ -149,10 +155,13 @@ test('keys, events, effects and timers are atomic with their command', async () 
     const follower = replicas.replica('b')
     const after = await follower.read((_, { position }) => position)
 
+    // A command that fails leaves nothing behind.
     await expect(follower.commands.pay(true)).rejects.toMatchObject({
       detail: { code: 'thrown', errorCode: 'funds', data: 5n },
       cause: { name: 'RangeError' },
     })
+
+    // The same key on all three members runs one command.
     const calls = replicas.members.map(async (member) => replicas.replica(member).commands.pay(false, { key: 'k' }))
     const [id, ...repeated] = await Promise.all(calls)
     await replicas.sleep(1000)
@@ -188,6 +197,7 @@ test.each(['raft', 'multi-paxos'] as const)('a call is abandoned after two lost 
     // If the caller's own member is elected, the call ends with that member.
     while (killed.includes('e')) {
       await elect(replicas, 'a')
+      // The poison would kill a third leader, if the call reached one.
       killed = poison(replicas, hooks, 'poison', 3)
       error = await replicas
         .replica('e')
@@ -206,6 +216,7 @@ test('a timer that kills three leaders is kept as failed, and its neighbors fire
   const hooks: Hooks = { running: () => undefined }
 
   await simulateReplicas({ ...calm, machine: machineWith(hooks) }, async (replicas) => {
+    // The poison would kill a fourth leader, if the timer reached one.
     const killed = poison(replicas, hooks, 'poison', 4)
     await replicas.replica().commands.plan([
       ['before', 500],
@@ -230,6 +241,7 @@ test('a timer that kills three leaders is kept as failed, and its neighbors fire
 })
 
 test('timers fire once, by their time and then in the order in which they were set', async () => {
+  // The timers have five different delays, in mixed order.
   const timers = Array.from({ length: 40 }, (_, index): [string, number] => [`timer ${index}`, 500 + ((index * 7) % 5)])
 
   await simulateReplicas({ ...calm, machine: machineWith() }, async (replicas) => {
@@ -263,6 +275,7 @@ test.each([
     const calls = Promise.all(['x', 'y', 'z'].map(async (note) => member.commands.add(note).catch(String)))
     await member.close()
 
+    // Each call returns the number of notes.
     expect(await calls).toEqual([2, 3, 4])
   })
 })

@@ -7,6 +7,9 @@ import { crash } from '../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: the parts of `execution: 'leader'` that need real files and sockets. Method: members in this process.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 function inDatabase(idOf: () => string) {
   return sqlite({
@@ -45,6 +48,7 @@ test.each([
     snapshotEntries: 8,
   })
 
+  // The old code stores random IDs, which no replay could reproduce. The saved backup lacks the last one.
   const old = await cluster.start(optionsIn('old', randomUUID))
   const ids = []
   for (let count = 0; count < 12; count++) ids.push(await old.commands.add(undefined, { key: `${count}` }))
@@ -106,6 +110,7 @@ test('a command that exceeds a log entry is rejected, and one just below the lim
   }
 
   await expect(commands.write(limit)).rejects.toMatchObject(tooLarge)
+  // Each `é` takes two bytes.
   await expect(commands.read(limit / 2)).rejects.toMatchObject(tooLarge)
   await commands.write(limit - 100)
 
@@ -118,6 +123,7 @@ test('a client is told that its call was abandoned, and does not send it again',
   const member = await cluster.start({
     ...cluster.options('a', 'a'),
     machine,
+    // There is no member d, so its address is free.
     clients: { listen: cluster.addressOf('d') },
   })
   const client = connect<typeof machine>([cluster.addressOf('d')])

@@ -7,7 +7,11 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: the calls with which an operator watches and steers a cluster. Method: a simulation where time matters, and
 // otherwise members in this process.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
 
+/** One run of the simulation, without injected faults. */
 const calm = { machine: counter, seed: 1, disturbances: false }
 
 /** Returns an array that keeps growing as the items arrive. */
@@ -41,11 +45,13 @@ test.each(engineNames)('%s: events report a failover and a lost quorum', async (
 
     /** Takes the events so far, and returns their types, except for changes of leader. */
     const takeConditions = (): string[] => events.splice(0).flatMap(({ type }) => (type === 'leader' ? [] : [type]))
+    // Discard the events of the failover.
     takeConditions()
 
     replicas.crash(other)
     await replicas.sleep(3000)
-    expect([takeConditions(), replicas.replica(watcher).ready]).toEqual([['quorum-lost'], false])
+    expect(takeConditions()).toEqual(['quorum-lost'])
+    expect(replicas.replica(watcher).ready).toBe(false)
 
     await replicas.heal()
     await replicas.sleep(1000)
@@ -90,6 +96,7 @@ test('leadership moves to the named voter, and a transfer to one that is down fa
     await replicas.replica(leader).transferLeadership(next)
     expect(replicas.replica(next).leads).toBe(true)
 
+    // The first transfer times out. By then, the leader knows that the member is down, and refuses the second at once.
     replicas.crash(last)
     expect(await tryTransfer(next, last)).toBe('Unknown: the successor has not taken over in time')
     expect(await tryTransfer(next, last)).toContain(
@@ -105,7 +112,8 @@ test('after a restart, `changes` skips the history and yields every new state', 
     await replicas.sleep(500)
     expect(fresh).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
 
-    replicas.crash('c', false)
+    const losesPower = false
+    replicas.crash('c', losesPower)
     for (let i = 0; i < 10; i++) await replicas.replica('a').propose(1)
     replicas.start('c')
     const seen = collect(replicas.replica('c').changes())
@@ -129,6 +137,7 @@ test('a state that is changed in place is yielded once for all changes since the
     state.push(item)
     feed.add(state)
   }
+  // End the feed without an error.
   feed.end(undefined)
 
   expect([await states.next(), await states.next()]).toMatchObject([{ value: [0, 1, 2, 3] }, { done: true }])

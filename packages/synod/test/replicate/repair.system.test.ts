@@ -10,6 +10,9 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a diverged member stays out until it is repaired, and an operator can choose a state if no majority agrees.
 // Method: members on real files add up numbers. The command `local` adds a number that each member has for itself.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 type Command = number | 'local'
 type Options = ReplicateOptions<unknown, Command, unknown, unknown>
@@ -67,6 +70,7 @@ async function setUp(kind: keyof typeof kinds, engine: NonNullable<Options['engi
   return { options, start, totalIn, file: join(cluster.root, 'scheduled') }
 }
 
+/** The kind of machine, the engine, and the number of entries between snapshots. */
 const repairs = [
   ['plain', 'raft', 1000],
   ['sqlite', 'raft', 4],
@@ -102,6 +106,7 @@ test.each(repairs)(
     // The member gets a snapshot, so it need not reproduce the command. PBFT takes snapshots only at its checkpoints.
     const repaired = await start('c', engine === 'pbft' ? 10 : 20, { log })
     expect(error).not.toHaveBeenCalled()
+    // The command 0 returns the total: 1 + 10 + 100.
     expect(await repaired.propose(0)).toBe(111)
     await repaired.close()
     expect(readdirSync(options('c', 10).data)).not.toContain('repairing')
@@ -109,7 +114,7 @@ test.each(repairs)(
     const restarted = await start('c', 10)
     expect(await restarted.propose(0)).toBe(111)
 
-    // The repair has kept the diverged state aside.
+    // The repair has kept the diverged state aside: 1 + 20.
     expect(await totalIn(kept)).toBe(21)
   },
 )
@@ -131,6 +136,7 @@ for (const kind of ['collections', 'sqlite'] as const) {
 }
 
 test('a diverged database is kept with the commands that were not saved yet', async () => {
+  // Keep the members from saving their databases periodically.
   const periodicSave = vi.spyOn(Snapshots.prototype, 'saveStored').mockReturnValue()
   onTestFinished(() => periodicSave.mockRestore())
   const { options, start, totalIn } = await setUp('sqlite', 'raft')

@@ -38,6 +38,7 @@ test('a call with a new field waits for the switch, while other calls continue',
     await replicas.replica('a').commands.add({ title: 'before' })
     await replicas.sleep(500)
 
+    // Member c keeps the old code, so the cluster stays on version 1. `clear` exists only in version 2.
     for (const member of ['a', 'b']) replicas.deploy(member)
     const { commands, queries } = replicas.replica('a')
     await expect(commands.clear()).rejects.toMatchObject({
@@ -58,6 +59,7 @@ test('a call with a new field waits for the switch, while other calls continue',
 })
 
 test('a member that diverges during a rollout names the deployment', async () => {
+  // The new code sets a parent, which the deployed code does not.
   const mistaken = sqlite({
     migrations,
     commands: {
@@ -140,6 +142,7 @@ test('before the switch, Drizzle reads a new column as its default, and neither 
     { jobs: two, other: one },
   ]
 
+  // The version is still 1, and the priority is the default. The whole rows have no priority.
   expect(store.apply(['work'], context)).toEqual([1, 3, joined, { ...two, up: one }])
   store.close()
 })

@@ -7,6 +7,9 @@ import { crash } from '../fixtures/replicate/crash.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: keys, timers and events survive a restart and both kinds of backup. Method: one member on real files.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 /** A timer ticks until the test ends, so one is pending in every backup. */
 function apply(_: unknown, command: string, { now, schedule, emit }: CommandContext): Date {
@@ -37,8 +40,10 @@ test.each(kinds)('keys, timers and events are restored with %s', async (_kind, m
   await backupFromDirectory(optionsIn('old'), fileOf('recovered'))
   for (const folder of ['saved', 'recovered']) await restoreFromBackup(optionsIn(folder), fileOf(folder))
 
+  // The saved backup is started twice, so that its restored state also goes through a restart.
   for (const folder of ['old', 'saved', 'saved', 'recovered']) {
     const member = await cluster.start(optionsIn(folder))
+    // Without a position, the next event comes from the timer.
     const nextEvent = async (after?: string) => (await member.subscribe({ after }).next()).value.event
 
     expect(await member.propose('first', { key: 'k' })).toEqual(result)

@@ -6,6 +6,9 @@ import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a member whose virtual table differs from the others' is still found out after an earlier release has written
 // its database. Method: three members on real files. One restarts with code that appends a suffix to each text.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`.
 
 test('a busy cluster compares virtual tables again after an earlier release has written a database', async () => {
   const cluster = await LocalCluster.create()
@@ -22,7 +25,8 @@ test('a busy cluster compares virtual tables again after an earlier release has 
   await earlierC.propose('word')
   await earlierC.close()
 
-  // Remove the trailing space with which this release marks its page checksum as valid.
+  // This release marks its page checksum as valid with a trailing space in this column. Remove that, as a write by an
+  // earlier release would.
   const file = new DatabaseSync(join(cluster.options('c', 'abc').data, 'state.sqlite'))
   file.exec('UPDATE synod_state SET migrations = trim(migrations)')
   file.close()

@@ -10,6 +10,9 @@ import { counter, LocalCluster } from '../fixtures/replicate/local-cluster.ts'
 
 // Goal: a machine that cannot read the data is refused with the reason, and damages nothing. Method: members in this
 // process, on real files.
+//
+// `cluster.options(node, members, folder?)` gives the options of member `node`, in a cluster with one member for each
+// letter of `members`. Its default machine, `counter`, adds each command to a total, and rejects negative ones.
 
 type Counter = Machine<number, number, number> | StorageMachine<unknown, number, unknown>
 
@@ -24,7 +27,7 @@ function checksumsOf(directory: string): Record<string, number> {
   return Object.fromEntries(names.map((name) => [name, crc32(readFileSync(join(directory, name)))]))
 }
 
-/** Runs a cluster until it has cut its log, saves a backup, and stops it. */
+/** Runs a cluster for 20 commands, so that it has cut its log, saves a backup, and stops it. The next row ID is 21. */
 async function runAndStop(members: string, machine: Counter) {
   const cluster = await LocalCluster.create()
   const options = (node: string, given: Counter, folder = node) => ({
@@ -55,6 +58,7 @@ test('a start with another kind of machine, or without the database, fails and c
   await expect(start('a', counter)).rejects.toThrow('a sqlite machine, but `machine` is a plain machine')
   await expect(backupFromDirectory(options('a', inTables), backup)).rejects.toThrow('state of a sqlite machine')
 
+  // Take the database away.
   const file = join(data, 'state.sqlite')
   const away = join(data, '..', 'away')
   renameSync(file, away)
@@ -86,6 +90,7 @@ test('a cluster survives starts with another kind of machine, and without the da
 })
 
 test('a restore refuses a machine that cannot load the backup, and a member refuses such a snapshot', async () => {
+  // The second, empty migration makes this version 2.
   const machine = databaseWith(create, '')
   const { options, start, backup } = await runAndStop('a', machine)
   const edited = databaseWith('CREATE TABLE adds (n TEXT)', '')

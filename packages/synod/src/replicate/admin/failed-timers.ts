@@ -27,7 +27,9 @@ export type ListedTimer = Omit<FailedTimer, 'command'> & { readonly command: str
 const listedMax = 1000
 const namesMax = 2 * listedMax
 
-/** `describe` gets each encoded command. Throws `Rejected` if no quorum responds. */
+/**
+ * Lists the timers, with each command in the form that `describe` gives it. Throws `Rejected` if no quorum responds.
+ */
 async function listWith<Command>(
   { reads, machine }: Replica,
   describe: (encoded: string) => Command,
@@ -68,7 +70,8 @@ export async function changeTimers(
   const failure = await reads.untilLinearizable()
   if (failure !== undefined) throw failure
 
-  // PBFT and lower cluster levels keep no such timers, and would not accept the operation.
+  // Propose nothing if no timer is affected. PBFT and lower cluster levels keep no such timers, and would not accept
+  // it.
   const change = { type, names: [...new Set(names)] }
   if (machine.state.system.timers.affectedBy(change).length === 0) return []
 

@@ -46,6 +46,7 @@ class ScriptedMember extends ManualTime {
     })
     signals.opened.emit()
 
+    // Level 2 is the first with comparisons on request. `entryAt` takes the level at which an entry is written.
     machine.apply(++this.applied, entryAt(0, { type: 'raise', level: 2 }), undefined)
     this.apply({ type: 'open', member: 'a', opening: 1 })
     this.apply(commandWith({ text: '1' }))
@@ -77,6 +78,7 @@ test('a member whose report is lost asks for another comparison, even if its sta
   const member = new ScriptedMember()
   await member.start()
   member.state.enter('serving')
+  // The times are milliseconds since the start. Each period is longer than the interval between comparisons.
   await member.runUntil(3000)
   expect(member.requests).toBe(0)
 
@@ -95,11 +97,11 @@ test('a copy is confirmed after one election timeout without objection, although
   const comparison = await member.start()
   member.state.enter('comparing')
 
-  await member.runUntil(4999)
+  await member.runUntil(member.electionTimeout - 1)
   expect(comparison.doubt).toBe('comparing')
   expect(member.requests).toBeGreaterThan(1)
 
-  await member.runUntil(5000)
+  await member.runUntil(member.electionTimeout)
   expect(comparison.doubt).toBeUndefined()
 })
 

@@ -30,11 +30,14 @@ interface ComparisonParts {
   readonly log: Logger
 }
 
-/** How long a member that differs waits for a verdict on a command, which names it and lets a restart repair it. */
+/**
+ * How long a member whose state differs puts off its stop. Meanwhile its report may reach the log, and the members may
+ * vote on a rejected command. Such a verdict names the command, and lets a restart repair the state.
+ */
 const verdictTimeoutMs = 3000
 /** How long the leader leaves a state uncompared, at most. The others wait longer, so that usually only one asks. */
 const intervalMs = 1000
-/** A digest that reads the whole state adds a millisecond to the interval for this many characters. */
+/** The interval grows with the size of the state: by one millisecond for this many characters that a digest reads. */
 const lengthPerMs = 250
 /** Replaces `lengthPerMs` while this member serves no calls. Its peers then compute their digests at full speed. */
 const urgentLengthPerMs = 10_000
@@ -42,7 +45,7 @@ const urgentLengthPerMs = 10_000
  * A Byzantine member can displace the others' reports with its own. Under PBFT, a restarted member therefore waits only
  * this many election timeouts for its confirmation.
  */
-const byzantineTimeout = 5
+const byzantineElectionTimeouts = 5
 
 /** As a value of `neededSince`, it makes a comparison due without an interval. */
 const atOnce = -Infinity
@@ -74,7 +77,7 @@ export class Comparison {
   private readonly reports: LoggedReports
   private readonly asking: Alarm
   private readonly judging: Alarm
-  /** The reports that `judge` has seen last. */
+  /** The reports as they were when `judge` last ran. New ones replace the array. */
   private judged: readonly Digest[] | undefined
   /** Since when a majority that rests on a copy has had this member's state, without an objection. */
   private likelySince: number | undefined
@@ -82,7 +85,7 @@ export class Comparison {
   private differsSince: number | undefined
   /** The newest comparison without a majority, and when this member learned of it. */
   private split: { readonly index: Index; readonly since: number } | undefined
-  /** The number of commands in the newest state that needs no further comparison. */
+  /** The number of commands in the newest state for which this member need not ask for another comparison. */
   private settledCommands: number | undefined
   /** Since when this member has needed a comparison without asking for one. */
   private neededSince: number | undefined
@@ -91,7 +94,10 @@ export class Comparison {
   private isUnproven = true
   /** When the replica entered the state `comparing`. Infinity in any other state. */
   private comparingSince = Infinity
-  /** Only a comparison after this index can end a doubt. It is unknown until the member has caught up. */
+  /**
+   * Only a comparison after this index can end a doubt. It is Infinity until the member has caught up, so that no old
+   * comparison in the log ends one.
+   */
   private doubtedThrough: Index = Infinity
 
   constructor(parts: ComparisonParts) {
@@ -147,10 +153,13 @@ export class Comparison {
     return commands > this.sharedCommands && hasPeers && this.peersRespond
   }
 
-  /** Earlier releases compare only by the count of commands, and other reports would displace theirs. */
+  /**
+   * Whether the peers report a digest when a `compare` note asks for one. Releases without that note compare only at
+   * fixed counts of commands, and reports for other indexes would displace theirs.
+   */
   private get peersRespond(): boolean {
     const { member, machine } = this.parts
-    // A member that cannot compare cannot take part at this level, whatever it has published.
+    // At a cluster level with `comparisonOnRequest`, every running member responds, whatever it has published.
     return machine.state.rules.comparisonOnRequest || member.peersRespondTo('compare')
   }
 
@@ -176,7 +185,10 @@ export class Comparison {
     this.judging.soon()
   }
 
-  /** If the member stops before it has installed a peer's snapshot, its next start takes that snapshot for its own. */
+  /**
+   * Marks the state as a copy as soon as the engine has a peer's snapshot, before the machine installs it. Otherwise, a
+   * member that stops in between would take that snapshot for its own at the next start.
+   */
   private noteAdoptedSnapshot(): void {
     const { member, quarantine, faultModel } = this.parts
     const isAdopted = (member.status.snapshot?.index ?? 0) > member.applied
@@ -203,8 +215,9 @@ export class Comparison {
   }
 
   /**
-   * If the others agreed after they had passed the snapshot, it held no disputed state, and this member has computed the
-   * rest by itself. A replay passes quickly over such reports, so this cannot wait for `judge`.
+   * Stops counting the state as a copy if a majority has agreed at or after the snapshot's index. The snapshot then
+   * held no disputed state, and this member has computed the rest by itself. A replay passes quickly over such reports,
+   * so this cannot wait for `judge`.
    */
   private reviewCopy(): void {
     const { member, quarantine } = this.parts
@@ -221,6 +234,9 @@ export class Comparison {
     this.asking.soon()
   }
 
+  /**
+   * Halts because the `OutcomeGuard` has found a wrong outcome. If that is saved, the member needs a repair to start.
+   */
   private contradicted(why: string, isSaved: boolean): void {
     const { quarantine } = this.parts
     const reason = { code: 'diverged', message: why + this.hint() } as const
@@ -292,6 +308,7 @@ export class Comparison {
     const { own } = reporter
     this.judged = machine.state.schedule.reports
 
+    // This member's own old reports may describe a state that it has since discarded, so they are left out.
     const discardedThrough = quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
     const reports = this.reports.all().filter((report) => report.member !== self || report.index > discardedThrough)
     const difference = findDifference(reports, self, own, voters)
@@ -370,13 +387,13 @@ export class Comparison {
     )
   }
 
-  /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineTimeout`. */
+  /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineElectionTimeouts`. */
   private limitByzantineWait(): void {
     const { member, reporter, faultModel, signals, log } = this.parts
     if (!faultModel.isByzantine) return
 
     const digestMs = (reporter.own?.length ?? 0) / lengthPerMs
-    const until = this.comparingSince + byzantineTimeout * member.electionTimeout + digestMs
+    const until = this.comparingSince + byzantineElectionTimeouts * member.electionTimeout + digestMs
     if (member.now() < until) return this.judging.at(until)
 
     log.warn('the members have not completed a comparison in time: this member serves without one')
@@ -387,15 +404,16 @@ export class Comparison {
   // Stopping
 
   /**
-   * Whether a member that differs must keep running for now, without serving calls. For example, the peers prepare a
-   * snapshot for its repair only if they see its report.
+   * Whether a member that differs must keep running for now, without serving calls. It waits for its report to reach
+   * the log, because only then do the peers prepare a snapshot for its repair. It also waits for open votes on
+   * commands.
    */
   private waitsBeforeStop({ type, index }: Difference, tally: Tally | undefined): boolean {
     const { member, guard, quarantine } = this.parts
     const now = member.now()
     this.differsSince ??= now
 
-    // The quorum ends with this stop, so the peers must first learn from a heartbeat that the last report is committed.
+    // In a split, every member stops. The peers must first learn from a heartbeat that the last report is committed.
     const stopsAll = type === 'split' && this.peersRespond
     if (stopsAll && now < this.splitSince(index, now) + member.electionTimeout) return true
 
@@ -410,7 +428,10 @@ export class Comparison {
     return this.split.since
   }
 
-  /** If the wrong state has not reached the disk, a start with the previous code can still be confirmed. */
+  /**
+   * Halts the member as diverged. Usually it then needs a repair to start again. But if the wrong state has not reached
+   * the disk, and is due to this start, the member may restart with the previous code and be compared again.
+   */
   private stop(difference: Difference, tally: Tally | undefined): void {
     const { member, machine, guard, quarantine } = this.parts
     const message = differenceMessage(difference) + this.hint()

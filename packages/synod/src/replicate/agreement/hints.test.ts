@@ -11,7 +11,7 @@ const schema = { rows: table() }
 const commands = { add: () => 0 }
 
 /** Returns what a member with this machine appends to its report of a divergence. */
-function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>, isByzantine = false): string {
+function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>, { isByzantine = false } = {}): string {
   const { state } = standaloneMachine(machine)
   const member = { self: 'a', status: { membership: simpleMembership(['a']) } } as LocalMember
 
@@ -28,12 +28,15 @@ function hintFor(machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
 test('a divergence suggests running commands on the leader, and names what that needs', () => {
   const rewrite = "declare `commands` with `collections` or `sqlite`, and set `execution: 'leader'`"
 
+  // This machine has declared commands and a mutable state, so it lacks only the option.
   expect(hintFor(collections(schema, { commands }))).toContain("deployment, set `execution: 'leader'`")
+
+  // The first of these has an `apply` instead of commands, and the second an immutable state.
   expect(hintFor(collections(schema, () => 0))).toContain(rewrite)
   expect(hintFor(versioned({ initial: () => 0, commands }))).toContain(rewrite)
 })
 
 test('the option is not suggested if it is set, or with PBFT', () => {
   expect(hintFor(collections(schema, { commands, execution: 'leader' }))).not.toContain('execution')
-  expect(hintFor(collections(schema, { commands }), true)).not.toContain('execution')
+  expect(hintFor(collections(schema, { commands }), { isByzantine: true })).not.toContain('execution')
 })

@@ -38,15 +38,18 @@ export class Hints {
     return sentences.join('') + this.prevention()
   }
 
+  /** Advises `execution: 'leader'`. Returns '' if the machine has that option already, or cannot have it (PBFT). */
   private prevention(): string {
     const { machine, code, isByzantine } = this.parts
     const handlers = handlersOf(code.machine)
     if (isByzantine || handlers?.runsOnLeader === true) return ''
 
-    const hasOption = handlers !== undefined && machine.recorder !== undefined
-    const prerequisite = hasOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
+    const canSetOption = handlers !== undefined && machine.recorder !== undefined
+    const prerequisite = canSetOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
     return `. To let commands use any library and change in a deployment, ${prerequisite}set \`execution: 'leader'\``
   }
+
+  // Each of the following methods describes one possible cause, or returns undefined if nothing points to it.
 
   private library(): string | undefined {
     const { self, status } = this.parts.member

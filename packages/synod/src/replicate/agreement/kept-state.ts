@@ -16,22 +16,25 @@ import { readBackup, writeBackup } from '../backup/backup-file.ts'
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
   const { stored } = machine
   const { files } = machine.state.storage
+  // `stored` and `files` exist only for a storage with its own files, such as SQLite.
   if (stored === undefined || files === undefined)
     return writeBackup(join(directory, `diverged-${index}`), async () => machine.snapshot())
 
-  // `stored.sync` would not call back, because the member has halted.
+  // Sync the files directly: `stored.sync` would not call back, because the member has halted.
   stored.save(Math.max(index, stored.index))
   await promisify(files.sync.bind(files))()
 }
 
 /** Loads the kept state if there is one after the index `loaded`. Returns the index that the machine has then. */
 export async function loadKeptState(directory: string, loaded: Index, install: () => SnapshotSink): Promise<Index> {
+  // Any other file counts as index 0.
   const indexes = (await readdir(directory)).map((name) => Number(/^diverged-(\d+)$/.exec(name)?.[1] ?? 0))
   const index = Math.max(loaded, ...indexes)
   if (index === loaded) return index
 
   const sink = install()
   await readBackup(join(directory, `diverged-${index}`), (bytes) => sink.write(bytes))
+  // `prepare` works in steps, and returns true while more remain.
   while (sink.prepare?.() === true) continue
   sink.finish()
   return index

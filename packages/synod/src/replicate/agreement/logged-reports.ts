@@ -46,10 +46,12 @@ export class LoggedReports {
     const note = this.notes.get(member)?.find((candidate) => candidate.index === index && candidate.sum === sum)
     if (note !== undefined) return { ...report, content: note.content, extra: note.extra }
 
-    // A note is missing if a snapshot has passed over it, or if the report dates from before its member's upgrade.
+    // A note is missing if a snapshot has passed over it, or if the report dates from before its member's upgrade. The
+    // content checksum is then unknown (undefined), unless the member has none to send (null).
     return { ...report, content: this.expectsNoteFrom(member) ? undefined : null }
   }
 
+  /** Whether this member's release sends a `ContentNote` with each digest, for this kind of storage. */
   private expectsNoteFrom(author: NodeId): boolean {
     const { member } = this
     const { storage } = this.machine

@@ -2,6 +2,9 @@ import { expect, test, vi } from 'vitest'
 import { crc32, DiskError, encodeUtf8, Writer, type Ports } from '../../core/index.ts'
 import { OutcomeFile } from './outcome-file.ts'
 
+// Checks how a member loads its record of which commands were applied and rejected. `load` calls back with the reason
+// why the member cannot start, or with undefined if it can.
+
 /** Returns a disk whose outcome file has one record with this text, and a correct checksum. */
 function diskWithRecord(text: string): Pick<Ports['disk'], 'size' | 'read'> {
   const version = 1
@@ -17,6 +20,7 @@ function diskWithRecord(text: string): Pick<Ports['disk'], 'size' | 'read'> {
   }
 }
 
+// The records are incomplete JSON, not an object, and an object with a field of the wrong type.
 test.each(['{"disk":', 'null', '{"through":"9","overruled":0,"overruledAt":0}'])(
   'the record %s counts as damage, although its checksum is right',
   (text) => {
@@ -27,6 +31,7 @@ test.each(['{"disk":', 'null', '{"through":"9","overruled":0,"overruledAt":0}'])
 
     file.load(done)
 
+    // The member starts with a warning, and knows the outcome of no command.
     expect(done).toHaveBeenCalledExactlyOnceWith(undefined)
     expect(warn).toHaveBeenCalledOnce()
     expect(file.through).toBe(0)

@@ -21,7 +21,7 @@ export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly
 /** The first record: the member's disk ID, and the command after which outcomes are known. */
 type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
 type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
-/** The last record. */
+/** The last record. Its fields are those of `OutcomeFile` with the same names. */
 type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
 type FileRecord = HeadRecord | RejectionRecord | ProgressRecord
 
@@ -46,7 +46,7 @@ export class OutcomeFile {
   overruled = 0
   /** The log index at which this member was last overruled, or 0. */
   overruledAt: Index = 0
-  /** The code that has last applied new commands here. Earlier releases do not record it. */
+  /** The checksums of the code that has last applied new commands here. Undefined if the file does not record them. */
   code: CodeSums | undefined
   private readonly rejected = new Map<number, Thrown>()
   /** The disk ID of the member to which the outcomes belong. */
@@ -63,6 +63,7 @@ export class OutcomeFile {
   private isSyncing = false
   /** Whether the directory has been synced since the file was created. */
   private hasDurableName = false
+  /** Set after a failed write or sync. Nothing is written until `maintain` tries again at `nextSync`. */
   private hasFailed = false
   private nextSync: Milliseconds = 0
 
@@ -84,6 +85,7 @@ export class OutcomeFile {
     disk.size(fileName, (size) => (size instanceof DiskError ? loaded(size) : disk.read(fileName, 0, size, loaded)))
   }
 
+  /** Loads the records up to any damage, which only causes a warning. Returns a `Halt` for an unsupported version. */
   private parse(bytes: Uint8Array): Halt | undefined {
     const input = new Reader(bytes)
     try {
@@ -154,6 +156,7 @@ export class OutcomeFile {
 
   /** Sets the outcome of a command, and forgets all later ones: they were computed from another state. */
   set(command: number, outcome: Thrown | 'applied'): void {
+    // The known commands are one range without gaps, so a command outside it begins a new range.
     if (command <= this.after || command > this.through + 1) this.restartAfter(command - 1)
     else if (command <= this.through) this.forget((known) => known >= command)
 
@@ -176,6 +179,7 @@ export class OutcomeFile {
     this.code = code
   }
 
+  /** Sets `overruled` and `overruledAt`. The command 0 clears the mark. */
   markOverruled(command: number, index: Index = this.overruledAt): void {
     this.overruledAt = index
     this.overruled = command
@@ -208,6 +212,7 @@ export class OutcomeFile {
     const { out, end, after, through, overruled, overruledAt } = this
     let checksum = end?.checksum ?? 0
     const add = (record: FileRecord): void => {
+      // Leave space for the checksum, which is filled in below. `out.control` is the writer's buffer.
       const at = out.length
       out.u32(0)
       out.text(JSON.stringify(record))

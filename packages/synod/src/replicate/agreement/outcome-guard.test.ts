@@ -7,9 +7,14 @@ import { OutcomeGuard } from './outcome-guard.ts'
 
 // Checks the guard's file and votes in the cases that a simulated cluster rarely reaches. Each `Process` is one run of
 // member a, with its outcome file in memory. A restart is a new `Process` with the previous one's file.
+//
+// Commands are numbered from 1, and the outcome of an applied one is undefined. `guard.decided(index, author, votes)`
+// delivers a peer's votes, and `guard.applied(index, commands)` says that the entry at `index` is applied, and that the
+// state now has that many commands. The message 'quarantined' stands for a halt that a restart cannot end.
 
 const refusal: Thrown = { type: 'thrown', name: 'RangeError', message: 'no' }
 
+/** A note with votes on these commands. `voters` is the size of the cluster, as the note's author claims it. */
 const votesToReject = (rejected: number[], voters = 3): VotesNote => ({ type: 'votes', voters, rejected, applied: [] })
 const votesToApply = (applied: number[]): VotesNote => ({ type: 'votes', voters: 3, rejected: [], applied })
 
@@ -108,6 +113,7 @@ test('a write that failed for lack of space is repeated', () => {
   full.run(1, refusal)
 
   full.isFull = false
+  // The guard pauses before it repeats a write.
   full.now += 1000
   full.guard.maintain()
 
@@ -126,6 +132,7 @@ test('commands long before the snapshot are forgotten', () => {
   Object.assign(process.member.status, { snapshot: { index: 20_003 } })
   process.guard.maintain()
 
+  // After a restart, neither command throws, so only the file can reject it.
   expect(new Process(process.file).run(1)).toBeUndefined()
   expect(new Process(process.file).run(20_003)).toEqual(refusal)
 })
@@ -214,7 +221,8 @@ function blockedMember() {
   const control = { isSliceOver: false, block: vi.fn<() => () => void>(() => wake) }
   const entry = entryOf({ type: 'open', member: 'b', opening: 1 }, command(1), command(2), command(3))
 
-  expect(machine.applyInSteps(2, entry, undefined, control)).toBe(true)
+  const isUnfinished = machine.applyInSteps(2, entry, undefined, control)
+  expect(isUnfinished).toBe(true)
   expect(control.block.mock.calls).toEqual([['verdict']])
 
   /** Lets time pass, with a changed status of the member. */
@@ -239,6 +247,7 @@ test('only the deciding vote wakes a blocked member, also after the membership h
 
   const isUnfinished = machine.proceed(control)
   expect(isUnfinished).toBe(false)
+  // All three commands are counted, and two of them were applied.
   expect(machine.state.commands).toBe(3)
   expect(machine.state.storage.state).toBe(2)
 })
@@ -258,10 +267,12 @@ test('a verdict against the blocked member wakes it, and it halts', () => {
 test('a peer’s snapshot that replaces the command wakes a blocked member', () => {
   const { process, machine, control, wake, passTime } = blockedMember()
 
+  // This is longer than the five seconds after which the member would otherwise halt.
   passTime(9000, { snapshot: { index: 2 } })
 
   expect(wake).toHaveBeenCalledOnce()
-  expect(machine.proceed(control)).toBe(false)
+  const isUnfinished = machine.proceed(control)
+  expect(isUnfinished).toBe(false)
   expect(process.halted).toBeUndefined()
 })
 
@@ -283,6 +294,7 @@ test('a blocked member halts after five seconds with a leader, and a late verdic
 test('a vote on a command that does not exist yet is discarded', () => {
   const { guard } = new Process()
 
+  // Two votes of three would reject command 5, but b casts its vote when the state has no commands.
   guard.decided(1, 'b', votesToReject([5]))
   guard.applied(1, 0)
   guard.decided(2, 'c', votesToReject([5]))

@@ -65,10 +65,10 @@ export class OutcomeGuard implements Guard {
   private stage: Waiting | { readonly type: 'running' | 'stopped' } = { type: 'running' }
   /** Undefined until the member has read its directory. */
   private openedMember: GuardedMember | undefined
-  /** The end of the log at startup. */
+  /** The last index in the log at startup. A previous run, perhaps with other code, may have applied up to there. */
   private inheritedThrough: Index = 0
   /** The number of the command that has thrown each error. */
-  private readonly numbers = new WeakMap<Thrown, number>()
+  private readonly commandOfError = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
   private readonly unvoted = new Set<number>()
   /** Votes that are decided, and whose entries are not applied yet. */
@@ -76,8 +76,8 @@ export class OutcomeGuard implements Guard {
   /**
    * Number of entries of `upcoming` that are applied by now. A replay may have very many, so they are removed together.
    */
-  private passed = 0
-  /** Snapshots that the engine does not rely on yet. */
+  private appliedUpcoming = 0
+  /** Snapshots that the engine does not rely on yet, so a restart may still replay the commands in them. */
   private snapshots: { readonly index: Index; readonly commands: number }[] = []
   /** Number of commands in the newest snapshot or saved database. A restart cannot change their outcomes. */
   private savedCommands = 0
@@ -151,11 +151,13 @@ export class OutcomeGuard implements Guard {
 
     const { file } = this
     file.belongTo(this.member.diskId ?? '')
+    // The member has restarted after it was overruled on this command, and now follows the verdict.
     if (command === file.overruled) file.markOverruled(0)
 
+    // The outcome recorded before a restart: 'applied', the error that rejected the command, or undefined if none.
     const before = file.get(command)
     const verdict = this.verdicts.get(command)
-    if (this.isOverruled(command)) return stopped
+    if (this.stopIfOverruled(command)) return stopped
     if (typeof before === 'object') return this.noteRejection(command, before)
 
     const thrown = attempt()
@@ -168,6 +170,7 @@ export class OutcomeGuard implements Guard {
       return stopped
     }
 
+    // An entry that is new since startup shows which code is in use. An older one may have met the previous code.
     if (place.index > this.inheritedThrough) file.setCode(this.parts.code)
     else if (thrown !== undefined && (before ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
       this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
@@ -189,6 +192,7 @@ export class OutcomeGuard implements Guard {
     return previous !== undefined && previous !== this.parts.code[version] && !this.isReplaced(index)
   }
 
+  /** Calls `wake` when the wait for a verdict ends, or at once if the member is not waiting. */
   whenDecided(wake: () => void): void {
     if (this.stage.type === 'waiting') this.stage.wake = wake
     else wake()
@@ -213,13 +217,14 @@ export class OutcomeGuard implements Guard {
     return (this.member.status.snapshot?.index ?? 0) >= index
   }
 
+  /** Whether the verdict rejects the command or, while there is no verdict, whether this member has rejected it. */
   isRejected(command: number): boolean {
     this.file.belongTo(this.member.diskId ?? '')
     return (this.verdicts.get(command) ?? this.ownVote(command)) === 'rejected'
   }
 
   private noteRejection(command: number, thrown: Thrown): Thrown {
-    this.numbers.set(thrown, command)
+    this.commandOfError.set(thrown, command)
     this.unvoted.add(command)
     this.parts.votesChanged?.()
     return thrown
@@ -231,18 +236,18 @@ export class OutcomeGuard implements Guard {
     this.appliedIndex = index
 
     for (;;) {
-      const next = this.upcoming[this.passed]
+      const next = this.upcoming[this.appliedUpcoming]
       if (next === undefined || next.index > index) break
 
-      this.passed++
-      if (this.passed === this.upcoming.length) {
+      this.appliedUpcoming++
+      if (this.appliedUpcoming === this.upcoming.length) {
         this.upcoming = []
-        this.passed = 0
+        this.appliedUpcoming = 0
       }
 
       for (const command of [...next.note.rejected, ...next.note.applied]) {
         if (command < 1 || command > commands) this.verdicts.discard(command, next.author)
-        else if (this.isOverruled(command)) return
+        else if (this.stopIfOverruled(command)) return
         else this.unvoted.add(command)
       }
       this.parts.votesChanged?.()
@@ -251,8 +256,11 @@ export class OutcomeGuard implements Guard {
     this.file.write()
   }
 
-  /** Stops the member if its own outcome contradicts the verdict. The next start follows the verdict. */
-  private isOverruled(command: number): boolean {
+  /**
+   * Stops the member if its own outcome contradicts the verdict, and returns whether it did. The next start follows the
+   * verdict.
+   */
+  private stopIfOverruled(command: number): boolean {
     const verdict = this.verdicts.get(command)
     if (verdict === undefined || (this.ownVote(command) ?? verdict) === verdict) return false
 
@@ -280,6 +288,7 @@ export class OutcomeGuard implements Guard {
     this.snapshots.push({ index: this.appliedIndex, commands })
     this.savedCommands = commands
 
+    // The file names the command on which this member was overruled, or 0 if there is none.
     const { overruled } = this.file
     if (overruled === 0 || commands < overruled || this.hasStopped) return
     // At startup it is the member's own snapshot, and later a peer's.
@@ -287,9 +296,12 @@ export class OutcomeGuard implements Guard {
     else this.file.markOverruled(0)
   }
 
-  /** `unknown`: the outcome came with a snapshot, or the votes on it may have, so no verdict can be expected. */
+  /**
+   * Returns the verdict on the command that has thrown this error, or `pending` while the members vote. It is `unknown`
+   * if no verdict can be expected, because the outcome came with a snapshot, or the votes on it may have.
+   */
   verdictOn(thrown: Thrown): Verdict | 'pending' | 'unknown' {
-    const command = this.numbers.get(thrown)
+    const command = this.commandOfError.get(thrown)
     if (command === undefined) return 'unknown'
     return this.verdicts.get(command) ?? (this.file.get(command) === undefined ? 'unknown' : 'pending')
   }

@@ -1,9 +1,15 @@
 import { decodeUtf8, DiskError, encodeUtf8, Malformed, type Halt, type Ports } from '../../core/index.ts'
 
-/** While one of these files exists, the member does not start. It contains the reason, for the operator. */
+/**
+ * The names of the files that record a _verdict_, the finding that this member's data is wrong, by the code of its
+ * halt. While one of them exists, the member does not start. It contains the reason, for the operator.
+ */
 export const verdictFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
 
-/** While a file with one of these names exists, the member runs, but serves no calls. */
+/**
+ * Why a member runs, but serves no calls: it is being repaired from its peers, or its state may be wrong. Each value is
+ * also the name of the file that records it.
+ */
 type Doubt = 'repairing' | 'unconfirmed'
 
 /** While this file exists, the state is a copy of a peer's that no comparison has confirmed. See tally.ts. */
@@ -95,7 +101,7 @@ export class Quarantine {
     this.unmarkCopy()
   }
 
-  /** The reason for the file may come back while it is being removed. */
+  /** Removes a marker file. The removal is asynchronous, so the file is created again if it is needed by then. */
   private remove(name: string, isNeededAgain: () => boolean): void {
     if (this.removing.has(name)) return
     this.removing.add(name)
@@ -107,7 +113,10 @@ export class Quarantine {
     })
   }
 
-  /** A halted member gets no callbacks, so both syncs begin at once. Closing the disk waits for them. */
+  /**
+   * Writes a marker file. A halted member gets no callbacks, so the directory's sync cannot wait for the file's, and
+   * both begin at once. Closing the disk waits for them.
+   */
   private create(name: string, text: string): void {
     const { disk } = this.ports
     const done = (error: DiskError | undefined): void => this.logFailure(name, error)
@@ -121,7 +130,7 @@ export class Quarantine {
   }
 }
 
-/** The file counts even if a full disk or a power loss has left it incomplete. */
+/** Returns the text of a verdict file, or '' if it is unreadable, for example after a full disk or a power loss. */
 function reasonIn(bytes: Uint8Array | DiskError): string {
   try {
     return bytes instanceof DiskError ? '' : decodeUtf8(bytes).trim()

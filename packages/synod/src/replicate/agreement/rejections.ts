@@ -48,12 +48,16 @@ export class Rejections {
     return verdict === 'rejected' || (this.hasOldVoter && verdict !== 'applied' && member.refusal === undefined)
   }
 
-  /** Earlier releases do not vote, so a majority might never form during an upgrade. */
+  /**
+   * Whether a voter runs a release without the feature `notes`. It never votes on commands, so a majority might not
+   * form, and `isFinal` then goes by this member's own outcome.
+   */
   private get hasOldVoter(): boolean {
     const { membership } = this.parts.member.status
     return membersWithout('notes', membership).some((member) => membership.voters.includes(member))
   }
 
+  /** Puts the guard's votes into the log, one note at a time, until it has no more. */
   private async sendVotes(): Promise<void> {
     const { member, guard } = this.parts
     if (this.isSending) return

@@ -18,10 +18,10 @@ type Member = Awaited<ReturnType<typeof memberIn>>
 
 const responseTimeoutMs = 5000
 
-/** The state, and what was derived from it. The journal, with its votes and entries, stays. */
-const moved = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconfirmed$)/
-/** With copies of these, `backupFromDirectory` can read the moved files. */
-const copied = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|diverged|damaged)$)/
+/** The files that a repair moves away: the state, and what was derived from it. The journal stays. */
+const movedFiles = /^(?:snapshot-|increment-|state\.sqlite|diverged-|outcomes$|unconfirmed$)/
+/** The files that stay, and are also copied, because `backupFromDirectory` needs them to read the moved ones. */
+const copiedFiles = /^(?:journal-|kind-|(?:identity|peers|openings|watermarks|diverged|damaged)$)/
 
 /**
  * Implements `repairFromPeers`. It moves a stopped member's state to a subdirectory, and leaves the marker `repairing`,
@@ -64,7 +64,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
   }
 }
 
-/** A member under repair does not vote, so without a quorum of the others its repair could never end. */
+/** Throws unless a quorum of the other voters runs. A member under repair does not vote, so it could never finish. */
 async function checkQuorum(
   { self, cluster, protocol: engine }: Member,
   urls: Readonly<Record<string, string>>,
@@ -82,6 +82,7 @@ async function checkQuorum(
   const running = responses.flatMap(({ name, response }) =>
     isError(response) || response.cluster !== cluster ? [] : { name, ...response },
   )
+  // The member that has decided the most entries knows the newest membership.
   const mostRecent = running.toSorted((a, b) => b.decided - a.decided)[0]
   const voters = mostRecent?.membership.voters.map(nameIn) ?? []
   const runningVoters = running.filter(({ name }) => voters.includes(name))
@@ -108,11 +109,12 @@ async function setAside(data: string): Promise<string> {
   await mkdir(partial, { recursive: true, mode: 0o700 })
   syncDirectory(data)
 
-  for (const name of names.filter((file) => copied.test(file))) await copyDurably(join(data, name), join(partial, name))
+  for (const name of names.filter((file) => copiedFiles.test(file)))
+    await copyDurably(join(data, name), join(partial, name))
 
   // A start after an interrupted call may have created an empty database, which must not replace the kept one.
   const kept = await readdir(partial)
-  for (const name of names.filter((file) => moved.test(file)))
+  for (const name of names.filter((file) => movedFiles.test(file)))
     await (kept.includes(name) ? rm(join(data, name)) : rename(join(data, name), join(partial, name)))
 
   syncDirectory(partial)

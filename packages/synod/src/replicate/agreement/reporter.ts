@@ -44,7 +44,10 @@ export class Reporter {
     parts.signals.applied.on(() => this.schedule())
   }
 
-  /** A member that is starting must first check its replay, and only then asks for a comparison. */
+  /**
+   * Whether the digest is computed at full speed. That is so if the member that has asked for it serves no calls, or if
+   * this one serves none: when it starts, it must finish the digests of its replay before it asks for a comparison.
+   */
   private get isUrgent(): boolean {
     const { machine, state } = this.parts
     return machine.digests.isUrgent || (machine.digests.isComputing && !state.allows.calls)
@@ -70,6 +73,7 @@ export class Reporter {
     this.computed.emit()
   }
 
+  /** Returns the digest if these steps complete it. Halts the member if the state cannot be read. */
   private takeSteps(steps: number): CountedDigest | undefined {
     const { member, machine, quarantine } = this.parts
     try {
@@ -99,6 +103,7 @@ export class Reporter {
     if (!isLogged) this.lost.emit()
   }
 
+  /** Puts the report into the log. Returns false if it may not have got there. */
   private async submit({ index, sum, length, content, extra, isCopy, isDisputed }: ComputedReport): Promise<boolean> {
     const { member, machine } = this.parts
     const digest = { member: member.self, index, sum, length }

@@ -36,6 +36,8 @@ test('pitfall G9: the first difference from the majority is found, and none betw
   expect(differenceAt('d', reportsOf(1, 1, 1, 2))).toBe('outvoted')
 })
 
+// Member c's snapshot has another checksum than those of a and b. The rows give the checksums of their contents: null
+// if the state has none, and undefined if it is not known.
 test.each([
   { others: 5, own: 5, differs: false },
   { others: undefined, own: 5, differs: false },
@@ -55,6 +57,7 @@ test('a copy does not help to outvote a member', () => {
   expect(differenceAt('b', reportsOf(1, 2, copy), 2)).toBeUndefined()
 })
 
+// The findings are those of member a, whose report comes first.
 test.each<[string, Report[], Finding]>([
   ['a peer agrees', reportsOf(1, 1), 'confirmed'],
   ['a peer agrees, and the other differs', reportsOf(1, 1, 2), 'confirmed'],
@@ -72,5 +75,7 @@ test.each<[string, Report[], Finding]>([
 ])('what a member finds if %s', (_, reports, finding) => {
   const own = { ...(reports[0] as Report), content: null, length: 1 }
 
-  expect(findingOf(tallyOf(reports, 'a', own, voters), 0)).toBe(finding)
+  const faultyMax = 0
+
+  expect(findingOf(tallyOf(reports, 'a', own, voters), faultyMax)).toBe(finding)
 })

@@ -9,12 +9,16 @@
 import type { Index, NodeId } from '../../core/index.ts'
 import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
 
-/** `content` is null if a state has no content checksum, and undefined if it has one that is not known here. */
+/**
+ * One member's digest, as it is in the log. Besides the checksum of its snapshot, a state may have one of its
+ * `content`. That field is null if the state has none, and undefined if it has one that is not known here.
+ */
 export interface Report extends Sums {
   readonly member: NodeId
   readonly index: Index
-  /** See `DigestDetails`. */
+  /** Whether the member's state is a copy that no comparison has confirmed. */
   readonly isCopy: boolean
+  /** Whether the member has found that a peer differs from it, and no majority has confirmed it since. */
   readonly isDisputed: boolean
 }
 
@@ -47,8 +51,9 @@ export function findDifference(
 
   for (const index of new Set(reports.map((report) => report.index))) {
     const reported = reports.filter((report) => report.index === index)
-    const isFresh = own?.index === index
-    const mine = isFresh ? { content: null, ...own } : reported.find(({ member }) => member === self)
+    // A digest that this process has computed takes precedence over its report, which may be from before a restart.
+    const hasComputed = own?.index === index
+    const mine = hasComputed ? { content: null, ...own } : reported.find(({ member }) => member === self)
     if (mine === undefined) continue
 
     const votes = reported.filter(({ member }) => voters.includes(member))
@@ -58,7 +63,7 @@ export function findDifference(
 
     const mayAgree = votes.some((report) => isMajority(votes.filter((other) => !isDifferent(report, other))))
     const haveAllVoted = voters.length > 0 && votes.length === voters.length
-    if (isFresh && haveAllVoted && !mayAgree) return { type: 'split', index }
+    if (hasComputed && haveAllVoted && !mayAgree) return { type: 'split', index }
   }
   return undefined
 }
@@ -73,6 +78,7 @@ export function hasAgreedMajority(reports: readonly Report[], voters: readonly N
 
 /** How the reports for one index relate to this member's own digest. */
 export interface Tally {
+  /** The number of voters. */
   readonly voters: number
   /** The voters with the same state, including this member if it votes. */
   readonly same: readonly Pick<Report, 'isCopy' | 'isDisputed'>[]
@@ -105,12 +111,13 @@ function relationOf(a: Sums, b: Sums): Tally['logged'] {
  */
 export type Finding = 'confirmed' | 'likely' | 'disputed' | 'open'
 
-/** `faultyMax` is the number of voters that may be Byzantine. */
+/** `faultyMax` is the number of voters that may be Byzantine, so that many objections prove nothing. */
 export function findingOf({ voters, same, different }: Tally, faultyMax: number): Finding {
   const originals = same.filter(({ isCopy }) => !isCopy)
   if (2 * originals.length > voters) return 'confirmed'
   if (different.length > faultyMax) return 'disputed'
   if (2 * same.length <= voters) return 'open'
+  // The majority rests on a copy, which is enough once every voter has reported.
   if (same.length + different.length === voters) return 'confirmed'
 
   // The voter that has disputed this state may be the one that is silent now.

@@ -14,6 +14,7 @@ interface Tally {
  * says so, and applied once that has become impossible. Only a member's first vote counts, and a verdict is final.
  */
 export class Verdicts {
+  /** By the command's number: the votes so far, which the verdict (a string) replaces once it is final. */
   private readonly commands = new Map<number, Tally | Verdict>()
   private readonly trustedVoters: (() => readonly NodeId[]) | undefined
 
@@ -41,15 +42,18 @@ export class Verdicts {
     tally.voters = Math.max(tally.voters, voters)
 
     const equal = [...tally.votes.values()].filter((other) => other === vote).length
+    // A rejection needs more than half of the voters, so exactly half is enough to rule it out.
     const isFinal = vote === 'rejected' ? 2 * equal > tally.voters : 2 * equal >= tally.voters
     this.commands.set(command, isFinal ? vote : tally)
   }
 
+  /** Returns undefined while there is no verdict. */
   get(command: number): Verdict | undefined {
     const known = this.commands.get(command)
     return typeof known === 'string' ? known : undefined
   }
 
+  /** Whether any command has votes, but no verdict yet. */
   get hasOpen(): boolean {
     return [...this.commands.values()].some((known) => typeof known !== 'string')
   }

@@ -10,6 +10,7 @@ wrapPlatform(nodeModules())
 const inputs = { command: 7, time: 1000, seed: 'seed' }
 
 test('random bytes are SHA-256 of the seed in counter mode', () => {
+  // Each block hashes the seed, the command's number and a counter. 40 bytes take two blocks of 32.
   const blocks = [0, 1].map((count) => createHash('sha256').update(`seed 7 bytes ${count}`).digest())
 
   expect(withInputs(inputs, () => randomBytes(40))).toEqual(Buffer.concat(blocks).subarray(0, 40))
@@ -38,6 +39,7 @@ test('dates keep their type, and a loop that waits for the clock ends', () => {
 
   const seen = withInputs(inputs, () => {
     const start = new Date()
+    // The command's time begins at 1000, and creeps forward if it is read very often.
     while (Date.now() < 1003) continue
     return [start, new Date(9), outside instanceof Date, outside.constructor === Date]
   })
@@ -54,6 +56,7 @@ test('the originals are back after a command that throws', () => {
 })
 
 test('a library’s pool, and a command without a seed, get real random bytes', () => {
+  // A request to fill a buffer this large is taken for a library that fills its pool, which outlives the command.
   const pool = (): unknown => withInputs(inputs, () => randomFillSync(new Uint8Array(16 * 5)))
   const unseeded = (): unknown => withInputs({ ...inputs, seed: undefined }, () => randomUUID())
 

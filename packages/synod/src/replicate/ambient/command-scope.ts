@@ -11,7 +11,7 @@ import { Draws } from './draws.ts'
 /** The values of the running command. */
 let current: Draws | undefined
 let areInstalled = false
-/** A test's fake timers may replace the originals at any time. */
+/** Rebuilt whenever the originals have changed, since a test's fake timers may replace those at any time. */
 let standIns = standInsFor(Date, Math.random)
 /** With `--frozen-intrinsics` nothing can be replaced, so only the comparison of states can catch their use. */
 const isFrozen = Object.isFrozen(Math)
@@ -36,7 +36,8 @@ export function withInputs(inputs: CommandInputs, change: () => unknown): unknow
   if (isFrozen) return change()
   if (!areInstalled) return withStandIns(() => withInputs(inputs, change))
 
-  // The previous command may have replaced them, and members differ in which commands share a step.
+  // The previous command may itself have replaced the stand-ins. That must not affect this one, because members differ
+  // in which commands they apply within one `withStandIns`.
   if (globalThis.Date !== standIns.date || Math.random !== standIns.random) install()
 
   current = new Draws(inputs)
@@ -47,7 +48,10 @@ export function withInputs(inputs: CommandInputs, change: () => unknown): unknow
   }
 }
 
-/** Replacing the originals costs more than a small command, so it is done once for all commands in `work`. */
+/**
+ * Runs `work` with the stand-ins installed, and then restores the originals. That costs more than a small command, so
+ * it is done once for all commands in `work`.
+ */
 export function withStandIns<Result>(work: () => Result): Result {
   if (isFrozen || areInstalled) return work()
 
@@ -96,6 +100,7 @@ function standInsFor(realDate: DateConstructor, realRandom: () => number): Stand
   const now = (): number => commandTime() ?? realDate.now()
   const date: DateConstructor = new Proxy(realDate, {
     get: (target, name): unknown => (name === 'now' ? now : Reflect.get(target, name)),
+    // `Date()` without `new` returns the time as a string.
     apply: () => new realDate(now()).toString(),
     construct: (target, values, subclass) =>
       Reflect.construct(target, values.length === 0 ? [now()] : values, subclass === date ? target : subclass) as Date,

@@ -21,10 +21,12 @@ export class Draws {
     this.inputs = inputs
   }
 
+  /** Whether the command has read the clock or drawn a random value. */
   get isUsed(): boolean {
     return this.readings > 0 || this.blocks !== undefined
   }
 
+  /** Returns undefined if the command has no time, in which case the real clock applies. */
   now(): number | undefined {
     const { time } = this.inputs
     return time === undefined ? undefined : time + Math.floor(this.readings++ / readingsPerMs)
@@ -34,13 +36,15 @@ export class Draws {
   number(): number {
     if (this.numbers === undefined) {
       const [x = 0, y = 0, z = 0, w = 0] = this.block('number')
+      // The generator's state must not be all zeros.
       this.numbers = { x, y, z, w: w | 1 }
     }
 
+    // Each call of `random` gives 32 bits. The first supplies the upper 21 of the 53, and the second the rest.
     return (Math.floor(random(this.numbers) * 2 ** 21) + random(this.numbers)) / 2 ** 21
   }
 
-  /** These bytes cannot be predicted without the seed, and do not reveal it. */
+  /** Fills `bytes` from the named sequence, and returns them. They do not reveal the seed, and depend on it. */
   fill(sequence: string, bytes: Uint8Array): Uint8Array {
     for (let at = 0; at < bytes.length; at += sha256Bytes) {
       // Copy the block's words, each with its highest byte first.

@@ -1,7 +1,8 @@
 /**
  * Makes the random functions of `crypto`, and `Temporal.Now`, return the same values on every member while `apply` runs.
- * Updating the named imports of a built-in module is slow, so these wrappers stay. Each calls the original, which checks
- * the arguments, and replaces its result only inside a command.
+ * Unlike the replacements for `Date` and `Math.random`, these wrappers stay installed, because updating the named
+ * imports of a built-in module is slow. Each calls the original, which checks the arguments, and replaces its result
+ * only inside a command.
  *
  * @module
  */
@@ -35,6 +36,7 @@ export function wrapPlatform(node: NodeModules | undefined): void {
   wrapRandom(web, 'getRandomValues', fillUnlessPool)
   wrapTemporal()
 
+  // The rest is only for Node.js, and is skipped if an earlier member of this process has done it.
   if (node === undefined || wrappers.has(Reflect.get(node.crypto, 'randomUUID') as object)) return
   wrapRandom(node.crypto, 'randomUUID', (draws) => uuid(draws, 4))
   wrapRandom(node.crypto, 'randomUUIDv7', (draws) => uuid(draws, 7))
@@ -65,10 +67,11 @@ function wrap(owner: object, name: string, replace: (result: never, values: neve
   Reflect.set(owner, name, wrapper)
 }
 
+/** Wraps a random function, so that inside a command `draw` computes its result from the command's seed. */
 function wrapRandom(owner: object, name: string, draw: (draws: Draws, result: never, values: never) => unknown): void {
   wrap(owner, name, (result, values) => {
     const draws = commandDraws()
-    // With a callback, the result comes after the command.
+    // A call with a callback returns undefined. Its value arrives after the command has ended, and stays random.
     return draws === undefined || result === undefined ? result : draw(draws, result, values)
   })
 }
@@ -87,6 +90,7 @@ function uuid(draws: Draws, version: 4 | 7): string {
 
 /** Replaces `randomInt`. Its range has at most 48 bits, so reducing 128 bits leaves no measurable bias. */
 function integer(draws: Draws, _result: number, [first, second]: readonly [number, number?]): number {
+  // The arguments are `(max)` or `(min, max)`.
   const [min, max] = second === undefined ? [0, first] : [first, second]
   const drawn = draws.fill('integer', new Uint8Array(16)).reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n)
   return min + Number(drawn % BigInt(max - min))

@@ -26,8 +26,8 @@ const memberFile =
 
 /**
  * Writes a backup in a new directory beside `file`, and replaces `file` only once it is complete and durable. `open` may
- * keep its own files in that directory, which is removed in any case. If `approve` throws, the backup is discarded.
- * The main thread never waits for that directory, whose mount may hang.
+ * keep its own files in that directory, which is removed in any case. `approve` is called once the backup is written,
+ * and discards it by throwing. All access to the directory is asynchronous, because its mount may hang.
  */
 export async function writeBackup(
   file: string,
@@ -96,8 +96,10 @@ async function writeSource(source: SnapshotSource, directory: string, signal: Ab
     writer.head(noPosition)
     await writeFile(file, frames.splice(0))
 
+    // Each chunk is written before the next is requested, so the source may reuse its buffer.
+    const isBorrowed = true
     let synced = 0
-    for (let chunk = source.next(true); chunk !== undefined; chunk = source.next(true)) {
+    for (let chunk = source.next(isBorrowed); chunk !== undefined; chunk = source.next(isBorrowed)) {
       writer.piece(chunk)
       // After an empty chunk there is nothing to write, so pause before asking the source again.
       await (chunk.length === 0 ? sleep(1) : writeFile(file, frames.splice(0)))
@@ -143,13 +145,17 @@ export async function readBackup(file: string, chunk: (bytes: Uint8Array) => voi
   return digest.finish()
 }
 
+/** Returns advice if the file is a SQLite database instead of a backup. */
 async function hintFor(file: string): Promise<string | undefined> {
   const magic = 'SQLite format 3'
   const start = await text(createReadStream(file, { end: magic.length - 1 }))
   return start === magic ? 'it is a SQLite database, which `backupFromDatabase` converts to a backup' : undefined
 }
 
-/** A sink runs in callbacks of the file system, where an error from the user's `restore` would end the process. */
+/**
+ * Wraps a sink, so that its errors are deferred and get the message from `explain`. A sink runs in callbacks of the
+ * file system, where an error from the user's `restore` would end the process.
+ */
 export function reportingErrors(sink: SnapshotSink, explain: (error: unknown) => string): SnapshotSink {
   return deferringErrors(sink, (step) => {
     try {

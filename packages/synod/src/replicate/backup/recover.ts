@@ -41,11 +41,12 @@ export interface DirectoryBackup {
 
 type Member = Identity & { readonly protocol: EngineName }
 
-/** These files are read where they are. All others may be the machine's, which writes to them. */
+/** The files that a recovery only reads. All others are copied first, since they may be the machine's, which writes. */
 const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
 /** The replay yields to the event loop after this long. */
 const sliceMs = 15
+/** Runs a callback at once, since there is no running member to enter. */
 const enter = (call: () => void): void => call()
 
 /**
@@ -71,7 +72,7 @@ export async function recover<State, Command, Result, Piece, Effect>(
       try {
         recovery = new Recovery(options.data, copy, disk, member, code)
         result = await recovery.rebuild(options.skipDamaged ?? false)
-        // SQLite may be unable to compact a damaged database.
+        // With a scratch directory, a database is compacted first. SQLite may be unable to compact a damaged one.
         const source = recovery.machine.backup(options.skipDamaged === true ? undefined : scratch)
         return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
       } catch (error) {
@@ -98,11 +99,14 @@ export async function memberIn(data: string): Promise<Member> {
   return { ...identity, protocol: identity.protocol }
 }
 
-/** `except` may be inside `from`, if the backup is. */
+/**
+ * Copies a directory, except for the files that are read in place, and the scratch directory `except` if it is inside.
+ */
 async function copyFiles(from: string, to: string, except: string): Promise<void> {
   await mkdir(to)
   for (const entry of await readdir(from, { withFileTypes: true })) {
-    const [source, target] = [resolve(from, entry.name), join(to, entry.name)]
+    const source = resolve(from, entry.name)
+    const target = join(to, entry.name)
     if (readInPlace.test(entry.name) || source === except) continue
     await (entry.isDirectory() ? copyFiles(source, target, except) : copyFile(source, target))
   }
@@ -147,6 +151,7 @@ class Recovery {
     }
   }
 
+  /** Loads the snapshot, or the state that the member kept when it diverged, and replays the rest of the log. */
   async rebuild(skipDamaged: boolean): Promise<DirectoryBackup> {
     const { data, guard, machine } = this
     wrapPlatform({ crypto, syncBuiltinESMExports })
@@ -170,6 +175,7 @@ class Recovery {
     return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
   }
 
+  /** Throws if the machine or the guard has halted. */
   private checkRunning(): void {
     const { data, halted } = this
     if (halted !== undefined) throw new Error(`${data} cannot be recovered: ${halted.message}`, { cause: halted.cause })
@@ -211,11 +217,12 @@ class Recovery {
     }
 
     let pauseAt = 0
+    // This tells the machine when to pause within an entry.
     const control = {
       get isSliceOver() {
         return performance.now() >= pauseAt
       },
-      // The loop below continues in each tick, so it needs no wake-up.
+      // `block` returns the function that ends a wait. The loop below continues in each tick, so that need do nothing.
       block: () => () => undefined,
     }
 

@@ -27,6 +27,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
   if (options.join === true)
     throw new TypeError('join: a joining member gets its data from its peers, not from a backup')
 
+  // The first pass only verifies the file, and computes its digest.
   const digest = await readBackup(file, () => undefined)
   const initial = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
   // Members of the old cluster, and members that were restored from another backup, are refused as peers.
@@ -37,9 +38,11 @@ export async function restore<State, Command, Result, Piece, Effect>(
   await inEmptyDirectory(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
+    // Leave the marker with which the cluster notices the restore, and skips effect IDs that may have been used.
     check(disk.write(restoredMarker, 0, new Uint8Array()))
     check(await new Promise<DiskError | undefined>((done) => disk.sync(restoredMarker, done)))
 
+    // Copy the backup into a snapshot file.
     const writer = new SnapshotWriter(disk, snapshotName(beginning.snapshot), nativeChecksum)
     let failure = writer.head(beginning.snapshot)
     const copied = await readBackup(file, (chunk) => void (failure ??= writer.piece(chunk)))
@@ -47,6 +50,7 @@ export async function restore<State, Command, Result, Piece, Effect>(
     check(failure ?? writer.end())
     check(await new Promise<DiskError | undefined>((done) => disk.sync(writer.name, done)))
 
+    // Write the member's identity, and a journal that begins after the snapshot.
     const identity = { cluster, self: node, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
     const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
     const member = { ...beginning, ...journal, disk, checksum: nativeChecksum, identity }
@@ -68,6 +72,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
     machine = new ReplicatedMachine({ code, options, halt, enter: (call) => call() })
     const sink = reportingErrors(machine.install(), explain)
     await readBackup(file, (bytes) => sink.write(bytes))
+    // `prepare` works in steps, and returns true while more remain.
     while (sink.prepare?.() === true) await sleep(0)
     sink.finish()
 
@@ -81,7 +86,7 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
   }
 }
 
-/** Leaves the directory empty again if `write` fails. */
+/** Locks the directory, and calls `write` if it is empty. Leaves it empty again if `write` fails. */
 async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Promise<void>): Promise<void> {
   createDirectory(directory)
   const lock = await lockDirectory(directory)

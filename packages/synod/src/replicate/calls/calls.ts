@@ -9,6 +9,7 @@ import { refusePromise } from './selections.ts'
 import type { ProposalOptions } from './proposer.ts'
 import { validated } from './validation.ts'
 
+/** One method for each declaration. Its input is optional if the declared input may be undefined. */
 type Methods<Declared, Options> = {
   readonly [Name in keyof Declared]: Declared[Name] extends CallTypes
     ? undefined extends Declared[Name]['input']
@@ -32,7 +33,7 @@ type UntilVersion = (allows: (version: number) => boolean) => Promise<void>
 
 /** Called when a command is ready to be proposed. It is held back until the returned promise, if any, resolves. */
 export type Admit = () => Promise<void> | undefined
-/** Called instead of a query at the moment when that may read the state. Its result replaces the query's. */
+/** Wraps a query. It is called when the query may read the state, and may call `run`. Its result is the caller's. */
 export type QueryStep = (run: () => unknown) => unknown
 
 interface CallTarget {
@@ -85,13 +86,13 @@ export class Calls {
     admit?: Admit,
   ): Promise<unknown> {
     const needsUnvalidated = options?.key !== undefined || this.execution.isOnLeader
-    const proposal = needsUnvalidated ? withUnvalidated(options, name, input) : options
+    const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
     const prepared = this.prepare(name, input, caller)
     const command = isInstance(prepared, Promise) ? await unlessAborted(prepared, options?.signal) : prepared
 
     const turn = admit?.()
     if (turn !== undefined) await turn
-    return this.target.propose(command, proposal)
+    return this.target.propose(command, proposalOptions)
   }
 
   /** Returns the command to propose. Throws `Rejected`. */
@@ -146,8 +147,8 @@ export class Calls {
 }
 
 /**
- * A key identifies the input before validation, since a schema may add other defaults to a repeated call. The leader needs
- * that input too, for its own schema.
+ * Adds the command to the options as it was before validation, encoded. An idempotency key is bound to that form, since
+ * a schema may add other defaults to a repeated call. A leader that runs the command needs it too, for its own schema.
  */
 function withUnvalidated(options: CommandOptions = {}, name: string, input: unknown): CommandOptions & ProposalOptions {
   const command = input === undefined ? [name] : [name, input]

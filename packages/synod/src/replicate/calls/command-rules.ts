@@ -10,20 +10,23 @@ const amongDialects: CommandRules = { isStrict: true, isAmongDialects: true }
 /** For a cluster with a member that does not know strict commands. */
 const lenient: CommandRules = { isStrict: false, isAmongDialects: false }
 
+/** `outdated` is a member whose build does not know strict commands, if there is one. */
 const peersOf = perMembership((membership) => ({
   isAmongDialects: hasDialects(membership),
   outdated: membersWithout('strict', membership).at(0),
 }))
 
 /**
- * Chooses the rules of a command, given as a result of `encodeValue`. It is strict, unless a member runs a build without
- * strict commands. Throws `Rejected` if a member could not read it.
+ * Chooses the rules that the `Proposer` sends along with an encoded command, so that all members apply it alike. The
+ * command is _strict_ (see `CommandRules`), unless a member is outdated: its build does not know strict commands.
+ * Throws `Rejected` if that member could not read the command, because it has more than JSON values.
  */
 export function commandRulesFor(text: string, membership: Membership, version: number): CommandRules {
   const { isAmongDialects, outdated } = peersOf(membership)
   if (isAmongDialects) return amongDialects
 
-  // No such build can run a version, so a member that claims to be one has halted or is Byzantine.
+  // An outdated build supports only version 0 of a machine. At any later version, a member that claims to be outdated
+  // has halted or is Byzantine, and is ignored.
   if (outdated === undefined || version > 0) return usualCommandRules
   if (!isRichText(text)) return lenient
 

@@ -5,16 +5,21 @@ const mebibyte = 1024 * 1024
 /** Holds 14 MiB of binary data in base64. */
 export const largeCommandBytes: number = 19 * mebibyte
 
-/** The member's limit, which leaves space for an operation's other fields. PBFT cannot carry more than the default. */
+/**
+ * Returns the limit for one operation in the log: a large command, and a mebibyte for the operation's other fields.
+ * PBFT cannot carry more than the default.
+ */
 export function operationBytesFor(isByzantine: boolean): number {
   return isByzantine ? defaultOperationBytes : largeCommandBytes + mebibyte
 }
 
-/** Throws `Rejected` if an encoded command is too large. Earlier releases and PBFT do not allow large ones. */
+/**
+ * Throws `Rejected` if an encoded command is too large. `allowsLarge` is false with PBFT and at a low cluster level.
+ */
 export function checkCommandSize(text: string, allowsLarge: boolean): void {
   const limit = allowsLarge ? largeCommandBytes : defaultOperationBytes
 
-  // A UTF-16 code unit takes at most three bytes.
+  // Most commands need not be converted to be measured, since a UTF-16 code unit takes at most three bytes in UTF-8.
   if (3 * text.length <= limit) return
 
   const bytes = encodeUtf8(text).length

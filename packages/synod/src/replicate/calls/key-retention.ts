@@ -58,6 +58,7 @@ export class KeyRetention {
     const { member, clock } = this.parts
     if (this.isProposing || this.wanted() === undefined) return
 
+    // If `clock.read` returns false, the clock is being checked, and `clockChecked` brings us back here.
     if (member.now() < this.nextAttempt) this.alarm.at(this.nextAttempt)
     else if (clock.read()) void this.propose()
   }
@@ -66,7 +67,7 @@ export class KeyRetention {
     const { member, clock } = this.parts
     this.isProposing = true
 
-    // A member that lags may not know that another one has raised its setting.
+    // Catch up with a linearizable read first. A member that lags may not know that another one has raised its setting.
     const read = await member.read(() => undefined)
     const retention = this.wanted()
     if (!isError(read) && retention !== undefined && clock.read())

@@ -31,6 +31,7 @@ export function overloaded(): Rejected {
   })
 }
 
+/** The command's result is lost. `outcome` is undefined if its session has expired. */
 export function forgotten(outcome: Outcome | undefined): Unknown {
   const message =
     outcome === undefined
@@ -39,6 +40,7 @@ export function forgotten(outcome: Outcome | undefined): Unknown {
   return new Unknown(message, { code: 'forgotten' })
 }
 
+/** `apply` has thrown here, but the members' vote on the command has not ended in time. */
 export function unconfirmed({ message }: Thrown): Unknown {
   return new Unknown(
     `\`apply\` threw an error on this member, but a majority has not confirmed the rejection: ${message}`,

@@ -3,7 +3,7 @@ import type { ClientCall } from '../../machine/index.ts'
 import { abortedBefore, abortedMeanwhile } from '../abort.ts'
 import type { CallStats } from '../monitoring/call-stats.ts'
 
-/** One call of `propose`: its command, and the promise that its caller waits for. */
+/** One call of `Proposer.propose`, through all its attempts: its command, and the promise that its caller waits for. */
 export class Proposal implements Caller {
   /** The encoded command. */
   readonly text: string
@@ -17,7 +17,7 @@ export class Proposal implements Caller {
   client: ClientCall | undefined
   /** The client in another process that waits for the result. */
   remote: Caller | undefined
-  /** Set once the member has the command. */
+  /** The command with its sequence number, once it has left the proposer's queue. */
   sentAs: { readonly mayBeApplied: boolean } | undefined
   /** Whether the caller has its response. */
   isSettled = false
@@ -50,7 +50,7 @@ export class Proposal implements Caller {
     return this.isSettled || this.remote?.cancelled === true
   }
 
-  /** A remote caller has its own timeout, and sends the command again if this member's is shorter. */
+  /** For a remote caller, its own timeout counts, because it sends the command again if this member's ends first. */
   get timeLeft(): number | undefined {
     return this.remote === undefined ? this.until - this.now() : this.remote.timeLeft
   }
@@ -61,7 +61,7 @@ export class Proposal implements Caller {
     else signal.addEventListener('abort', this)
   }
 
-  /** Called by the signal. */
+  /** Called when the signal is aborted. The proposal is its own event listener, which saves a closure. */
   handleEvent(): void {
     const { signal } = this
     if (signal === undefined) return

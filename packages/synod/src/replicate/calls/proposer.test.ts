@@ -12,15 +12,17 @@ import { Proposer } from './proposer.ts'
 // responds to each operation with the next item of a script.
 
 const opened = (session: number): Applied => ({ outcome: undefined, session })
-const expired: Applied = opened(1)
+/** A command that is applied without an outcome has found its session expired. */
+const expired: Applied = { outcome: undefined, session: 1 }
 const answered = (answer: unknown): Applied => ({ outcome: { type: 'answer', answer }, session: 1 })
 const timeout = new Unknown('no answer in time', { code: 'timeout' })
 const noLeader = new Rejected('no leader', { code: 'no-leader' })
 const stopping = new Rejected('the member is stopping', { code: 'stopping' })
 
+/** How often the member was started. It is 0 until the member has read its directory. */
 const incarnation = vi.fn<() => number>(() => 1)
 
-/** Member b runs a build that cannot read rich values. */
+/** Member b has published no features, like a build that cannot read values beyond JSON, such as a BigInt. */
 const membership = simpleMembership(['a', 'b'], { b: writeContact({ disk: '5f' }) })
 
 /** The first operation opens a session. The clock advances by 1 with each operation, and a command times out after 10. */
@@ -37,6 +39,7 @@ function scriptedProposer(...responses: (Applied | Failure)[]): {
     void submit(operation).then((response) =>
       response instanceof Error ? context.failed(response) : context.applied(response.outcome, response.session),
     )
+    // The size of the operation, in bytes.
     return 1
   }
 
@@ -112,6 +115,7 @@ test('a command is retried until the timeout while there is no leader', async ()
 
   await expect(proposer.propose('x')).rejects.toBe(noLeader)
 
+  // Each attempt takes one of the timeout's 10 units of time, so the script's 20 responses are not used up.
   expect(submitted.length).toBeLessThan(15)
 })
 

@@ -37,7 +37,7 @@ interface ProposerParts {
 export interface ProposalOptions {
   readonly signal?: AbortSignal | undefined
   readonly key?: string | undefined
-  /** See `SentCommand`. A repeated `key` must match it, or else the command. */
+  /** The encoded command before validation. If it is given, a repeated `key` must match it instead of the command. */
   readonly unvalidated?: string
   readonly client?: ClientCall | undefined
   /** The client in another process that waits for the result. */
@@ -100,6 +100,7 @@ class Numbered implements SentCommand {
     this.proposer.applied(this, outcome)
   }
 
+  /** Only reads are notified of this. */
   readable(): void {}
 
   failed(failure: Failure): void {
@@ -131,11 +132,13 @@ export class Proposer {
   private bytesInFlight = 0
   private session: Session | undefined
   private isOpening = false
-  /** The callers of one step get their results together, so the clock is read once for all of them. */
+  /**
+   * When the current batch of commands was applied. Their callers share this reading of the clock, for the statistics.
+   */
   private appliedAt: number | undefined
   /** Why the last attempt to open a session has failed. */
   private openFailure: Rejected | undefined
-  /** Whether a command has had a key, which needs the time even at version 0. */
+  /** Whether a command has had an idempotency key. Keys expire, so they need the time even if the machine has none. */
   private hasKeys = false
 
   constructor(parts: ProposerParts) {
@@ -214,7 +217,9 @@ export class Proposer {
     this.alarm.at(this.unsent.first?.until ?? Infinity)
   }
 
-  /** Returns false if the command needs the time, and the clock must be checked first. */
+  /**
+   * Returns false if commands need the time, and the clock must be checked first. A machine of version 0 needs none.
+   */
   private hasTime(): boolean {
     const { machine, clock } = this.parts
     return (machine.version === 0 && !this.hasKeys) || clock.read()
@@ -232,9 +237,11 @@ export class Proposer {
 
   /** A session is opened while the replica is still starting, so that its first command need not wait for that too. */
   private openIfPossible(): void {
-    // Until the member has read its directory, a session would look like one of an earlier start, and expire at once.
+    // The incarnation counts the member's starts, and is 0 until it has read its directory. A session that was opened
+    // then would look like one of an earlier start, and expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
-    // A snapshot without sessions counts as a backup, whose migration waits for no cluster level.
+    // A member that must first migrate its state opens no session. A state without sessions counts as a restored
+    // backup, whose migration need not wait for a higher cluster level.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -296,7 +303,8 @@ export class Proposer {
     const { text, client } = proposal
     const { isStrict, isAmongDialects } = numbered.rules
 
-    // Commands of an expired session may still be ahead of this session's.
+    // `lowest` is the session's oldest command in flight. If one of an expired session is still ahead, that is not
+    // known.
     const oldest = this.sent.first
     const lowest = oldest?.session === session ? oldest.sequence : 1
     // A machine without a version has no time.
@@ -324,6 +332,7 @@ export class Proposer {
       return
     }
     if (outcome?.type === 'refused') return proposal.reject(refused(outcome.code))
+    // Either the result was too large to keep, or the session has expired after an attempt that may have been applied.
     if (outcome !== undefined || numbered.unknown !== undefined) return proposal.reject(forgotten(outcome))
 
     // The session has expired, and the command was not applied. Its next attempt has a new session.

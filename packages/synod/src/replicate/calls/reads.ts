@@ -33,7 +33,10 @@ export class Reads {
     return replay.isComplete && state.allows.localReads && !machine.awaitsMigration
   }
 
-  /** Waits for the replay. If the member cannot tell from its disk which commands it had applied, it asks the leader. */
+  /**
+   * Waits until the member has replayed its log. If it still cannot serve a local read then, for example because its
+   * disk does not tell which commands it had applied, it makes a linearizable one.
+   */
   async untilLocal(): Promise<Failure | undefined> {
     const { replay, member } = this.parts
     await new Promise<void>((resolve) => replay.whenSettled(resolve))
@@ -57,7 +60,9 @@ export class Reads {
     const until = member.now() + timeout
 
     do {
-      // The read comes first in any state, because it is the quickest way to learn that the member has caught up.
+      // The `state` of the read is undefined if the member has caught up, but serves no calls. It then waits and
+      // repeats. The read comes first in any state, because it is the quickest way to learn that the member has caught
+      // up.
       const read = await member.read(() => (state.allows.calls ? { taken: take() } : undefined))
       if (isError(read)) {
         if (read.detail.code !== 'timeout') return asRejected(read)

@@ -36,11 +36,12 @@ export class Selections {
       })
 
     if (!isThenable(result)) return result
+    // A plain state is immutable, so it is safe to read it across an `await`.
     if (code.kinds.get(version) !== plainKind) this.reportAsync(result)
     return unlessAborted(Promise.resolve(result), signal)
   }
 
-  /** Released programs may read this way, so only a machine with `commands` refuses it. */
+  /** Throws for a machine with `commands`. For others it only warns, because existing programs may read this way. */
   private reportAsync(result: PromiseLike<unknown>): void {
     if (handlersOf(this.parts.code.machine) !== undefined) refusePromise(result, asyncAdvice)
     if (!this.hasWarned) this.parts.log.warn(asyncAdvice)

@@ -32,6 +32,7 @@ export async function connectAdmin(address: string, options: AdminOptions = {}):
       client: 'admin',
       silenceMs: options.timeout ?? 5000,
       welcomed: () => resolve(dialed),
+      // This has no effect once the member has welcomed the client. Each call then fails by itself.
       ended: (_, { kind, reason }) =>
         reject(
           new Rejected(`cannot connect to ${address}: ${reason}`, { code: kind === 'denied' ? kind : 'unreachable' }),

@@ -4,8 +4,9 @@ const mebibyte = 2 ** 20
 
 /** What all of a member's clients together may use. Unless noted, these are lengths of encoded text. */
 export interface Limits {
+  /** The number of calls in flight. Beyond this, a call is refused as `overloaded`, and its client repeats it. */
   readonly calls: number
-  /** The calls in flight. Beyond this, a call is refused as `overloaded`, and its client repeats it. */
+  /** The messages of the calls in flight. Beyond this, a call is refused in the same way. */
   readonly input: number
   /** Messages that have not arrived completely. Beyond this, a long one is refused as `overloaded`. */
   readonly partialInput: number
@@ -41,7 +42,7 @@ export function limitsFor(heapBytes: number): Limits {
 /** A connection that has calls waiting for the budget. */
 export interface Waiter {
   readonly isWaiting: boolean
-  /** Whether it waits although it has read its own responses. */
+  /** Whether its client has read nearly all of its own responses, so that it waits only because of other clients. */
   readonly isHeldUp: boolean
   /** Lets one call continue. Returns false if none fits. */
   admitNext(): boolean
@@ -57,10 +58,12 @@ const stalledTicksMax = 50
  */
 export class Budget {
   readonly limits: Limits
+  // The current use. Each of these four is bounded by the limit of the same name.
   calls = 0
   input = 0
   partialInput = 0
   decodedInput = 0
+  /** The length of the responses that the operating system has not accepted yet. */
   unsent = 0
   /** The expected size of the responses that calls in flight have reserved. */
   reserved = 0
@@ -77,7 +80,7 @@ export class Budget {
     this.queryResults = new ResultSizes(limits.connectionOutput)
   }
 
-  /** Whether slow readers have used up the output for so long that one of them must go. */
+  /** Whether slow readers have used up the output for so long that the listener must disconnect one of them. */
   get isStalled(): boolean {
     return this.stalledTicks >= stalledTicksMax && this.unsent >= this.limits.output
   }
@@ -96,8 +99,8 @@ export class Budget {
 
   /** Called periodically by the listener. Counts how long slow readers have held up the other clients. */
   tick(): void {
-    const isHeldUp = this.unsent >= this.limits.output && [...this.waiters].some((waiter) => waiter.isHeldUp)
-    this.stalledTicks = isHeldUp ? this.stalledTicks + 1 : 0
+    const areOthersHeldUp = this.unsent >= this.limits.output && [...this.waiters].some((waiter) => waiter.isHeldUp)
+    this.stalledTicks = areOthersHeldUp ? this.stalledTicks + 1 : 0
     this.changed()
   }
 
@@ -118,6 +121,7 @@ export class Budget {
 /** Predicts the size of a result from the recent ones of the same command or query. */
 class ResultSizes {
   private readonly sizes = new Map<string, number>()
+  /** The prediction for a name that has had no result yet. */
   private readonly unknownSize: number
 
   constructor(unknownSize: number) {

@@ -12,6 +12,7 @@ export type Intent = Extract<Request, { type: 'position' | 'query' }> | Pick<Com
 
 /** Numbers a client's commands. The members remember the outcome of each command from `lowest` on. */
 export class Sequences {
+  /** The number of the oldest unfinished command. */
   lowest = 1
   private next = 1
   /** The finished commands after `lowest`. */
@@ -63,7 +64,9 @@ export interface Call {
   overdue: readonly OverdueAttempt[]
   /** How many attempts have lost their connection before they got a response. */
   losses: number
-  /** The names of the leaders among those members, if they were to run the command by themselves. */
+  /**
+   * The members among those lost that were leaders with `execution: 'leader'`, so the command may have crashed them.
+   */
   lostLeaders: readonly string[]
   /** Whether an earlier attempt may have been applied, or may still be. */
   isInDoubt: boolean
@@ -75,7 +78,10 @@ export interface Call {
 /** Rejections that the members remember. They hold for every attempt, while others hold only for the last one. */
 const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
 
-/** Returns the error for the caller of a call that ends with this failure. */
+/**
+ * Returns the error for the caller of a call that ends with this failure. A rejection of the last attempt becomes
+ * `Unknown` if another attempt of the command may have been applied.
+ */
 export function finalFailure(call: Call, failure: Failure): Failure {
   const { message, detail, cause } = failure
 

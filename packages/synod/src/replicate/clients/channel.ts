@@ -90,6 +90,7 @@ export class Channel<Outgoing> {
       const end = chunk.indexOf('\n', start)
       const isComplete = end >= 0
       const line = this.input + chunk.slice(start, isComplete ? end : chunk.length)
+      // The first message is the hello or the welcome, which has no value.
       if (line.length > headLengthMax + (this.isFirstLine ? 0 : valueLengthMax))
         throw new Malformed('a message is too long')
 
@@ -113,7 +114,7 @@ export class Channel<Outgoing> {
     else this.receiver.message(line.slice(0, tab), line.slice(tab + 1))
   }
 
-  /** Returns how much of the chunk belongs to a discarded message. */
+  /** Returns how many characters at the start of the chunk still belong to the message that `skipMessage` discards. */
   private skip(chunk: string): number {
     if (!this.isSkipping) return 0
 

@@ -40,7 +40,10 @@ const callsMax = 2048
 const streamsMax = 256
 /** What a waiting stream reserves for its next item. */
 const itemSize = 64 * 1024
-/** How long a client may stay silent. It pings twice a second while it has calls, and otherwise every ten seconds. */
+/**
+ * How long a client may stay silent. It pings twice a second while it has calls (`busy`), and otherwise every ten
+ * seconds (`idle`). `ending` is the time that it gets to read the last output after `end`.
+ */
 const silenceMs = { busy: 15_000, idle: 60_000, ending: 1000 }
 
 /**
@@ -56,7 +59,7 @@ export class Connection {
   private readonly parts: ConnectionParts
   private readonly share: Share
   private readonly streams = new Map<number, Stream>()
-  /** Cancels each `vouch` request in flight, by its ID. */
+  /** Cancels each `vouch` request in flight, by its ID. That is a PBFT client's question for a signed answer. */
   private readonly questions = new Map<number, AbortController>()
   /** All requests in flight, including streams and questions. */
   private readonly calls = new Map<number, IncomingCall>()
@@ -168,6 +171,7 @@ export class Connection {
 
     // Its own length does not count, so one of several long messages always completes.
     const isCrowded = budget.partialInput - channel.partialInput >= budget.limits.partialInput
+    // Once it is decoded, the text will take at least two bytes for each character.
     const refusal = this.sizeRefusal(2 * channel.partialInput) ?? (isCrowded ? overloaded() : undefined)
     if (refusal === undefined) return
 
@@ -192,7 +196,7 @@ export class Connection {
     this.channel.send({ type: 'welcome', cluster, electionTimeout, commands, ...service.status() })
   }
 
-  /** Returns why a call must not begin, if anything is against it. */
+  /** Returns why a call must not begin, or undefined if it may. */
   private refusalOf({ request: { type }, inputSize }: IncomingCall): Rejected | undefined {
     const { budget, isAdmin } = this.parts
     if (type === 'admin' && !isAdmin) {
@@ -296,7 +300,7 @@ export class Connection {
   private async query(call: IncomingCall, { name, local }: Extract<Request, { type: 'query' }>): Promise<void> {
     const { service, budget } = this.parts
 
-    /** Returns false if the query must wait. */
+    /** Runs the query and sends its result. Returns false, without running it, if it must wait for the budget. */
     const step = (run: () => unknown): boolean => {
       call.throwIfCancelled()
       if (!this.share.mayRunQuery) return false
@@ -356,9 +360,11 @@ export class Connection {
 
         const text = withinLimit(write(item))
         stream.unconsumed += text.length
+        // The item now counts as unsent output, so its reservation is released.
         this.share.reserve(call, 0)
         this.respond('item', id, text)
       }
+      // An empty result ends the stream.
       this.sendResult(call, '')
     } finally {
       this.streams.delete(id)

@@ -37,8 +37,9 @@ export function isMember(socket: TLSSocket): boolean {
 }
 
 /**
- * Connects to a member. Its certificate must name a member instead of the host that was dialed, which may be a load
- * balancer or a forwarded port. `done` gets the reason if the other side must not be used.
+ * Connects to a member. The host that is dialed may be a load balancer or a forwarded port, so its name is not checked.
+ * Instead, the certificate must name some member. `done` is called once the socket is connected, with a `problem` if
+ * the other side must not be used.
  */
 export function dial(address: string, tls: SecureContext | undefined, done: (problem?: string) => void): Socket {
   const { host, port } = checkAddress('address', address)
@@ -47,6 +48,7 @@ export function dial(address: string, tls: SecureContext | undefined, done: (pro
 
   const socket = process.getBuiltinModule('node:tls').connect({
     ...target,
+    // TLS does not allow an IP address as the server name.
     servername: isIP(host) === 0 ? host : '',
     secureContext: tls,
     rejectUnauthorized: true,

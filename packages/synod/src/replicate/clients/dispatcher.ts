@@ -11,7 +11,7 @@ import type { Transport } from './transport.ts'
 
 const inFlightMax = 1024
 const lengthInFlightMax = 16 * 2 ** 20
-/** Further calls wait here instead of in the socket, where their outcome would be unknown after a timeout. */
+/** With this much unsent output, calls wait here. In the socket, their outcome would be unknown after a timeout. */
 const unsentMax = 2 ** 20
 /** The resolution of timeouts, and the pause before a retry. */
 const tickMs = 50
@@ -122,6 +122,7 @@ export class Dispatcher implements Transport {
     })
   }
 
+  /** A command's `sequence` is 0 until it is first sent. */
   private queueOf({ intent, sequence }: Call): Set<Call> {
     if (intent.type === 'query') return this.queues.queries
     return intent.type === 'command' && sequence === 0 ? this.queues.commands : this.queues.urgent
@@ -216,6 +217,7 @@ export class Dispatcher implements Transport {
     for (const call of queue) {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
+      // All calls have the same timeout, so a later deadline means that the call began after the barrier.
       if (this.barriers.size > 0 && queue !== this.queues.urgent && call.until >= firstDeadline(this.barriers)) return
 
       const request = this.requestFor(call, link)
@@ -246,7 +248,8 @@ export class Dispatcher implements Transport {
       call.sequence = this.sequences.begin()
     }
 
-    // With a later count, members that have forgotten this client would apply the command a second time.
+    // `since` is frozen once an attempt may have been applied. With a later count, members that have forgotten this
+    // client would apply the command a second time.
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call
@@ -264,12 +267,14 @@ export class Dispatcher implements Transport {
   }
 
   private attemptFailed(call: Call, link: Link, failure: Failure): void {
+    // This is either the attempt in flight, or an earlier one that was overdue.
     if (call.link === link) this.releaseAttempt(call)
     else call.overdue = call.overdue.filter((attempt) => attempt.link !== link)
     call.lastFailure = failure
     if (failure instanceof Unknown) call.isInDoubt = true
     if (link.isLost) noteLoss(call, link)
 
+    // `expired`: the members have forgotten this client. If nothing is in doubt, a retry with a new `since` is safe.
     const mayRetry = isTransient(failure) || (failure.detail.code === 'expired' && !call.isInDoubt)
     // A later attempt is in flight. It may yet turn a command's unknown outcome into a known one.
     if (call.link !== undefined && (mayRetry || call.intent.type === 'command')) return
@@ -340,6 +345,7 @@ function lostTooOften({ message }: Failure): Rejected {
   return new Rejected(`${reason}: ${message}`, { code: 'unreachable' })
 }
 
+/** Returns the deadline of the oldest call in the set, or Infinity if it is empty. */
 function firstDeadline([first]: Set<Call>): number {
   return first?.until ?? Infinity
 }

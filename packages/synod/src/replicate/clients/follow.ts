@@ -8,7 +8,8 @@ const retryMs = 100
 
 /**
  * Yields the events after the position `start`, and resumes after the last one whenever the connection changes.
- * `connected` waits for a connection to a member.
+ * `connected` waits for a connection to a member. It returns undefined if the signal is aborted, and an error if it is
+ * useless to wait.
  */
 export async function* followEvents(
   connected: (signal: AbortSignal) => Promise<Link | Rejected | undefined>,

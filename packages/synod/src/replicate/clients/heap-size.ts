@@ -8,6 +8,7 @@ const elementBytes = 24
  * of empty objects takes twenty times as much.
  */
 export function heapSizeOf(text: string): number {
+  // A character of a string takes up to two bytes.
   let bytes = 2 * text.length
   for (let at = 0; at < text.length; at++) {
     const character = text[at]

@@ -6,6 +6,7 @@ import { cancelled, type Claim } from './share.ts'
 /** A client's call that is in flight on a member. `Claim` describes the fields with which the budget counts it. */
 export class IncomingCall implements Caller, Claim {
   readonly request: Request & { readonly id: number }
+  /** The ID of the client. */
   readonly client: string
   /** The encoded input. */
   readonly input: string
@@ -15,6 +16,7 @@ export class IncomingCall implements Caller, Claim {
   isDecoded = false
   reserved = 0
   cancelled = false
+  /** When the client stops waiting, by `performance.now()`. Only commands tell that. */
   private readonly deadline: number | undefined
 
   constructor(request: IncomingCall['request'], client: string, headLength: number, input: string) {

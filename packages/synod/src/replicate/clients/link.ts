@@ -72,12 +72,14 @@ export class Link {
   private readonly calls = new Map<number, Responses>()
   private readonly timer: NodeJS.Timeout
   private readonly startedAt = performance.now()
+  /** Set once the connection has ended. */
   private end: LinkEnd | undefined
   private lastId = 0
   private silenceMs: number
   /** Time is counted in ticks, so that a pause of this process is not blamed on the member. */
   private silentTicks = 0
   private ticksSincePing = 0
+  /** Whether the hello or a ping is unanswered. An idle member's silence counts only then. */
   private awaitsResponse = true
   private hasFallenSilent = false
 
@@ -150,6 +152,7 @@ export class Link {
   private receive(head: string, value: string): void {
     const message = readMemberMessage(head)
     if (message.type === 'refused') return this.close(message.reason, message.permanent ? 'denied' : 'closed')
+    // The first message must be a welcome, and no later one may be.
     if (this.isWelcomed === (message.type === 'welcome')) throw new Malformed(`it sent an unexpected ${message.type}`)
 
     switch (message.type) {
@@ -222,6 +225,7 @@ export class Link {
   }
 
   private failed(error: NodeJS.ErrnoException): void {
+    // A failure of TLS during the handshake is permanent. Any other error only loses the connection.
     const reason = this.isWelcomed ? undefined : tlsFailure(error)
     // The error of a host with several addresses has no message.
     if (reason === undefined) return this.lose(error.message === '' ? String(error.code) : error.message)

@@ -84,6 +84,7 @@ export class ClientListener {
     })
 
     if (tlsServer === undefined) {
+      // Without TLS, a client on this host is an administrator. An IPv4 address may come in its IPv6 form.
       const host = socket.remoteAddress?.replace(/^::ffff:/, '') ?? ''
       return this.admit(socket, isLoopback(host))
     }
@@ -91,7 +92,7 @@ export class ClientListener {
     // Look at the first byte, so that a client without TLS gets a refusal that it can read.
     socket.once('data', (first: Buffer) => {
       if (first[0] !== tlsHandshake)
-        return this.refuse(socket, 'the member requires TLS and a client certificate', true)
+        return this.refuse(socket, 'the member requires TLS and a client certificate', { permanent: true })
       socket.pause().unshift(first)
       tlsServer.emit('connection', socket)
     })
@@ -105,7 +106,7 @@ export class ClientListener {
 
     const code = String(socket.authorizationError)
     const reason = socket.getPeerX509Certificate() === undefined ? 'it has no certificate' : (tlsReason(code) ?? code)
-    this.refuse(socket, `the member does not accept this client: ${reason}`, true)
+    this.refuse(socket, `the member does not accept this client: ${reason}`, { permanent: true })
   }
 
   private admit(socket: Socket, isAdmin: boolean): void {
@@ -115,7 +116,7 @@ export class ClientListener {
       return
     }
     if (connections.size >= connectionsMax)
-      return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, false)
+      return this.refuse(socket, `the member has reached its limit of ${connectionsMax} clients`, { permanent: false })
 
     this.handshakes.delete(keyOf(socket))
     const connection = new Connection(socket, { service, budget, isAdmin, warn: (reason) => this.warn(socket, reason) })
@@ -123,8 +124,11 @@ export class ClientListener {
     socket.on('close', () => connections.delete(connection))
   }
 
-  /** The socket's input is discarded. It counts as a handshake until it closes. */
-  private refuse(socket: Socket, reason: string, permanent: boolean): void {
+  /**
+   * Sends a refusal, and discards the socket's input. With `permanent`, the client does not try again. The socket
+   * counts as a handshake until it closes.
+   */
+  private refuse(socket: Socket, reason: string, { permanent }: { readonly permanent: boolean }): void {
     this.warn(socket, reason)
     socket.resume().end(`${JSON.stringify({ type: 'refused', reason, permanent })}\n`)
   }
@@ -170,6 +174,7 @@ export class ClientListener {
   announce(): void {
     if (this.connections.size === 0) return
 
+    // The service returns the same object as long as nothing has changed.
     const status = this.service.status()
     if (status === this.status) return
 

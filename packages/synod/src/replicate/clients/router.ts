@@ -74,14 +74,17 @@ export class Router {
   /** Spreads the attempts of many clients. */
   private readonly jitter = 0.5 + Math.random() / 2
   private cluster: string | undefined
-  /** Set for good, so that a later call cannot pick one of the clusters while the other is down. */
+  /**
+   * Set if the addresses lead to several clusters. It stays, or a later call could pick one while the other is down.
+   */
   private mixedClusters: Rejected | undefined
-  /** The generation of the first member that was ready. */
+  /** The generation of the first member that was ready. It grows when a cluster recovers from reverted volumes. */
   private generation: number | undefined
   /** The status from which the addresses were last learned. */
   private known: Link['status'] | undefined
   /** Since when the client has been looking for a connection, or for a better one. */
   private neededSince: number | undefined
+  /** When the oldest connection in `welcomed` completed its handshake, and when an address was last dialed. */
   private firstWelcomeAt = 0
   private dialedAt = -Infinity
 
@@ -119,6 +122,7 @@ export class Router {
     else this.fail(failure)
   }
 
+  /** Whether a handshake is in progress. */
   private get isDialing(): boolean {
     return [...this.targets.values()].some(({ dialing }) => dialing !== undefined && !this.welcomed.has(dialing))
   }
@@ -164,7 +168,7 @@ export class Router {
     link.interruptStreams()
   }
 
-  /** Follows the membership. The given addresses are always kept. */
+  /** Takes the members' addresses from a link's status. The addresses in the options are always kept. */
   private learn(link: Link): void {
     const { status } = link
     const addresses = new Set([...this.options.addresses, ...usableAddresses(link)])
@@ -181,10 +185,11 @@ export class Router {
     this.known = status
   }
 
-  /** Returns why it is useless to keep trying. A client that has never reached a member gives up sooner. */
+  /** Returns why it is useless to keep trying, if it is. A client that has never reached a member gives up sooner. */
   private finalFailure(waitedMs: number): Rejected | undefined {
     if (this.mixedClusters !== undefined) return this.mixedClusters
 
+    // An address without an `end` has not failed yet, so there is still hope.
     const kinds = [...this.targets.values()].map(({ end }) => end?.kind)
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
@@ -252,7 +257,10 @@ export class Router {
     this.events.changed()
   }
 
-  /** After a recovery, results that this client has returned may be undone, as after a restore from a backup. */
+  /**
+   * Closes the link if its cluster has recovered since this client first used it, and returns whether it did. A
+   * recovery may undo results that this client has returned, as a restore from a backup does.
+   */
   private refuseIfRecovered(link: Link): boolean {
     const { problem, generation } = link.status
     if (problem !== undefined || generation === undefined) return false
@@ -285,6 +293,7 @@ export class Router {
  */
 function usableAddresses({ address, status: { member, addresses } }: Link): string[] {
   const dialed = parseAddress(address)
+  // The member's own port was reached over loopback, so this client runs on the same host.
   const isLocal =
     dialed !== undefined && isLoopback(dialed.host) && dialed.port === parseAddress(addresses[member])?.port
 

@@ -3,13 +3,15 @@ import { expect, test } from 'vitest'
 import { Budget, limitsFor } from './budget.ts'
 import { Share } from './share.ts'
 
-// Checks how the calls of several connections wait for a member's memory budget. Each connection has one `Share`.
+// Checks how the calls of several connections wait for a member's memory budget. Each connection has one `Share`. Its
+// `begin` returns undefined if a call may start at once, and otherwise a promise that resolves when its turn comes.
 
 const mebibyte = 2 ** 20
 /** It allows 32 MiB of decoded input, so one input of 40 MiB makes the others wait. */
 const newBudget = (): Budget => new Budget(limitsFor(256 * mebibyte))
 
-function claimOf(inputSize: number, isCommand = true) {
+/** Returns what a call with an input of this size takes from the budget. */
+function claimOf(inputSize: number, { isCommand = true } = {}) {
   return { length: 1, inputSize, isCommand, cancelled: false, isDecoded: false, reserved: 0 }
 }
 
@@ -30,7 +32,7 @@ test('connections take turns to decode their inputs, and a small read does not w
   const calls = [serve('a'), serve('a'), serve('b'), serve('b')]
   await nextTick()
   expect(admitted).toEqual([])
-  expect(shares.a.begin(claimOf(0, false))).toBeUndefined()
+  expect(shares.a.begin(claimOf(0, { isCommand: false }))).toBeUndefined()
 
   shares.a.finish(first)
   await Promise.all(calls)
@@ -42,6 +44,7 @@ test("a connection's queries pause until the next tick once they have run for lo
   const budget = newBudget()
   const share = new Share(budget)
 
+  // A connection's queries may run for 100 ms between two ticks.
   share.ranQuery(150)
   expect(share.mayRunQuery).toBe(false)
   expect(new Share(budget).mayRunQuery).toBe(true)
@@ -53,6 +56,7 @@ test("a connection's queries pause until the next tick once they have run for lo
 test('a closed connection returns all that it has taken', async () => {
   const budget = newBudget()
   const share = new Share(budget)
+  // The first call gets all it needs. The second waits for space for its result, and the third to decode its input.
   const claims = [claimOf(1), claimOf(40 * mebibyte), claimOf(1)]
   share.count({ unsent: 5, partialInput: 5 })
   const calls = claims.map(async (claim) => {

@@ -9,8 +9,9 @@ export interface Claim {
   readonly inputSize: number
   readonly isCommand: boolean
   readonly cancelled: boolean
-  /** `Share` sets these two. */
+  /** Whether its `inputSize` counts as decoded input in the budget. `Share` sets this. */
   isDecoded: boolean
+  /** The size that is reserved for its response. `Share` sets this. */
   reserved: number
 }
 
@@ -40,11 +41,15 @@ const querySliceMs = 100
  */
 export class Share implements Waiter {
   private readonly budget: Budget
-  /** Commands keep their order. Reads have their own queue, because commands may be waiting for a quorum. */
+  /**
+   * The calls that wait to decode their input, to be proposed, and to read. Commands keep their order. Reads have their
+   * own queue, because commands may be waiting for a quorum.
+   */
   private readonly queues = { inputs: [] as Turn[], commands: [] as Turn[], reads: [] as Turn[] }
   private unsent = 0
   private partialInput = 0
   private reserved = 0
+  /** How long this connection's queries have run since the last tick. */
   private queryMs = 0
 
   constructor(budget: Budget) {
@@ -56,6 +61,9 @@ export class Share implements Waiter {
     return inputs.length > 0 || commands.length > 0 || reads.length > 0
   }
 
+  /**
+   * Little is unsent, so this client reads its responses. If its calls wait for output, other clients are the cause.
+   */
   get isHeldUp(): boolean {
     return this.unsent <= smallSize
   }
@@ -70,7 +78,7 @@ export class Share implements Waiter {
     return !this.isCongested && this.queryMs < querySliceMs
   }
 
-  /** Counts a call until `finish`. Its input may be decoded once this has resolved. */
+  /** Counts a call until `finish`. Returns undefined if its input may be decoded now, or else a promise to wait for. */
   begin(claim: Claim): Promise<void> | undefined {
     const { budget, queues } = this
     budget.calls++
@@ -83,7 +91,10 @@ export class Share implements Waiter {
     return undefined
   }
 
-  /** Reserves space for a command's result. Once the command is proposed, nothing can hold that back. */
+  /**
+   * Reserves space for a command's result before it is proposed, since the result cannot be held back later. Returns
+   * undefined if the space is reserved now, or else a promise to wait for.
+   */
   reserveResult(claim: Claim, size: number): Promise<void> | undefined {
     const { commands } = this.queues
     if (commands.length > 0 || !this.fitsResult(size)) return this.wait(commands, claim, size)
@@ -98,7 +109,7 @@ export class Share implements Waiter {
     return this.wait(this.queues.reads, claim, size)
   }
 
-  /** Replaces the call's reservation. */
+  /** Replaces the size that is reserved for the call's response. A size of 0 releases the reservation. */
   reserve(claim: Claim, size: number): void {
     this.reserved += size - claim.reserved
     this.budget.reserved += size - claim.reserved

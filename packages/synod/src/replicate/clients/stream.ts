@@ -9,6 +9,7 @@ export async function* stream(link: Link, request: Request, value: string, signa
   let end: { readonly failure?: Failure } | undefined
   let waiting: (() => void) | undefined
   const wake = (): void => waiting?.()
+  // A function, because TypeScript would assume that `signal.aborted` stays the same across an `await`.
   const isAborted = (): boolean => signal.aborted
 
   const id = link.request(request, value, {
@@ -30,7 +31,7 @@ export async function* stream(link: Link, request: Request, value: string, signa
     link.cancel(id)
     wake()
   }
-  const next = async (): Promise<void> => new Promise((resolve) => (waiting = resolve))
+  const untilWoken = async (): Promise<void> => new Promise((resolve) => (waiting = resolve))
 
   signal.addEventListener('abort', cancel)
   try {
@@ -40,13 +41,14 @@ export async function* stream(link: Link, request: Request, value: string, signa
       if (items.length === 0) {
         if (end?.failure !== undefined) throw end.failure
         if (end !== undefined) return
-        await next()
+        await untilWoken()
       }
 
       for (const text of items.splice(0)) {
         if (isAborted()) return
         yield readValue(text)
 
+        // The member pauses when a whole window is unconsumed, so it is told well before that.
         consumed += text.length
         if (consumed >= streamWindow / 4) {
           link.channel.send({ type: 'consumed', id, length: consumed })

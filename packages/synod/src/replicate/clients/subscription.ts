@@ -7,6 +7,7 @@ import type { Transport } from './transport.ts'
 /** Implements a client's `subscribe`: finds the first position, follows the transport's events, and ends with `close`. */
 export class RemoteSubscriptions {
   private readonly transport: Transport
+  /** One function for each running subscription, which ends it. */
   private readonly stops = new Set<() => void>()
   private isClosed = false
 
@@ -23,6 +24,7 @@ export class RemoteSubscriptions {
     return closable(signal, (ended) => this.untilStopped(after ?? this.currentPosition(ended), ended))
   }
 
+  /** Returns a failure instead of rejecting, because nobody awaits this promise until the first event is asked for. */
   private async currentPosition(signal: AbortSignal): Promise<string | Failure> {
     return new Promise((resolve) => {
       this.transport.start({ type: 'position' }, '', (position) => resolve(position as string), resolve, signal)

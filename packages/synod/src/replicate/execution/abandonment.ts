@@ -2,7 +2,7 @@ import { Unknown } from '../../core/index.ts'
 
 /**
  * A command may itself be the reason why a leader hangs or crashes, so neither a member nor a client sends it again once
- * this many were lost with it. A call therefore survives one failover.
+ * this many leaders were lost while they had it. A call therefore survives one failover.
  */
 export const lostLeadersMax = 2
 

@@ -4,6 +4,7 @@ import type { Job, JobOperation, Turn } from './job.ts'
 
 /** One attempt of a call, as the leader has received it. */
 export interface Attempt {
+  /** The member that has sent the call, and its number for this attempt. */
   readonly origin: NodeId
   readonly attempt: number
   readonly command: CommandOperation
@@ -42,7 +43,7 @@ export class CallJob implements Job {
 
   start({ state, uncommitted, speculation, member }: Turn): JobOperation {
     const { command } = this
-    // A call that has an outcome, or is about to get one, must not run again.
+    // A call that has an outcome, or is about to get one, must not run again. A `repeat` only delivers that outcome.
     if (!state.isNew(command) || uncommitted.repeats(command)) return { type: 'repeat', command }
 
     const began = member.now()
@@ -59,10 +60,12 @@ export class CallJob implements Job {
   dropped(reason: Failure): void {
     this.owner.finished(this.command)
 
-    // The origin sends the call again by itself, and must keep in mind that this run may be applied.
+    // A refusal promises that the attempt is never applied, so an unknown outcome gets none. The origin then sends the
+    // call again by itself, and keeps in mind that this run may be applied.
     if (!(reason instanceof Rejected)) return
 
-    // A slow command may be the reason why this member no longer leads, so the origin must count that against it.
+    // A slow command may be the reason why this member no longer leads. Without a refusal, the origin counts a lost
+    // leader against the command, and eventually abandons it.
     if (this.wasSlow && reason.detail.code === 'no-leader') return
 
     for (const attempt of this.attempts) this.owner.refuse(attempt, reason)

@@ -38,11 +38,15 @@ export class ExecutionChoice {
     const { machine, handlers, holdUpgrade, onEveryMember, onLeader } = this.parts
     if (onLeader === undefined || !this.isOnLeader || !this.isPossible) return onEveryMember
 
-    // Running on the leader needs a cluster level with `runs`. One deployment may bring both this release and the option.
-    // Commands have then run on every member so far, and keep doing so until the level is raised. In a new cluster, or
-    // one whose upgrade is held, they may be unfit for that, so they wait for the level instead.
+    // Running on the leader needs a cluster level with the rule `runs`. Until the cluster has it, there are two cases:
     //
-    // A member that lacks the option has not been deployed yet, so its `holdUpgrade` may be about to end.
+    // - One deployment brings both this release and the option. Commands have run on every member so far, and keep
+    //   doing so.
+    // - The cluster is new, or its upgrade is held. Its commands may be unfit to run on every member, so they go to
+    //   `onLeader`, where they wait for the level.
+    //
+    // The hold counts only on a member that has the option itself. Another is yet to be deployed, which may end its
+    // hold.
     const isHeld = holdUpgrade && handlers?.runsOnLeader === true
     const isUpgrading = !machine.rules.runs && machine.commands > 0 && !isHeld
     if (!isUpgrading) return onLeader
@@ -52,15 +56,16 @@ export class ExecutionChoice {
   }
 
   /**
-   * Whether commands are to run on the leader. One member with the option is enough. Each command that ran on every member
-   * would make the leader's runs void, so members that chose for themselves could starve it during a deployment.
+   * Whether commands are to run on the leader. One member with the option is enough. A command that runs on every
+   * member invalidates the results that the leader has in flight, so members that chose for themselves could starve the
+   * leader during a deployment.
    */
   get isOnLeader(): boolean {
     const { member, handlers } = this.parts
     return handlers !== undefined && (handlers.runsOnLeader || isPublished(member.status.membership))
   }
 
-  /** An earlier version of the machine may have an `apply`, or an immutable state. */
+  /** False while the cluster runs an earlier version of the machine that has an `apply`, or an immutable state. */
   private get isPossible(): boolean {
     const { machine, handlers } = this.parts
     return handlers?.at(machine.version) !== undefined && machine.recorder !== undefined

@@ -18,6 +18,7 @@ type NamedCommand = readonly [name: string, input?: unknown]
 
 /** Called on the member that has accepted the command. Returns undefined if its code does not declare the command. */
 export function ownUseOf(handlers: Handlers, text: string, unvalidated: string | undefined): FieldUse | undefined {
+  // `text` is the encoded command after validation, and `unvalidated` is the same before it, if that is known.
   const command = decodeValue(text)
   const handler = Array.isArray(command) ? handlers.commands.get(command[0] as string) : undefined
   if (handler === undefined) return undefined
@@ -45,16 +46,19 @@ export function checkedCommand(request: Request, comparison: Comparison): Eventu
   const { command, unvalidated, use } = request
   const { handlers, codeVersion } = comparison
 
-  // The sender lacks the command as well, or has it from `previous`. Running it gives the right outcome.
+  // The sender's newest code does not declare the command either. Running it gives the right outcome: a rejection, or
+  // the result of an earlier version's command.
   if (use === undefined) return command
 
-  // Between versions, `rollout` and `previous` say which calls the other code handles.
+  // Fields are compared only within one version. Between versions, the machine's `rollout` and `previous` say which
+  // calls the other code handles.
   const [name, decoded] = decodeValue(unvalidated ?? command.text) as NamedCommand
   const handler = handlers.commands.get(name)
   if (handler === undefined && codeVersion >= handlers.version)
     throw outdated(comparison, `has no command named ${name}`)
   if (handler === undefined || codeVersion !== handlers.version) return command
 
+  // Only an input from before the sender's validation can be validated again.
   const schema = unvalidated === undefined ? undefined : handler.schema
   const given = schema !== undefined && isRichText(unvalidated ?? '') ? withBuffers(decoded) : decoded
   const ignoring = (field: string): Rejected =>
@@ -68,7 +72,8 @@ export function checkedCommand(request: Request, comparison: Comparison): Eventu
     const text = value === given ? (unvalidated ?? command.text) : textOf(name, value)
     const checked = { ...command, text }
 
-    // If the schema declares such a field, it is not new, and only the logic of the two functions differs.
+    // The leader's function does not name some fields that the sender's does. That is harmless if the leader's schema
+    // declares them, because they are not new then.
     return andThen(firstUndeclared(unnamedFields(own, use), schema, given), (field) => {
       if (field !== undefined) throw ignoring(field)
       return checked

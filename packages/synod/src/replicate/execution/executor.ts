@@ -35,7 +35,7 @@ const bytesInFlightMax = 32 * 2 ** 20
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
-/** A job whose operation is in flight. */
+/** A job whose operation is _in flight_: proposed, and not yet applied. The member reports its end to this object. */
 class Flight implements MachineContext {
   readonly job: Job
   readonly operation: JobOperation
@@ -54,6 +54,7 @@ class Flight implements MachineContext {
     this.executor.applied(this)
   }
 
+  /** Only reads are notified of this. */
   readable(): void {}
 
   failed(failure: Failure): void {
@@ -62,7 +63,8 @@ class Flight implements MachineContext {
 }
 
 /**
- * On the leader: runs the commands of jobs, and proposes the results.
+ * On the leader, with `execution: 'leader'`: runs the command of each _job_ (a call or a timer), and proposes the
+ * results.
  *
  * A command runs in a _speculation_, a transaction that is rolled back. Its _run_ records its writes and its outcome, and
  * is what all members apply from the log. Each run has a unique _stamp_, and names the stamp of the state on which it ran.
@@ -87,6 +89,7 @@ export class Executor {
   private isChainBroken = false
   private lastStamp: number
   private pausedUntil = 0
+  /** Whether `takeTurn` is to run commands at the end of the member's next tick. */
   private isTurnDue = false
 
   constructor(parts: ExecutorParts) {
@@ -224,7 +227,8 @@ export class Executor {
     const { job, operation } = flight
     const { state } = this.parts.machine
 
-    // A repeat is void if its call is new. A run is void, or its writes have failed, unless the state has its stamp.
+    // A `repeat` asks for the recorded outcome of a call, so it is void if the call has none. A run that has taken
+    // effect leaves its stamp on the state. Otherwise it was void, or its writes have failed.
     const isVoid = operation.type === 'repeat' ? state.isNew(operation.command) : state.stamp !== operation.stamp
     if (isVoid) this.voided.push(job)
     else job.applied()

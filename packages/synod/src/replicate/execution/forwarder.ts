@@ -34,11 +34,11 @@ interface ForwarderParts {
 interface Call {
   readonly command: CommandOperation
   readonly sent: SentCommand
-  /** The attempts that were not refused. Each may have been applied, or may still be. */
+  /** The attempts that were not refused, with the term of their leader. Each may have been applied, or may still be. */
   attempts: { readonly number: number; readonly term: Term }[]
   /** When to send it again, if it has no outcome by then and the leader is the same. */
   resendAt: number
-  /** When to give up, once it has reached `lostLeadersMax`. */
+  /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
   abandonAt: number
   /** Whether it is in `waiting`. */
   isWaiting: boolean
@@ -46,11 +46,16 @@ interface Call {
   refusal: Rejected | undefined
 }
 
-/** In election timeouts. A leader that was only slow may still get the command's run committed meanwhile. */
+/**
+ * How many election timeouts a call still waits after it has lost too many leaders. A leader that was only slow may get
+ * the command's result committed meanwhile.
+ */
 const abandonAfter = 5
 /** A message is sent once it has this size. */
 const messageBytes = 256 * 1024
-/** A large command takes long to arrive. It gets one more interval for each of these before it is sent again. */
+/**
+ * A large command takes long to arrive, so its pause before a resend grows by half an election timeout per this size.
+ */
 const bytesPerInterval = 256 * 1024
 
 /**
@@ -99,12 +104,14 @@ export class Forwarder {
     this.calls.set(command, call)
     this.scheduleReview()
 
-    // The executor takes its turn at the end of this tick, so it must have the call before.
+    // The executor runs commands at the end of this tick, so a leader gives it the call at once. The rule `runs` says
+    // that the cluster level allows commands to run on the leader.
     const { leading, term } = this.member.status
     if (leading && this.waiting.length === 0 && this.parts.machine.rules.runs) this.handOver(call, term)
     else this.sendSoon(call)
   }
 
+  /** Whether the command is still here, and no attempt of it can be applied. */
   isQueued(sent: SentCommand): boolean {
     return this.calls.get(sent)?.attempts.length === 0
   }
@@ -137,6 +144,7 @@ export class Forwarder {
     for (const call of calls) this.handOver(call, term)
   }
 
+  /** False if the call has ended, was cancelled, or has lost too many leaders. */
   private maySend(call: Call, term: Term): boolean {
     const { caller } = call.sent
     if (this.calls.get(call.command) !== call || caller?.cancelled === true) return false
@@ -171,6 +179,7 @@ export class Forwarder {
         next++
       }
 
+      // A writer's `control` is its buffer of encoded bytes.
       const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
       for (const call of included) {
         if (isSent) this.noteAttempt(call, attempt, term, now)
@@ -179,7 +188,7 @@ export class Forwarder {
     }
   }
 
-  /** Returns false if the call is too large, and has ended. */
+  /** Appends the call to the message. Returns false if it is too large, in which case the call has failed. */
   private addToMessage(call: Call, now: number): boolean {
     const { out } = this
     const { command, sent } = call
@@ -206,6 +215,7 @@ export class Forwarder {
 
   // Responses
 
+  /** Called when the log has given a call its outcome. That is undefined if the call's session has expired. */
   private concluded(identity: CallIdentity, outcome: Outcome | undefined): void {
     const call = this.calls.get(identity)
     if (call === undefined) return
@@ -284,7 +294,8 @@ export class Forwarder {
     const { until, caller } = call.sent
     if (now >= until || (caller !== undefined && hasGivenUp(caller))) return true
 
-    // One more attempt might still be in flight at the deadline, which would turn a certain rejection into `Unknown`.
+    // A call that waits for a deployment ends early. One more attempt might still be in flight at the deadline, which
+    // would turn a certain rejection into `Unknown`.
     const waitsForCode = call.refusal?.detail.code === 'version-pending'
     return waitsForCode && timeLeftOf(call, now) < this.member.electionTimeout
   }

@@ -53,6 +53,7 @@ export class Intake implements CallOwner {
     this.noteLeadership()
     if (term !== this.ledTerm) return
 
+    // Attempt numbers only grow, so a request with an old one is a duplicate, which must not be refused.
     const unseen = requests.filter(({ command }) => attempt > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attempt)
 
@@ -67,6 +68,7 @@ export class Intake implements CallOwner {
   /** Accepts or refuses a peer's call, depending on whether the leader's code can run it. */
   private check(attempt: Attempt, request: Request, comparison: Comparison): void {
     const { member } = this.parts
+    // Another attempt of this call has passed the check already.
     if (this.jobs.get(attempt.command) !== undefined) return this.accept(attempt)
 
     try {

@@ -14,6 +14,11 @@ import { readMessage } from './messages.ts'
 
 // Goal: a call is reported as `Rejected` only if none of its attempts can be applied. Method: the forwarder of member a
 // talks to the intake of member b. The test delivers their messages, and plays b's executor.
+//
+// `outbox` has the messages that a process has sent: a's attempts, and b's refusals. `jobs` has the calls that b has
+// accepted. A job is dropped with `Rejected` if it was certainly not applied, and with `Unknown` otherwise. A call
+// without a response is sent again after half an election timeout. `isQueued` is true if all of its attempts were
+// refused.
 
 const electionTimeout = 1000
 const timeout = 20_000
@@ -33,7 +38,7 @@ class Process {
   readonly intake: Intake
   readonly forwarder: Forwarder
 
-  constructor(self: string, time: ManualTime, isLeading = self === 'b') {
+  constructor(self: string, time: ManualTime, { isLeading = self === 'b' } = {}) {
     const { signals } = this
     this.status = { leader: 'b', leading: isLeading, term: 1 }
 
@@ -103,6 +108,7 @@ test('a call that waits for other code is rejected before its deadline, with no 
   const { time, a, b, responses } = await startCall()
   const outdated = new Rejected('the leader has older code', { code: 'version-pending' })
 
+  // Member b refuses each attempt, until shortly before the call's deadline.
   for (let now = 0; now < timeout - electionTimeout / 2; now += 50) {
     for (const request of a.outbox.splice(0)) b.receive(request)
     for (const job of b.jobs.splice(0)) job.dropped(outdated)
@@ -150,7 +156,7 @@ test('a duplicate is not refused after the leader has restarted', async () => {
   const { time, a, b } = await startCall()
   b.receive(a.outbox[0])
 
-  const restarted = new Process('b', time, false)
+  const restarted = new Process('b', time, { isLeading: false })
   restarted.receive(a.outbox[0])
 
   expect(restarted.outbox).toEqual([])
@@ -175,6 +181,7 @@ test('a duplicate of a refusal says nothing about a later attempt', async () => 
   a.receive(b.outbox[0])
   expect(a.forwarder.isQueued(sent)).toBe(true)
 
+  // The call is sent again, and then the first refusal arrives once more.
   await time.runUntil(electionTimeout)
   a.receive(b.outbox[0])
   expect(a.forwarder.isQueued(sent)).toBe(false)
@@ -193,7 +200,7 @@ test('a call with several attempts ends as unknown if its session has expired', 
 })
 
 /** Lets b run the call's command, and then lose both its leadership and the run. */
-function runAndLose(b: Process, commandMs: number): void {
+function runAndLose(b: Process, { commandMs }: { commandMs: number }): void {
   let now = 0
   const turn = {
     state: { isNew: () => true },
@@ -210,7 +217,7 @@ test('a leader that is replaced after a quick command does not count as lost', a
   const { a, b, sent } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndLose(b, 1)
+  runAndLose(b, { commandMs: 1 })
   for (const message of b.outbox) a.receive(message)
 
   expect(a.forwarder.isQueued(sent)).toBe(true)
@@ -220,7 +227,7 @@ test('a leader that is replaced after a slow command counts as lost', async () =
   const { a, b } = await startCall()
   b.receive(a.outbox[0])
 
-  runAndLose(b, electionTimeout)
+  runAndLose(b, { commandMs: electionTimeout })
 
   expect(b.outbox).toEqual([])
 })
@@ -228,6 +235,7 @@ test('a leader that is replaced after a slow command counts as lost', async () =
 test('a call is not sent to a third leader', async () => {
   const { time, a, responses } = await startCall()
 
+  // Two more leaders follow, a few milliseconds apart. Nobody responds.
   for (const term of [2, 3]) {
     a.learn({ term })
     await time.runUntil(10 * term)

@@ -31,9 +31,10 @@ export class TimerJobs {
     this.parts = parts
   }
 
-  /** See `Execution.fire`. */
+  /** Fires up to `count` due timers. Returns false if one could not be fired, so that the caller pauses and retries. */
   async fire(count: number): Promise<boolean> {
     const { member, machine, executor } = this.parts
+    // The cluster level does not allow commands to run on the leader yet.
     if (!machine.rules.runs) return false
 
     const names = this.nextTimers(count).map(({ name }) => name)
@@ -44,15 +45,20 @@ export class TimerJobs {
     return !results.includes(false)
   }
 
-  /** Returns the due timers. One with which a leader was lost runs alone, so another loss counts against no other timer. */
+  /**
+   * Returns the due timers to fire together. A _suspect_ is a timer that an earlier leader has attempted and not
+   * finished. It runs alone, so that the loss of another leader counts against no other timer.
+   */
   private nextTimers(count: number): TimedRow[] {
     const { machine, clock, executor } = this.parts
     const due = machine.system.timers.pending.earliest(Math.max(machine.clock, clock.reading), count)
 
     const suspect = due.findIndex((timer) => attemptsOfOthers(timer, executor.id) > 0)
+    // Take the timers before the suspect, or only the suspect if it comes first.
     return suspect < 0 ? due : due.slice(0, Math.max(1, suspect))
   }
 
+  /** Gives one timer to the executor. Resolves with false if that gives it up. */
   private async run(name: string): Promise<boolean> {
     return new Promise((resolve) => {
       this.parts.executor.add({
@@ -64,7 +70,7 @@ export class TimerJobs {
     })
   }
 
-  /** A timer that is skipped here is looked at again in the next round. */
+  /** Runs the timer's command. Returns undefined to skip the timer, which the next `fire` then considers again. */
   private start(name: string, { state, uncommitted, speculation }: Turn): JobOperation | undefined {
     const { handlers, executor } = this.parts
 

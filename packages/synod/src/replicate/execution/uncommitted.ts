@@ -1,13 +1,15 @@
 import type { CallIdentity, RunOperation, TimedRow } from '../../machine/index.ts'
 
 /**
- * What the leader's runs in flight will do to idempotency keys, clients' calls and timers. A speculation changes only the
- * storage, so the `Executor`'s jobs check this to avoid running something twice. A mistake would only make a run void,
- * because members check each run's call or timer when they apply it.
+ * What the leader's _runs_ in flight (commands that it has run, and whose results are not committed yet) will do to
+ * idempotency keys, clients' calls and timers. The leader sees their writes only in the storage, so the `Executor`'s
+ * jobs check this to avoid running something twice. A mistake is harmless, because members check each run's call or
+ * timer when they apply it, and ignore the run if it is a duplicate.
  */
 export class Uncommitted {
   private readonly keys = new Set<string>()
   private readonly clientCalls = new Set<string>()
+  /** The names of the timers that the runs fire, set or cancel. */
   private readonly timers = new Set<string>()
   /** The earliest time for which a timer's command has set a timer. */
   private earliestFollowUp = Infinity
@@ -20,6 +22,7 @@ export class Uncommitted {
     }
 
     for (const timer of requested.timers) {
+      // A command requests either a timer, or the cancellation of one by its name.
       const isCancelled = typeof timer === 'string'
       this.timers.add(isCancelled ? timer : timer.name)
       if (!isCancelled && subject.type === 'timer') this.earliestFollowUp = Math.min(this.earliestFollowUp, timer.time)

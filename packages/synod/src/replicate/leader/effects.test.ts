@@ -8,6 +8,7 @@ import type { ClusterEvent } from '../streams/event-types.ts'
 import { Effects, type Perform } from './effects.ts'
 
 // Checks when a leader begins, retries and gives up its effects. It runs in manual time, with a scripted member.
+// `time.runUntil` takes the milliseconds since the start. An effect is _recorded_ when the log says that it is done.
 
 interface Script<Effect> {
   readonly effects: readonly Effect[]
@@ -63,6 +64,7 @@ test('a leader whose disk is full pauses before it records an effect again, and 
   const perform = vi.fn<() => void>()
   const { time } = leaderWith({ effects: ['mail'], perform, submit })
 
+  // The first pause is one second.
   await time.runUntil(999)
   expect(submit).toHaveBeenCalledOnce()
 
@@ -90,6 +92,7 @@ test('effects start in order, without waiting for a timer or for the records of 
 })
 
 test('effects that hang or fail hold back the later ones', async () => {
+  // The leader allows 16 concurrent calls.
   expect(await performedBy(never)).toHaveLength(16)
   expect(await performedBy(fail)).toHaveLength(16)
 })
@@ -142,6 +145,7 @@ test('an effect that outlives one leadership and then fails is begun again', asy
   state.enter('serving')
   await time.runUntil(60_000)
 
+  // The first call has ignored its abort, and fails only now. Each call adds one entry to `failures`.
   failures[0]?.()
   await time.runUntil(61_000)
 
@@ -172,6 +176,7 @@ async function runFor(seconds: number, performFirst: Perform<string>) {
 test('an effect that keeps failing is retried with backoff, and reported', async () => {
   const { calls, events, pending } = await runFor(200, fail)
 
+  // The pause doubles from one second, up to a minute.
   expect(calls.filter((call) => call.startsWith('first'))).toEqual(
     [0, 1, 3, 7, 15, 31, 63, 123, 183].map((at) => `first ${at}`),
   )

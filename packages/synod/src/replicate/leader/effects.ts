@@ -58,15 +58,15 @@ const sliceMs = 10
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
   private readonly alarm: Alarm
-  /** The newest effect that has woken this part. */
+  /** The ID of the machine's newest effect when this class last looked. */
   private lastSeen = 0
   /** The effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
   /** Performed here, and not recorded in the log yet. */
   private readonly performed = new Set<number>()
   /** How often each effect has failed under the current leadership. */
-  private readonly attempts = new Map<number, number>()
-  /** For each length of a pause, when its effects are retried, earliest first. */
+  private readonly failureCounts = new Map<number, number>()
+  /** For each length of a pause, `until` maps the IDs of its effects to the times of their retries, earliest first. */
   private readonly paused = pausesMs.map((pause) => ({ pause, until: new Map<number, number>() }))
   /** The rest of the current pass over the machine's effects. It includes those that are added meanwhile. */
   private pass: Iterator<number> | undefined
@@ -74,9 +74,12 @@ export class Effects<Effect> {
   private readonly calls = new Map<number, Call>()
   /** When the calls count as blocking, unless another one begins first. */
   private blockedAt = Infinity
-  /** Until `failuresEnd`, each failure counts as a call in progress, which slows retries during an outage. */
+  /**
+   * The recent failures. Until `failuresEnd`, each counts as a call in progress, which slows retries during an outage.
+   */
   private failures = 0
   private failuresEnd = 0
+  /** When `beginMore` must yield to the event loop. */
   private sliceEnd = 0
   /** Whatever was due at this time has been dealt with. */
   private advancedAt = 0
@@ -165,12 +168,15 @@ export class Effects<Effect> {
     events.report({ type: 'effects-blocked', ids, waiting })
   }
 
+  /** Whether this member still leads in the term of `leadership`. */
   private get leads(): boolean {
     const { leading, term } = this.parts.member.status
     return leading && this.leadership?.term === term
   }
 
-  /** After a linearizable read, everything that earlier leaders recorded has been applied here. */
+  /**
+   * Makes the leadership ready with a linearizable read, after which all that earlier leaders recorded is applied here.
+   */
   private async prepare(leadership: { ready: boolean }): Promise<void> {
     const read = await this.parts.member.read(() => undefined)
     if (!isError(read)) {
@@ -220,12 +226,13 @@ export class Effects<Effect> {
   /** Continues the pass to the next effect that is neither in progress nor paused. */
   private nextInPass(): number | undefined {
     for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next())
-      if (!this.begun.has(next.value) && !this.attempts.has(next.value)) return next.value
+      if (!this.begun.has(next.value) && !this.failureCounts.has(next.value)) return next.value
 
     this.pass = undefined
     return undefined
   }
 
+  /** Performs an effect, unless only its record is missing, and records it as done. */
   private async begin(id: number, effect: Effect): Promise<void> {
     const { leadership } = this
     this.begun.add(id)
@@ -234,7 +241,7 @@ export class Effects<Effect> {
       if (!this.performed.has(id)) await this.performOne(id, effect)
       await this.record(id)
       this.forget(id)
-      // The record took at least one tick.
+      // The event loop has had a turn while the record was committed, so a new time slice begins.
       this.sliceEnd = this.parts.member.now() + sliceMs
     } catch (error) {
       this.parts.log.warn('an effect failed and will be retried', { id, error })
@@ -242,15 +249,15 @@ export class Effects<Effect> {
     }
     this.begun.delete(id)
 
-    // The pass of a later leadership has skipped this effect, because it was still running.
+    // If the leadership has changed, its pass has skipped this effect, which was still running. Begin another pass.
     if (this.leadership !== leadership) this.alarm.soon()
     this.beginMore()
   }
 
   private pause(id: number, effect: Effect, error: unknown): void {
     const { member, events } = this.parts
-    const attempts = (this.attempts.get(id) ?? 0) + 1
-    this.attempts.set(id, attempts)
+    const attempts = (this.failureCounts.get(id) ?? 0) + 1
+    this.failureCounts.set(id, attempts)
 
     const { pause, until } = present(this.paused[attempts - 1] ?? this.paused.at(-1), 'there are pauses')
     until.set(id, member.now() + pause)
@@ -261,7 +268,7 @@ export class Effects<Effect> {
 
   private forget(id: number): void {
     this.performed.delete(id)
-    this.attempts.delete(id)
+    this.failureCounts.delete(id)
   }
 
   /** The next effect starts as soon as this one is performed, and does not wait for its record. */
@@ -276,7 +283,7 @@ export class Effects<Effect> {
         this.call(id, effect, abort).then(resolve, fail)
       })
     } catch (error) {
-      // After a timeout, a waiting effect takes the place at once. Otherwise the retry could take it again.
+      // A timeout does not count, so that a waiting effect takes the free place at once, before this one's retry can.
       if (!abort.signal.aborted) this.countFailure()
       throw error
     } finally {
@@ -295,7 +302,7 @@ export class Effects<Effect> {
   private async call(id: number, effect: Effect, abort: AbortController): Promise<void> {
     const details = {
       id,
-      // Creating a signal costs more than the rest of an effect.
+      // A getter, because Node.js creates the signal on first use, and that costs more than the rest of an effect.
       get signal() {
         return abort.signal
       },
@@ -323,7 +330,7 @@ export class Effects<Effect> {
 
     for (const { abort } of this.calls.values()) abort.abort()
     for (const { until } of this.paused) until.clear()
-    this.attempts.clear()
+    this.failureCounts.clear()
     this.leadership = undefined
     this.pass = undefined
   }

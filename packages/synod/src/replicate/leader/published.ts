@@ -27,7 +27,7 @@ export function longestRetention(membership: Membership): number | undefined {
   return settings.length === 0 ? undefined : Math.max(...settings)
 }
 
-/** A checksum of the names of a version's commands. A version with an `apply` has no names. */
+/** The feature with a checksum of the names of a version's commands. A version with an `apply` has no names. */
 export function commandsFeature(code: MachineCode, version: number): string {
   const names = handlersOf(code.machine)?.at(version)?.commands.keys() ?? []
   const sum = hashOf(0, JSON.stringify([...names].toSorted())) >>> 0
@@ -39,6 +39,7 @@ export function membersWithOtherCommands(membership: Membership, code: MachineCo
   const own = commandsFeature(code, version)
   return membersOf(membership).filter((member) => {
     const { disk, features } = readContact(membership.contacts[member])
+    // A member publishes the ID of its disk when it first starts.
     return disk !== undefined && !features.includes(own)
   })
 }

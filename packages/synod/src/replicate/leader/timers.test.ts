@@ -57,6 +57,7 @@ async function writtenWhile(stateName: StateName): Promise<string[]> {
 }
 
 test('a leader checks its clock once, and writes nothing more until a timer is due', async () => {
+  // The first check of the clock has expired by minute 15, so it is repeated before the timer fires.
   expect(await writtenWhile('serving')).toEqual(['clock 0', 'clock 15', 'fire 15'])
 })
 

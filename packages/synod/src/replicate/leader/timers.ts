@@ -31,7 +31,8 @@ const sleepMaxMs = 1000
 
 /**
  * Lets the leader fire the timers that are due. Before that, it suspends the timers whose command its code lacks, and
- * resumes those whose command all members have.
+ * resumes those whose command all members have. In the replicated state, a suspended timer is `waiting`, and one that
+ * fires at its time is `pending`.
  */
 export class Timers {
   private readonly parts: TimersParts
@@ -90,7 +91,7 @@ export class Timers {
     }
     if (this.awaited === Infinity) return
 
-    // If the clock is being checked, the end of that check wakes this part.
+    // There is no estimate while the clock is being checked. The end of that check calls `advance` again.
     const timeLeft = this.awaited - (clock.estimate() ?? -Infinity)
     this.alarm.after(timeLeft > 0 ? Math.min(timeLeft, sleepMaxMs) : sleepMaxMs)
   }
@@ -100,7 +101,7 @@ export class Timers {
     const { machine, code } = this.parts
     if (!machine.rules.keptTimers || !this.mayFire) return undefined
 
-    // An `apply` takes any command.
+    // `declared` is undefined for a machine with an `apply`, which takes any command.
     const declared = handlersOf(code.machine)?.at(machine.version)?.commands
     const { pendingCommands, waitingCommands } = machine.system.timers
     if (declared !== undefined) {
@@ -128,6 +129,7 @@ export class Timers {
     const timers = machine.system.timers.pending
     if (timers.size === 0 || !this.mayFire) return 0
 
+    // The estimate comes first, because `read` may begin a check of the clock, which an idle cluster should not need.
     if (timers.firstTime > Math.max(machine.clock, clock.estimate() ?? 0) || !clock.read()) return 0
     return timers.countThrough(Math.max(machine.clock, clock.reading), limit)
   }

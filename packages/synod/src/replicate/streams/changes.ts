@@ -57,6 +57,9 @@ export class Changes {
     else this.feed.skip()
   }
 
+  /**
+   * Gives the current state to the readers that have missed it: once after the replay, and when the member is current.
+   */
   private refresh(): void {
     const showsReplay = this.hasReplayed && !this.hasShownReplay
     if (!this.isCurrent && !showsReplay) return
@@ -65,6 +68,7 @@ export class Changes {
     this.feed.refresh(this.currentState)
   }
 
+  /** Ends the streams. If `why` is set, they end with an error. */
   end(why: string | undefined): void {
     this.feed.end(why)
   }

@@ -14,6 +14,7 @@ import { Feed } from './feed.ts'
 interface EventsParts {
   readonly member: Pick<LocalMember, 'alarm'>
   readonly machine: Pick<MachineState, 'awaitsMigration'>
+  /** The underlying member, whose status and health the events describe. */
   readonly watched: Pick<MachineMember, 'status' | 'applied' | 'reads' | 'health'>
   readonly state: ReplicaState
   readonly transitions: Pick<Transitions, 'obstacle'>
@@ -40,9 +41,9 @@ export class Events {
   private condition: Condition | undefined
   /**
    * The first commit index that a quorum has confirmed after it was lost, or undefined until then. The member is ready
-   * again once it has applied that index.
+   * again once it has applied that index. It is 0 until the quorum is first lost.
    */
-  private target: Index | undefined = 0
+  private readyAtIndex: Index | undefined = 0
   private hasEnded = false
 
   constructor(parts: EventsParts) {
@@ -87,13 +88,14 @@ export class Events {
       this.add(this.leaderEvent())
     }
 
-    if (health.own.isQuorumLost) this.target = undefined
-    else this.target ??= reads.confirmations.index
+    if (health.own.isQuorumLost) this.readyAtIndex = undefined
+    else this.readyAtIndex ??= reads.confirmations.index
 
     const condition = this.currentCondition()
     if (condition !== undefined && condition.type !== this.condition?.type) this.add(condition)
     this.condition = condition ?? this.condition
 
+    // A member that is still catching up passes through old versions, which are not reported.
     const isVersionCurrent = this.condition !== undefined || this.awaitsMigration
     this.follow([this.tolerance(), ...(isVersionCurrent ? versionSwitch.events : [])])
   }
@@ -140,7 +142,7 @@ export class Events {
         return this.condition === undefined ? undefined : unconfirmed()
       case 'serving':
         // Whoever waits for `ready` before stopping the next member counts on this one's vote.
-        return isHealthy(health.condition) && applied >= (this.target ?? Infinity) ? { type: 'ready' } : undefined
+        return isHealthy(health.condition) && applied >= (this.readyAtIndex ?? Infinity) ? { type: 'ready' } : undefined
       // An upgrade takes a moment and happens on all members at once, so it must not take them all out of service.
       case 'awaitingUpgrade':
       case 'catchingUp':
@@ -162,6 +164,7 @@ export class Events {
     this.current.clear()
   }
 
+  /** Ends the streams. If `why` is set, they end with an error. */
   end(why: string | undefined): void {
     this.stop()
     this.feed.end(why)

@@ -14,13 +14,14 @@ interface Reader<Item> {
 /** Streams items to any number of readers, each with a buffer of its own. `Changes` and `Events` use it. */
 export class Feed<Item> {
   private readonly readers = new Set<Reader<Item>>()
+  /** Set by `end`. `why` is undefined after an orderly end. */
   private ended: { readonly why: string | undefined } | undefined
 
   add(item: Item): void {
     if (this.readers.size > 0) for (const reader of this.readers) deliver(reader, item)
   }
 
-  /** Withholds an item from all readers. */
+  /** Withholds an item from all readers, which makes them stale until `add` or `refresh` gives them another. */
   skip(): void {
     for (const reader of this.readers) reader.isStale = true
   }
@@ -66,7 +67,7 @@ export class Feed<Item> {
 function deliver<Item>(reader: Reader<Item>, item: Item): void {
   reader.isStale = false
 
-  // An object that is changed in place would show its latest contents each time.
+  // A state that is changed in place is the same object each time. If it still waits, it shows the new contents anyway.
   if (reader.items.at(-1) === item) return
 
   reader.items.push(item)

@@ -43,6 +43,7 @@ export class Subscriptions {
   private readonly parts: SubscriptionsParts
   /** The checks of the pending `until` calls. Each is called after every change, until it removes itself. */
   private readonly waits = new Set<() => void>()
+  /** Set by `end`. `why` is undefined after an orderly end. */
   private ended: { readonly why: string | undefined } | undefined
   /** The subscriptions that wait for their first position. */
   private readonly starting: ((position: string | Failure) => void)[] = []
@@ -73,7 +74,10 @@ export class Subscriptions {
     this.changed()
   }
 
-  /** Returns undefined while the member passes through its history, or its state is in doubt. */
+  /**
+   * Returns the current position, or the failure if the member has stopped. Returns undefined, so that the subscription
+   * waits, while the member passes through its history or its state is in doubt.
+   */
   private startingPosition(): string | Failure | undefined {
     const { member, machine, state } = this.parts
     const isCurrent = state.allows.localReads && (state.name !== 'catchingUp' || member.isNewCluster)
@@ -116,6 +120,7 @@ export class Subscriptions {
   ): AsyncGenerator<Emitted<unknown>, void, void> {
     const { member, machine } = this.parts
     const first = await abortable(start, signal)
+    // There is no position only if the signal was aborted or the member has stopped, and the loop is then skipped.
     let position = typeof first === 'string' ? first : ''
     let pausedAt = member.now()
 

@@ -14,8 +14,9 @@ import { perMembership } from './per-membership.ts'
 import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
 
 /**
- * This release reads and writes notes, knows strict commands, and responds to `compare` and `clock` notes. So does every
- * release with level 1. Anything newer belongs to a cluster level instead.
+ * The features that say that this release reads and writes notes, knows strict commands, and responds to `compare` and
+ * `clock` notes. Every release with cluster level 1 has all four. Newer abilities come with a cluster level, and get no
+ * feature of their own.
  */
 const releaseFeatures = ['notes', 'strict', 'compare', 'clock'] as const
 type ReleaseFeature = (typeof releaseFeatures)[number]
@@ -36,6 +37,7 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
     ...releaseFeatures,
     levelSupport.feature,
     ...consentFeaturesUpTo(consentedLevel),
+    // The reserved version is none of the machine's. It shows support for cluster levels: see level-support.ts.
     versionsFeature([...versions, reservedVersion]),
     ...kindFeatures(code.kinds),
     ...migrationFeatures(code),
@@ -48,6 +50,7 @@ export function featuresOf(code: MachineCode, { versions, consentedLevel, runtim
   ]
 }
 
+/** For each release feature, the members that lack it. A member that has never started has published no `disk`. */
 const lacking = perMembership((membership) => {
   const without = (feature: string): NodeId[] =>
     membersOf(membership).filter((member) => {

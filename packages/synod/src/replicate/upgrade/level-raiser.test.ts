@@ -9,8 +9,9 @@ import { featuresOf } from './features.ts'
 import { LevelRaiser } from './level-raiser.ts'
 import { kindFeature, versionsFeature } from './versions.ts'
 
-// Goal: the level is raised only as far as every member's release supports it. Method: a scripted member.
-// `npm run upgrade` runs the earlier releases themselves.
+// Checks that the cluster level is raised only as far as every member's release supports it. A member shows what it
+// supports through the features in its metadata, which is scripted here. `npm run upgrade` runs the earlier releases
+// themselves.
 
 const code = new MachineCode({ initial: () => 0, apply: (sum: number, add: number) => sum + add })
 const contactWith = (features: string[]): string => writeContact({ disk: 'd', features })
@@ -18,7 +19,7 @@ const contactWith = (features: string[]): string => writeContact({ disk: 'd', fe
 const upgraded = contactWith(
   featuresOf(code, { versions: [0], consentedLevel: newestLevel, runtime: 'Node.js', keyRetention: 1 }),
 )
-// The metadata that earlier releases publish.
+// The metadata of the earlier releases that support only level 0, and only up to level 1.
 const atLevel0 = contactWith([versionsFeature([0])])
 const atLevel1 = contactWith([
   versionsFeature([0, reservedVersion]),
@@ -74,12 +75,14 @@ class ScriptedMember extends ManualTime {
     return { outcome: undefined, session: 0 }
   }
 
+  /** Lets the time pass until this many milliseconds after the start, and returns the cluster level. */
   async levelAt(time: number): Promise<number> {
     await this.runUntil(time)
     return this.machine.level
   }
 }
 
+/** Returns a running member, with these fields replaced. */
 function started(script: Partial<ScriptedMember>): ScriptedMember {
   const member = Object.assign(new ScriptedMember(), script)
   member.signals.statusChanged.emit()
@@ -94,7 +97,8 @@ test.each<[string, Partial<ScriptedMember>]>([
   const member = started(script)
   expect(await member.levelAt(0)).toBe(0)
 
-  const failure = await member.raiser.finalize(0)
+  const deadline = 0
+  const failure = await member.raiser.finalize(deadline)
 
   expect(failure?.message).toContain('an earlier release still runs on c')
   expect(member.machine.level).toBe(0)
@@ -113,7 +117,8 @@ test('the level rises to the highest that all members support, and further when 
 
 test('a new cluster waits only briefly for a member that has never started', async () => {
   const member = started({ status: statusWith('') })
+  const waitMs = 2 * member.electionTimeout
 
-  expect(await member.levelAt(1999)).toBe(0)
-  expect(await member.levelAt(2000)).toBe(newestLevel)
+  expect(await member.levelAt(waitMs - 1)).toBe(0)
+  expect(await member.levelAt(waitMs)).toBe(newestLevel)
 })

@@ -80,11 +80,12 @@ export class LevelRaiser {
 
   /** The level that the next operation would ask for. */
   private get target(): number {
+    // A member that has never started does not lower the target. `dueAt` gives it a moment to start.
     const supported = this.members.map((id) => this.levelOf(id) ?? newestLevel)
     return nextLevel(this.parts.machine.level, Math.min(newestLevel, ...supported))
   }
 
-  /** A change of the membership may still be in flight. */
+  /** The members of both the newest and the committed membership, since a change may still be in flight. */
   private get members(): NodeId[] {
     const { membership, committedMembership } = this.parts.member.status
     return [...new Set([...membersOf(membership), ...membersOf(committedMembership)])]
@@ -94,6 +95,7 @@ export class LevelRaiser {
   private levelOf(id: NodeId): number | undefined {
     const { member } = this.parts
     if (id === member.self) return newestLevel
+    // Its handshake shows the earliest release, whatever it has published before.
     if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status
@@ -155,7 +157,8 @@ export class LevelRaiser {
     const levelBefore = machine.level
     this.isProposing = true
 
-    // A member that lags may not know that another one has gone back, or holds the upgrade.
+    // Catch up with a linearizable read first. A member that lags may not know that another one has gone back to an
+    // earlier release, or holds the upgrade.
     const read = await member.read(() => undefined)
     if (!isError(read) && this.dueAt() <= member.now()) await member.submit({ type: 'raise', level: this.target })
 
@@ -164,13 +167,18 @@ export class LevelRaiser {
     this.alarm.soon()
   }
 
-  /** Raises the level although members hold it. Under PBFT, most voters must call this at the same time. */
+  /**
+   * Raises the level although members hold it, and returns the failure if it cannot. Under PBFT, most voters must call
+   * this at the same time.
+   */
   async finalize(until: number): Promise<Failure | undefined> {
     const { member, isByzantine, advertisement, holdUpgrade } = this.parts
     const read = await member.read(() => undefined)
     if (isError(read)) return asRejected(read)
     if (this.isFinished || !isByzantine || this.outdated !== undefined) return this.raiseToNewest()
 
+    // Under PBFT, this member withdraws its hold for the duration of the call, and waits for enough voters to do the
+    // same.
     this.requests++
     advertisement.setHolding(false)
     const isAgreed = (): boolean => this.isFinished || mayRaise(member.status.committedMembership, this.target)
@@ -213,7 +221,10 @@ export class LevelRaiser {
     log.info(`the Synod upgrade is not finalized: ${obstacle}`)
   }
 
-  /** Only warns, because programs written for build d088bcb2 may read the clock for their logs. */
+  /**
+   * Called when a command has used `Date` or a random function, which the release of level 0 does not replicate. It
+   * only warns, because programs written for that release may read the clock just for their logs.
+   */
   private warnOfInputs(): void {
     if (this.hasWarned || this.parts.machine.level > 0) return
 

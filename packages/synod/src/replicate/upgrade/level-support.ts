@@ -1,6 +1,9 @@
 /**
- * Which cluster levels the members support, and whether they consent to a raise. Builds of 0.1.0 take a raise for a
- * switch to `reservedVersion` of the machine, so consent is published as a kind of that version.
+ * Which cluster levels the members support, and whether they consent to raising the level.
+ *
+ * A raise is encoded so that builds without levels can read it: they take it for a switch of the user's machine to
+ * `reservedVersion`. Such a switch needs most voters to publish the same _kind_ of machine for the version. A member
+ * therefore consents to a level by publishing that level's entry of `reservedKinds` as its kind for `reservedVersion`.
  *
  * @module
  */
@@ -9,11 +12,12 @@ import { newestLevel, reservedKinds, reservedVersion } from '../../machine/index
 import { LevelSupport, readContact } from '../../member/index.ts'
 import { isMajorityKind, kindFeature, maySwitch, versionsAmong } from './versions.ts'
 
-/** Build 467ed4c1 shows its support of level 1 by listing the reserved version. */
+/** Reads a member's level. The release with level 1 (build 467ed4c1) names none, but lists the reserved version. */
 export const levelSupport: LevelSupport = new LevelSupport(newestLevel, (features) =>
   versionsAmong(features)?.includes(reservedVersion) === true ? 1 : 0,
 )
 
+/** Returns the features with which a member consents to every level up to this one. */
 export function consentFeaturesUpTo(level: number): string[] {
   const consented = [...reservedKinds].filter(([reached]) => reached <= level)
   return consented.map(([, kind]) => kindFeature(kind, [reservedVersion]))
@@ -21,7 +25,7 @@ export function consentFeaturesUpTo(level: number): string[] {
 
 /**
  * The level to which a member consents unless it holds the upgrade: the highest that all its peers support, but at least
- * 1. With more consent than that, build 467ed4c1 would admit a faulty member's raise, and stop at it.
+ * 1. If it consented to more, a peer that supports only level 1 would accept a faulty member's raise, and stop at it.
  */
 export function commonLevelOf(membership: Membership, self: NodeId): number {
   const peers = membersOf(membership).filter((member) => member !== self)
@@ -33,15 +37,15 @@ export function commonLevelOf(membership: Membership, self: NodeId): number {
  * Whether the members support a level, and most voters do not hold the upgrade. Under PBFT this decides which entries are
  * applied, so the rule must never change.
  *
- * A member that has gone back to an earlier build must stop at a raise, and not skip it. The rule therefore includes the
- * one by which those builds admit a switch.
+ * A member that has gone back to an earlier build must stop at a raise, and not skip it as invalid. So a raise must
+ * also satisfy the rule by which those builds accept a switch of the version (`isAdmitted`).
  */
 export function mayRaise(membership: Membership, level: number): boolean {
   const consent = reservedKinds.get(Math.min(level, reservedKinds.size))
   if (consent === undefined) return false
 
   const isAdmitted = isMajorityKind(membership, reservedVersion, consent) && maySwitch(membership, reservedVersion)
-  // Build 467ed4c1 raises the level to 1 by that rule alone.
+  // The release with level 1 raises to that level by this rule alone, so no more may be required for it.
   return isAdmitted && (level === 1 || levelSupport.mayRaise(membership, level))
 }
 

@@ -45,8 +45,9 @@ export const differingLibraries: (membership: Membership) => string | undefined 
 })
 
 /**
- * Whether the members' libraries differ in known behavior, and no member runs a release that would ignore this. That
- * behavior, the _dialect_, is the part of a library's name from the first parenthesis on.
+ * Whether the members' libraries differ in known behavior, and every started member publishes its library. A release
+ * that publishes none would ignore the difference. The behavior, or _dialect_, is the part of a library's name from the
+ * first parenthesis on.
  */
 export const hasDialects: (membership: Membership) => boolean = perMembership((membership) => {
   const started = membersOf(membership).filter((member) => hasStarted(membership, member))

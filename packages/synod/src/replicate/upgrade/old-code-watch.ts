@@ -16,12 +16,15 @@ interface OldCodeWatchParts {
   readonly signals: Signals
 }
 
-/** In election timeouts. A peer that has just started with the new code must have time to publish that. */
+/**
+ * How many election timeouts to wait before the stop, so that a peer that has just got the new code can publish that.
+ */
 const publishTimeout = 10
 
 /**
- * Stops a member that can only migrate its state, if other voters keep running the old code. It would have to stop at
- * their next command anyway, and as their leader it would hold up their timers and effects until then.
+ * Stops a member whose code can migrate the state, but cannot run the cluster's current version of the machine, if
+ * other voters keep running that version. The member would have to stop at their next command anyway, and as their
+ * leader it would hold up their timers and effects until then.
  *
  * A voter that is down stops nobody, since it may be about to start with the new code.
  */
@@ -71,7 +74,7 @@ export class OldCodeWatch {
   private async confirmAndStop(): Promise<void> {
     const { member, machine, code, signals } = this.parts
 
-    // A member that lags has an outdated membership.
+    // Check again after a linearizable read, since a member that lags has an outdated membership.
     this.isConfirming = true
     const read = await member.read(() => this.peersWithOldCode)
     this.isConfirming = false

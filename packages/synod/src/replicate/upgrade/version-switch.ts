@@ -66,6 +66,7 @@ export class VersionSwitch {
   /** Why the last attempt to switch was given up, if the members have different migrations. */
   private conflict: string | undefined
   private readonly alarm: Alarm
+  /** The earliest time for the next proposal. */
   private nextAttempt = -Infinity
   /** The members' differing libraries, as they were last logged. */
   private libraries: string | undefined
@@ -91,10 +92,15 @@ export class VersionSwitch {
     return this.parts.advertisement.versions.at(-1) ?? 0
   }
 
-  /** False while a new cluster has yet to choose its first version, or the state has one that this code cannot run. */
+  /**
+   * Whether the cluster's version lets this member serve calls. False if the state has a version that this code cannot
+   * run, and while a new cluster is about to switch to this member's newest one.
+   */
   get isReady(): boolean {
     const { machine, member } = this.parts
     if (machine.commands > 0) return machine.isSupported
+    // The cluster has no commands yet. It waits for the switch, unless a _blocker_, a member without the version,
+    // prevents it.
     if (machine.version >= this.newest) return true
     return machine.isSupported && blockersOf(member.status.committedMembership, this.newest).length > 0
   }
@@ -166,6 +172,7 @@ export class VersionSwitch {
       .filter((candidate) => candidate !== member.self)
       .map(nameIn)
 
+    // With _dialects_, the members run different versions of SQLite, and a migration could give different results.
     const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason =
       members.length > 0
@@ -175,8 +182,8 @@ export class VersionSwitch {
   }
 
   /**
-   * Returns why a migration must wait for a higher cluster level. A member must be able to go back to the earlier release,
-   * unless the cluster has yet to serve its first call.
+   * Returns why a migration must wait for a higher cluster level, if it must. At a low level, a member must be able to
+   * go back to a release that refuses some migrations. A new or restored cluster has nothing to go back to.
    */
   private whyNotAtThisLevel(version: number): string | undefined {
     const { rules, isSupported, sessions, commands, storage } = this.parts.machine
@@ -222,6 +229,7 @@ export class VersionSwitch {
     else this.alarm.at(this.nextAttempt)
   }
 
+  /** Warns if the members have different versions of the machine's library, once for each such combination. */
   private reportLibraries(): void {
     const membership = this.parts.member.status.committedMembership
     const before = this.libraries
@@ -237,7 +245,8 @@ export class VersionSwitch {
     const { member, machine, code, clock } = this.parts
     this.isProposing = true
 
-    // A member that lags has an outdated membership, and may not know that the switch has happened or failed.
+    // Catch up with a linearizable read first. A member that lags has an outdated membership, and may not know that the
+    // switch has happened or failed.
     const read = await member.read(() => undefined)
 
     const isDue = version > machine.version && this.parts.advertisement.versions.includes(version)
@@ -257,7 +266,7 @@ export class VersionSwitch {
     if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
 
     this.isProposing = false
-    // The end of the clock's check wakes this part.
+    // The end of the clock's check calls `advance` again.
     if (awaitsClock) return
     this.nextAttempt = member.now() + retryMs
     this.alarm.at(this.nextAttempt)

@@ -12,22 +12,28 @@ const upgraded = supporting(0, 1)
 /** A Synod release that knows no versions. */
 const lastRelease = writeContact({ disk: '5f', features: ['notes'] })
 
-/** Returns the voters a, b and c, and optionally the learner d. Each argument is that member's metadata. */
-function cluster(c: string, learner?: string, b = upgraded): Membership {
+/**
+ * Returns the voters a, b and c, with the given metadata or else upgraded. With `learner`, there is also a learner d.
+ */
+function cluster({
+  b = upgraded,
+  c = upgraded,
+  learner,
+}: { b?: string; c?: string; learner?: string } = {}): Membership {
   const contacts = { a: upgraded, b, c, ...(learner !== undefined && { d: learner }) }
   return { ...simpleMembership(['a', 'b', 'c']), contacts, learners: learner === undefined ? [] : ['d'] }
 }
 
 test.each<[string, Membership, boolean]>([
-  ['all voters support it', cluster(upgraded), true],
-  ['a voter has old code', cluster(old), false],
-  ['a voter supports only later versions', cluster(supporting(10, 11)), false],
-  ['an outgoing voter has old code', { ...cluster(old), voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] }, false],
-  ['a voter runs the last release', cluster(lastRelease), false],
-  ['a learner has old code', cluster(upgraded, old), true],
-  ['a learner runs the last release', cluster(upgraded, lastRelease), false],
-  ['a voter has published nothing', cluster(''), true],
-  ['most voters have published nothing', cluster('', undefined, ''), false],
+  ['all voters support it', cluster(), true],
+  ['a voter has old code', cluster({ c: old }), false],
+  ['a voter supports only later versions', cluster({ c: supporting(10, 11) }), false],
+  ['an outgoing voter has old code', { ...cluster({ c: old }), voters: ['a', 'b'], outgoing: ['a', 'b', 'c'] }, false],
+  ['a voter runs the last release', cluster({ c: lastRelease }), false],
+  ['a learner has old code', cluster({ learner: old }), true],
+  ['a learner runs the last release', cluster({ learner: lastRelease }), false],
+  ['a voter has published nothing', cluster({ c: '' }), true],
+  ['most voters have published nothing', cluster({ b: '', c: '' }), false],
 ])('whether the cluster may switch to a version if %s', (_, membership, expected) => {
   expect(maySwitch(membership, 1)).toBe(expected)
 })

@@ -1,5 +1,7 @@
 /**
- * Which versions of the user's machine the members advertise, and whether the cluster may switch to one.
+ * Which versions of the user's machine the members advertise, and whether the cluster may switch to one. A member
+ * advertises through _features_, which are short texts in its metadata (`contacts`). The _kind_ of a version is how it
+ * stores its state, such as `sqlite`.
  *
  * @module
  */
@@ -9,7 +11,7 @@ import { readContact } from '../../member/index.ts'
 import { nameIn } from '../names.ts'
 
 const prefix = 'versions:'
-/** A member's metadata has a size limit, and a cluster rarely skips a version. */
+/** How many migrations a member advertises. Its metadata has a size limit, and a cluster rarely skips a version. */
 const migrationsMax = 16
 
 /** The feature with which a member advertises the versions of the machine that it can run. */
@@ -93,7 +95,7 @@ export function outdatedLearners(membership: Membership, version: number): NodeI
   })
 }
 
-/** Returns the members that prevent a switch to this version. */
+/** Returns the members that prevent a switch: voters without this version, and any member that cannot read a switch. */
 export function blockersOf(membership: Membership, version: number): NodeId[] {
   return membersOf(membership).filter((member) => {
     const versions = advertised(membership, member)
@@ -114,8 +116,9 @@ export function maySwitch(membership: Membership, version: number): boolean {
 }
 
 /**
- * Names the voters that have another text for a migration up to `target`, if any. Earlier releases advertise none, and a
- * voter with another kind of machine stops at the switch.
+ * Describes the first migration after `current` and up to `target` whose text differs on another voter, if there is
+ * one. Voters that advertise no migrations do not count. Nor do those with another kind of machine, which stop at the
+ * switch.
  */
 export function migrationConflict(
   { voters, contacts }: Membership,

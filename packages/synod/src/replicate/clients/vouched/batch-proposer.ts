@@ -38,6 +38,7 @@ export class BatchProposer {
     this.alarm.soon()
   }
 
+  /** Proposes the waiting batches in order, as far as the limits allow, and drops those that are no longer wanted. */
   private advance(): void {
     const { state, clock } = this.replica
 

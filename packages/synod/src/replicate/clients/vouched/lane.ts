@@ -32,7 +32,7 @@ interface Batch {
 const unpacedBatches = 4
 /** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
 const lengthInFlightMax = 8 * 2 ** 20
-/** A query is given up once correct members have disagreed this often. They may differ briefly about the membership. */
+/** A query fails after this many _splits_, in which correct members give different results. One may be transient. */
 const splitsMax = 3
 
 /**
@@ -43,7 +43,7 @@ const splitsMax = 3
  * query without such an outcome goes into another batch. A command never does, because it could be applied twice.
  */
 export class Lane {
-  /** When members last agreed on an outcome, when they last lacked one, and when a batch was last late. */
+  /** When members last agreed on an outcome, when they last reported one as missing, and when a batch was last late. */
   agreedAt: number = -Infinity
   missedAt: number = -Infinity
   lateAt: number = -Infinity
@@ -108,6 +108,7 @@ export class Lane {
     return undefined
   }
 
+  /** A batch may be at most `batchWindow` numbers ahead of the oldest unfinished one. */
   private get hasCapacity(): boolean {
     return this.lastSequence + 1 < this.lowest + batchWindow && this.lengthInFlight < lengthInFlightMax
   }
@@ -134,6 +135,7 @@ export class Lane {
     return calls
   }
 
+  /** Asks the members for their answers. The proposer is also asked to propose the batch, or all are if it is late. */
   private ask({ poll, proposer }: Batch, links: readonly Link[], now: number): void {
     poll.ask(links, (link) => proposer === undefined || link === proposer, now)
   }
@@ -152,7 +154,8 @@ export class Lane {
 
       for (const call of calls) if (now >= call.until) call.fail(timedOut())
 
-      // A query can always be asked again. The member that could decide it may have skipped it with a snapshot.
+      // A late batch of queries is given up, and its queries go into a new one. The member whose answer could decide it
+      // may have skipped it with a snapshot.
       const isStuck = this.parts.about === 'queries' && isLate && poll.hasHeardEnough
       if (isStuck || calls.every(({ isSettled }) => isSettled)) this.finish(batch)
       else this.ask(batch, links, now)

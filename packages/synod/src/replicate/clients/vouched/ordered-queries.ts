@@ -26,7 +26,8 @@ export class OrderedQueries {
 
   /** Returns the encoded outcome of each query. Called inside the member. */
   run(batch: string, index: Index): string[] {
-    // A member that replays its log skips them, so a query that has crashed it does not do so again.
+    // A member that serves no calls, as in a replay, runs no queries. One that has crashed it thus does not do so
+    // again.
     let lengthLeft = this.replica.state.allows.calls ? resultsLengthMax : 0
 
     return readQueryBatch(batch).map((query) => {
@@ -53,6 +54,7 @@ export class OrderedQueries {
     return callQuery(name, handler, storage.state, input, { position })
   }
 
+  /** Answers the built-in query with which a client learns the cluster's ID, its position and its voters. */
   private overview(index: Index): Overview {
     const { machine, local, parts } = this.replica
     const { commands, position } = machine.state

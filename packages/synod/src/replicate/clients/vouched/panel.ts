@@ -38,8 +38,9 @@ const pauseMaxMs = 2000
 const unsentMax = 64 * 2 ** 20
 
 /**
- * The connections of a `VouchedClient`: one to every member. It sends questions, and passes on only the answers that a
- * current voter has signed for this cluster. See README.md for the terms.
+ * The connections of a `VouchedClient`, the client that trusts no single PBFT member: one to every member. A _question_
+ * asks a member for the outcomes of a batch of calls. The panel passes on only the answers that a current voter has
+ * signed for this cluster. An _overview_ is the cluster's ID and its voters, on which enough members have agreed.
  */
 export class Panel {
   voters: Voters
@@ -48,6 +49,7 @@ export class Panel {
   private readonly options: PanelOptions
   private readonly changed: () => void
   private readonly targets = new Map<string, Target>()
+  /** Since when the client has had work, and so has needed connections. */
   private neededSince: number | undefined
   private hasReachedMember = false
 
@@ -65,7 +67,9 @@ export class Panel {
     return [...this.targets.values()].flatMap(({ link, isWelcomed }) => (link !== undefined && isWelcomed ? link : []))
   }
 
-  /** Returns the ID with which the link can cancel the question. */
+  /**
+   * With `proposes`, the member also proposes the batch. Returns the ID with which the link can cancel the question.
+   */
   ask(link: Link, question: Question, proposes: boolean, asker: Asker): number {
     const target = this.targets.get(link.address)
     const failed = (failure: Failure): void => {
@@ -150,6 +154,7 @@ export class Panel {
   finalFailure(now: number): Rejected | undefined {
     const denials = [...this.targets.values()].filter(({ problem }) => problem?.kind === 'denied')
     const others = this.targets.size - denials.length
+    // The witnesses are the f + 1 members whose matching answers prove an outcome.
     if (others < witnessesOf(this.voters)) return this.failure('too few members accept this client', 'denied')
 
     // A client that has never reached a member is probably misconfigured, so it gives up sooner.
@@ -189,7 +194,10 @@ function isOnLoopback(address: string): boolean {
   return isLoopback(parseAddress(address)?.host ?? '')
 }
 
-/** Earlier releases welcome this client, and refuse the connection at its first question. */
+/**
+ * Adds a likely cause to a denial that follows a welcome. A release without signed answers welcomes this client, and
+ * refuses the connection at its first question.
+ */
 function explained(end: LinkEnd): LinkEnd {
   if (end.kind !== 'denied') return end
   return { kind: 'denied', reason: `its Synod release may be too old for a client with \`signing\`: ${end.reason}` }

@@ -7,6 +7,7 @@ import type { Call } from '../call.ts'
 export class PendingCall {
   /** The encoded `[name, input]`. */
   readonly text: string
+  /** The deadline, by `performance.now()`. */
   readonly until: number
   /** Set once a command has been sent in a signed batch. From then on, any member can have it applied. */
   isSigned = false
@@ -41,6 +42,7 @@ export class PendingCall {
     else this.resolve(outcome.type === 'answer' ? outcome.answer : undefined)
   }
 
+  /** Settles the call without a proven outcome. For a signed command, a rejection therefore becomes `Unknown`. */
   fail(failure: Failure): void {
     if (this.isSettled) return
 

@@ -18,8 +18,9 @@ export type Finding =
 const retryMs = 200
 
 /**
- * Asks all members for the outcomes of one batch, and counts their signed answers. Its `Lane` is told of each answer, and
- * then checks each call with `findingOf`.
+ * Asks all members of a PBFT cluster for the outcomes of one batch of calls, and counts their signed answers. Up to f
+ * members may be faulty, so an outcome is proven by f + 1 equal answers, its _witnesses_. The poll's `Lane` is told of
+ * each answer, and then checks each call with `findingOf`.
  */
 export class Poll {
   readonly question: Question
@@ -29,7 +30,7 @@ export class Poll {
   private readonly answers = new Map<string, readonly string[]>()
   /** The questions in flight. */
   private readonly asked = new Map<Link, { readonly id: number; readonly proposes: boolean }>()
-  /** When each link may be asked again. After an answer, that is never. */
+  /** When each link may be asked again after an error. Infinity once it has answered. */
   private readonly pauses = new Map<Link, number>()
   private isOver = false
 
@@ -71,7 +72,7 @@ export class Poll {
     this.asked.set(link, { id, proposes })
   }
 
-  /** Whether this member neither has the question nor has answered it. */
+  /** Whether the question has failed at this member: it is neither in flight there, nor answered. */
   hasFailedAt(link: Link): boolean {
     return !this.asked.has(link) && this.pauses.get(link) !== Infinity
   }

@@ -14,7 +14,7 @@ const links = names.map((member) => ({ address: member, status: { member, leader
 const primary = links[1] as Link
 
 /** Reports late batches of the primary, and returns the number of seconds until it is chosen again. */
-function secondsAvoided(choice: ProposerChoice, now: number, batches = 1): number {
+function secondsAvoided(choice: ProposerChoice, { now, batches = 1 }: { now: number; batches?: number }): number {
   for (let i = 0; i < batches; i++) choice.wasLate(primary, now)
 
   let seconds = 0
@@ -23,14 +23,15 @@ function secondsAvoided(choice: ProposerChoice, now: number, batches = 1): numbe
 }
 
 test('a primary that stalls once is soon used again, however many batches were in flight', () => {
-  expect(secondsAvoided(new ProposerChoice(), 0, 16)).toBe(1)
+  expect(secondsAvoided(new ProposerChoice(), { now: 0, batches: 16 })).toBe(1)
 })
 
 test('a primary that keeps being late is avoided for longer, until it has been punctual for a while', () => {
   const choice = new ProposerChoice()
 
-  const repeated = [0, 1, 2, 3, 4, 5, 6].map((turn) => secondsAvoided(choice, turn * 31_000))
-  const muchLater = secondsAvoided(choice, 1_000_000)
+  // The primary is late every 31 seconds, which is just after the longest avoidance has ended.
+  const repeated = [0, 1, 2, 3, 4, 5, 6].map((turn) => secondsAvoided(choice, { now: turn * 31_000 }))
+  const muchLater = secondsAvoided(choice, { now: 1_000_000 })
 
   expect(repeated).toEqual([1, 2, 4, 8, 16, 30, 30])
   expect(muchLater).toBe(1)
@@ -40,10 +41,13 @@ test('a proposer that answers first has not failed, but one that responds with a
   const askers: Asker[] = []
   const ask: Panel['ask'] = (_link, _question, _proposes, asker) => askers.push(asker)
   const poll = new Poll(questionOf('commands', 'batch'), { ask } as Panel, () => undefined)
-  poll.ask(links, () => true, 0)
+  const everyMemberProposes = (): boolean => true
+  poll.ask(links, everyMemberProposes, 0)
 
-  askers[0]?.answered({ key: 'key of a', cluster: 'c1', fields: [''] })
-  askers[1]?.failed(new Rejected('it is stopping', { code: 'stopping' }))
+  const [askerOfA, askerOfB] = askers
+  askerOfA?.answered({ key: 'key of a', cluster: 'c1', fields: [''] })
+  askerOfB?.failed(new Rejected('it is stopping', { code: 'stopping' }))
 
-  expect(links.map((link) => poll.hasFailedAt(link))).toEqual([false, true, false, false])
+  const failedMembers = links.filter((link) => poll.hasFailedAt(link)).map(({ address }) => address)
+  expect(failedMembers).toEqual(['b'])
 })

@@ -23,7 +23,9 @@ export class ProposerChoice {
   /** By address. */
   private readonly lateness = new Map<string, Lateness>()
 
-  /** Prefers the primary, which saves a message delay. */
+  /**
+   * Prefers the primary, which saves a message delay. A member counts as that if f + 1 members name it as their leader.
+   */
   choose(links: readonly Link[], voters: Voters, now: number): Link | undefined {
     const isPrimary = ({ status }: Link): boolean =>
       links.filter((other) => other.status.leader === status.member).length >= witnessesOf(voters)
@@ -42,6 +44,7 @@ export class ProposerChoice {
     return links.toSorted((a, b) => lateAt(a) - lateAt(b))[0]
   }
 
+  /** Called when a batch that this member should have proposed is late. */
   wasLate(link: Link, now: number): void {
     const last = this.lateness.get(link.address)
     let avoidMs = avoidMinMs
@@ -58,7 +61,10 @@ export class ProposerChoice {
 const lengthPerMs = 4000
 const batchTimeoutMinMs = 300
 
-/** How long a batch may take before it is late. A faulty member cannot stretch that, because the median counts. */
+/**
+ * How long a batch may take before it is late. The time of a handshake stands for the network's delay. The median of
+ * the members counts, so a faulty one cannot stretch it.
+ */
 export function batchTimeoutMs(links: readonly Link[], batchLength: number): number {
   const handshakes = links.map(({ handshakeMs }) => handshakeMs).toSorted((a, b) => a - b)
   const median = handshakes[Math.floor((handshakes.length - 1) / 2)] ?? 0

@@ -18,6 +18,7 @@ export function writeEventsQuestion(nonce: string, after: string): string {
   return `${nonce}\t${after}`
 }
 
+/** Returns the question's position. */
 export function readEventsQuestion(text: string): string {
   return text.slice(text.indexOf('\t') + 1)
 }

@@ -61,6 +61,7 @@ export function signBatch(signedText: string, privateKey: KeyObject): string {
   return sign(null, batchStatement(signedText), privateKey).toString('base64')
 }
 
+/** Returns the function with which the machine checks that a batch is for this cluster, and signed by its client. */
 export function batchVerifier(cluster: string): VerifyBatch {
   return ({ head, signature, signedText }: CommandBatch) =>
     head.cluster === cluster && isSigned(head.signer, batchStatement(signedText), signature)
@@ -80,6 +81,7 @@ export function readAnswer(
   keys: Pick<ReadonlySet<string>, 'has'>,
 ): Answer | undefined {
   const [key = '', signature = ''] = text.split('\t', 2)
+  // Skip the key, the signature, and the tab after each.
   const signedText = text.slice(key.length + signature.length + 2)
   if (!keys.has(key) || !isSigned(key, answerStatement(question, signedText), signature)) return undefined
 
@@ -95,6 +97,7 @@ function isSigned(key: string, statement: Uint8Array, signature: string): boolea
   if (verifier === undefined) return false
 
   verifiers.set(key, verifier)
+  // A verifier holds keys by name. `verifierOf` gives it one, named `signer`.
   return verifier.verify('signer', statement, Buffer.from(signature, 'base64'))
 }
 

@@ -58,6 +58,7 @@ export class VouchedClient implements Transport {
   private timer: NodeJS.Timeout | undefined
   /** Calls `advance` when a lane may send its next batch. */
   private pacer: NodeJS.Timeout | undefined
+  /** When the client last had calls or subscriptions. */
   private busyAt = 0
   private isScheduled = false
   private isClosed = false
@@ -93,6 +94,7 @@ export class VouchedClient implements Transport {
   start(intent: Intent, input: string, resolve: Call['resolve'], reject: Call['reject'], signal?: AbortSignal): void {
     if (intent.type === 'position') return this.findPosition(resolve, reject, signal)
     if (intent.type === 'command' && intent.key !== undefined) return reject(noKeys())
+    // Most inputs need not be converted to be measured, since a character takes at most three bytes in UTF-8.
     if (3 * input.length > inputBytesMax && encodeUtf8(input).length > inputBytesMax)
       return reject(tooLarge(intent.name))
 
@@ -122,6 +124,7 @@ export class VouchedClient implements Transport {
 
   // The overview
 
+  /** Returns a query for an overview. Its result is adopted, and then passed to `done`. */
   private overviewCall(done: (overview: Overview | Failure) => void): PendingCall {
     const finish = (overview: Overview | Failure): void => {
       if (!isError(overview)) this.adopt(overview)
@@ -152,15 +155,15 @@ export class VouchedClient implements Transport {
     this.refreshedAt = now
     this.refresh = this.overviewCall((overview) => {
       this.refresh = undefined
-      // After a timeout, the calls that are still waiting have time left.
+      // A timeout (`no-leader`) fails no other call, because those that began later still have time left.
       if (isError(overview) && overview.detail.code !== 'no-leader') this.failWaiting(overview)
     })
     this.add(queries, this.refresh)
   }
 
   /**
-   * Whether the overview is recent enough for another batch of commands. If a batch got no outcomes, it may have been too
-   * old for the members' table of signers, and the next one would be too.
+   * Whether the overview is recent enough for another batch of commands. If the members have reported outcomes as
+   * missing, the batch's overview may have been so old that they had forgotten this client, and a new one is needed.
    */
   private maySign(now: number): boolean {
     const { agreedAt, missedAt } = this.commands
@@ -230,7 +233,7 @@ export class VouchedClient implements Transport {
     panel.connect(now)
     this.refreshIfDue(now)
 
-    // A command that is not signed can still be rejected with certainty.
+    // Send nothing until f + 1 members are connected. Until a command is signed, it can be rejected with certainty.
     const { links } = panel
     if (links.length < witnessesOf(panel.voters)) return
 
@@ -262,7 +265,7 @@ export class VouchedClient implements Transport {
 
     if (this.isBusy || (failure === undefined && now - this.busyAt < lingerMs)) return
 
-    // Nobody waits for the refresh any longer.
+    // The client is idle, so the only query that can be left is its own request for an overview.
     this.queries.failAll(closed())
     clearInterval(this.timer)
     this.timer = undefined

@@ -32,7 +32,7 @@ export class VouchedEvents {
   private readonly claims = new Map<string, Claim>()
   /** The ID of the question in flight on each link. */
   private readonly asked = new Map<Link, number>()
-  /** Whose claim each link has brought last, and when it may be asked again. */
+  /** For each link, the key of the member whose answer it has brought last, and when it may be asked again. */
   private readonly sources = new WeakMap<Link, { readonly key?: string; readonly askAt: number }>()
 
   /** `changed` is called when `next` may have an event. */
@@ -50,6 +50,7 @@ export class VouchedEvents {
     if (field === undefined) return undefined
     if (isRejection(field)) throw rejectionIn(field)
 
+    // Pass the event in every claim. One that has reported another event is dropped, like one that is used up.
     for (const [key, claim] of this.claims) {
       const isRight = claim.fields[claim.next] === field
       claim.next++
@@ -69,7 +70,10 @@ export class VouchedEvents {
     }
   }
 
-  /** A rejection is asked for again, because the position may only be unknown to a member that is being restored. */
+  /**
+   * Whether this member's claim still has events. A rejection does not count, so the member is asked again: the
+   * position may only be unknown to it while it is being restored.
+   */
   private hasEventsOf(key: string): boolean {
     const claim = this.claims.get(key)
     return claim !== undefined && !isRejection(claim.fields[claim.next] ?? '')
@@ -79,6 +83,7 @@ export class VouchedEvents {
     const after = this.position
     const question = questionOf('events', writeEventsQuestion(newNonce(), after))
 
+    // A question on a closed link fails before `ask` returns.
     let isOpen = true
     const end = (source: { readonly key?: string; readonly askAt: number }): void => {
       isOpen = false
@@ -87,7 +92,8 @@ export class VouchedEvents {
       this.changed()
     }
 
-    const id = this.panel.ask(link, question, false, {
+    const proposes = false
+    const id = this.panel.ask(link, question, proposes, {
       isWaiting: () => true,
       failed: () => end({ askAt: performance.now() + retryMs }),
       answered: (answer) => {
@@ -101,6 +107,7 @@ export class VouchedEvents {
   /** Stores the events that the subscription has not passed. Returns whether to ask the member again without a pause. */
   private take({ key, fields }: Answer, after: string): boolean {
     const hasMoved = after !== this.position
+    // The number of fields up to and including the event at the current position, or 0 if that is not among them.
     const passed = hasMoved ? fields.findIndex((field) => field.startsWith(`${this.position} `)) + 1 : 0
 
     // The subscription may have passed all of these events meanwhile.

@@ -33,6 +33,7 @@ const eventsLengthMax = 256 * 1024
 export class Witness {
   private readonly replica: Replica
   private readonly privateKey: KeyObject
+  /** This member's public key, by which clients know it. */
   private readonly key: string
   private readonly proposer: BatchProposer
   private readonly queries: OrderedQueries
@@ -108,10 +109,12 @@ export class Witness {
     }
 
     try {
+      // Most batches need not be converted to be measured, since a character takes at most three bytes in UTF-8.
       if (3 * text.length > batchBytesMax && encodeUtf8(text).length > batchBytesMax)
         throw new Malformed('a batch is too large')
       if (about === 'commands') return readCommandBatch(text)
 
+      // A batch of queries is parsed only to check it.
       readQueryBatch(text)
       return undefined
     } catch (error) {
@@ -119,7 +122,10 @@ export class Witness {
     }
   }
 
-  /** Called once the proposal has ended. A batch that was applied without outcomes had an invalid signature. */
+  /**
+   * Called once the proposal has ended. If the waiter still has no outcomes although its batch was applied, the batch
+   * had an invalid signature. `fail` does nothing to a waiter that `review` has resolved.
+   */
   private proposed(waiter: Waiter, failure: Failure | undefined): void {
     this.review(waiter)
     if (failure !== undefined) return this.fail(waiter, failure)
@@ -181,6 +187,7 @@ export class Witness {
     let length = 0
     while (length < eventsLengthMax) {
       const next = machine.state.system.events.after(events.at(-1)?.position ?? after)
+      // A string says why the position cannot be served.
       if (typeof next === 'string' || next.length === 0) break
 
       for (const event of next) length += event.position.length + event.text.length
