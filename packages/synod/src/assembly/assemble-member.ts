@@ -15,6 +15,7 @@ export interface MemberIdentity {
   readonly voters?: readonly NodeId[]
 }
 
+/** The options that are groups of limits. Each group is merged with its defaults field by field. */
 type Limits = 'proposals' | 'changes' | 'snapshots'
 
 /** A member's identity, and those of its options that differ from `defaultMemberOptions`. */
@@ -60,8 +61,8 @@ export function memberPartsOf<Message, Durable, Context>(
   }
 
   const { cluster, electionTimeout, fastFailover = false } = options
-  const given = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
-  const timing = fastFailover ? failoverTiming(given) : given
+  const baseTiming = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
+  const timing = fastFailover ? failoverTiming(baseTiming) : baseTiming
   const snapshotEntries = options.snapshots.entries
 
   return {

@@ -21,14 +21,19 @@ const pairVotersMax = 3
  * its remaining time. The store's lessor, which manages the leases, sends and answers them. Nothing is resent.
  *
  * A renewal holds only if no later leader was elected before the client's request. A query names its sender's term, and
- * only the leader of that term responds. That proves it if the sender has completed a linearizable read since the
- * request. It also proves it without a read if the two members are a quorum, as they are among three voters.
+ * only the leader of that term responds. Such a response rules out a later leader in two cases: if the sender has
+ * completed a linearizable read since the request (`followsRead`), or if the sender and the leader are a quorum, as
+ * they are among three voters.
  */
 class LeaseQueries implements RequestTracker {
-  /** Set while a lessor listens. Queries are declined until then. */
+  /**
+   * The leader's lessor sets this. It returns the lease's remaining seconds, or undefined to decline the query. Until
+   * it is set, all queries are declined.
+   */
   responder: ((query: QueryMessage['query']) => number | undefined) | undefined
   /**
-   * Takes a renewal that `responder` has declined, and responds once it is recorded. Returns false to decline it too.
+   * Gets a renewal that `responder` has declined. It returns true if it will record the renewal in the log and then
+   * call `renewed`, or false to decline it too.
    */
   recorder: ((query: QueryMessage['query'], renewed: (seconds: number) => void) => boolean) | undefined
   private readonly core: Core
@@ -52,10 +57,11 @@ class LeaseQueries implements RequestTracker {
     const { leader, term } = status
     if (faultModel.isByzantine || state.phase !== 'running' || leader === undefined || leader === options.self)
       return false
-    // A member that has lost part of its journal may have forgotten a vote in a later term.
+    // Without a read, this member and the leader must be a quorum. That does not hold for a member that has lost part
+    // of its journal, because it may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
 
-    // Responses to the queries from before a restart may still arrive.
+    // The ID is unique across restarts, because responses to the queries from before one may still arrive.
     const id = this.core.sequences.requestId(++this.sent)
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
 
@@ -64,7 +70,7 @@ class LeaseQueries implements RequestTracker {
     return true
   }
 
-  /** A renewal may wait for the checkpoint in flight, and then for its own. */
+  /** A renewal may wait for two commits: the record of lease times that is in flight, and then its own. */
   private timeout(leader: NodeId): Milliseconds {
     const { options, links, status } = this.core
     const commitTime = longestRoundTrip(links, status.membership.voters)
@@ -93,6 +99,7 @@ class LeaseQueries implements RequestTracker {
     return query.followsRead || engine.isConfirmedBy?.(from) === true
   }
 
+  /** Passes the leader's response, or undefined for none, to whoever sent the query. */
   settle(id: number, seconds: number | undefined): void {
     const pending = this.pending.get(id)
     this.pending.delete(id)

@@ -18,7 +18,8 @@ export function pbftEngineWith(
   return {
     faultModel: faultModels.pbft,
     codec: pbftCodec,
-    // A replica also declines a command so that more operations can join it (see `isGathering`).
+    // A short pause, because a replica declines commands not only under overload, but also so that more operations can
+    // join them (see `isGathering`).
     proposalPause: 1,
     create: (env, { cluster, timing, fastFailover = false, snapshotEntries, voters = [], signatures, digests }) => {
       assert(signatures !== undefined && digests !== undefined, 'PBFT needs signatures and digests')
@@ -29,6 +30,7 @@ export function pbftEngineWith(
         digest: digests.digest.bind(digests),
       }
 
+      // `overlay` adds these functions to the environment.
       return replica(overlay(env, cryptography), {
         ...memberPbftOptions,
         instance: cluster,
@@ -50,6 +52,7 @@ export function pbftEngineWith(
   }
 }
 
+/** Returns the clients' commands in the slots (log positions) after the last decided one. */
 function undecidedCommands(state: PbftState): Command[] {
   const decided = decidedOf(state)
   const undecidedSlots = Object.entries(state.slots).filter(([sequence]) => Number(sequence) > decided)

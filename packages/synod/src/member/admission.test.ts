@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import type { Command } from '../core/index.ts'
 import { Admission } from './admission.ts'
 
+// An overloaded leader shares its engine among the members. A member that others have overtaken three times gets the
+// next free capacity, which is called its turn.
+
 /** A leader's `Admission`, with an engine that has capacity for `free` commands. */
 class Leader {
   free = 0
@@ -41,6 +44,7 @@ class Leader {
 test('members that keep being overtaken get their turn', () => {
   const winners = new Leader().compete(7, 'a', 'b', 'c')
 
+  // Member a always asks first. After it has overtaken b and c three times, each of them gets a round.
   expect(winners).toBe('aaaabca')
 })
 

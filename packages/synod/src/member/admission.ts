@@ -7,7 +7,7 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'links'>
 interface Waiting {
   /** How many times other members' commands were accepted between two of its attempts. */
   overtaken: number
-  /** The value of `Admission.accepted` at its last refusal. */
+  /** The value of `Admission.accepted` at its last refusal. If that has grown since, the member was overtaken. */
   accepted: number
   /** If it makes no further attempt by this time, it is assumed to have given up or failed. */
   until: Milliseconds
@@ -37,14 +37,15 @@ export class Admission {
     this.core = core
   }
 
-  /** Returns false if the command was not proposed. */
+  /** Returns true if the engine has accepted the command. After false, the command's origin may try again later. */
   propose(command: Command): boolean {
     const { origin } = command
     const reservedFor = this.waiting.size === 0 ? undefined : this.nextInLine()
     const earlier = this.waiting.get(origin)
 
     if (reservedFor !== undefined && reservedFor !== origin) {
-      // This refusal earns no turn. Otherwise members would keep taking turns after the overload has ended.
+      // The capacity is reserved for another member. This refusal does not put the origin in line, or members would
+      // keep taking turns after the overload has ended. If it is in line already, it keeps its place.
       if (earlier !== undefined) earlier.until = this.deadlineFor(origin)
       return false
     }
@@ -55,6 +56,7 @@ export class Admission {
       return true
     }
 
+    // The engine is overloaded. The origin waits in line, and was overtaken if a command got in since its last attempt.
     let overtaken = earlier?.overtaken ?? 0
     if (earlier !== undefined && earlier.accepted < this.accepted) overtaken++
     this.waiting.set(origin, { overtaken, accepted: this.accepted, until: this.deadlineFor(origin) })
@@ -71,6 +73,7 @@ export class Admission {
     return undefined
   }
 
+  /** Returns the time by which a member that was refused just now must try again, to keep its place in line. */
   private deadlineFor(id: NodeId): Milliseconds {
     const { ports, options, links } = this.core
     return ports.clock.now() + options.electionTimeout + links.roundTrip(id)

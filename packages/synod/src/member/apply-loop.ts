@@ -62,11 +62,12 @@ export class ApplyLoop<Context> implements ApplyControl {
   /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
   /** The total apply time before the current command. */
-  private timeBefore: Milliseconds = 0
+  private applyTimeBeforeCommand: Milliseconds = 0
   /** The size of the current command. */
   private commandBytes = 0
   /** Whether this member's clients wait for the current command. */
   private hasLocalClients = false
+  /** Set by `end`: no further entry may begin. */
   private isEnding = false
 
   constructor(core: Core<Context>, parts: Parts<Context>) {
@@ -131,7 +132,8 @@ export class ApplyLoop<Context> implements ApplyControl {
       const mustYield = output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver
       if (mustYield) this.pause({ type: 'yielding' }, 1)
 
-      // Peers get their read index despite a backlog. This member's own reads wait for `applied`.
+      // A confirmed read index skips the backlog, so that peers get it without delay. That is safe for this member's
+      // own reads too, because they still wait until the index is applied.
       const overtakes = output.type === 'readable' && state.stage.type !== 'installing'
       if (state.stage.type === 'idle' || overtakes) this.carryOut(output)
       else this.backlog.push(output)
@@ -156,10 +158,12 @@ export class ApplyLoop<Context> implements ApplyControl {
       case 'takeSnapshot':
         return parts.compaction.takeSnapshot(output.snapshot)
       case 'reconfigured':
+        // Nothing is left to do: the other parts read the membership from the engine's status.
         return
     }
   }
 
+  /** Enters a stage in which outputs wait. The timer calls `proceed` after `duration`. */
   private pause(stage: ApplyStage, duration: Milliseconds): void {
     this.core.state.enterStage(stage)
     this.core.timers.set('apply', duration)
@@ -177,21 +181,24 @@ export class ApplyLoop<Context> implements ApplyControl {
       proposals.termDecided(term)
     }
 
+    // An entry without a command, such as a no-op or a membership change, belongs to the engine.
     if (command === undefined) {
       this.entryApplied(index, term, true)
       return
     }
 
+    // The contexts identify the callers that wait for a response. Only the member that proposed the command has them.
     const contexts = command.origin === options.self ? proposals.decided(command) : undefined
     state.enterStage({ type: 'inEntry', index, term })
 
-    this.timeBefore = applyTime.total
+    this.applyTimeBeforeCommand = applyTime.total
     this.commandBytes = command.bytes.length
     this.hasLocalClients = contexts !== undefined
 
     applyTime.start()
     try {
-      // The result is undefined if the state machine cannot apply a command in steps.
+      // `applyInSteps` returns true if more steps follow, and false if the command is done. Undefined means that the
+      // state machine cannot work in steps, so the command is applied in one call.
       const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
       if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
       this.stepEnded(index, term, isUnfinished === true)
@@ -200,13 +207,19 @@ export class ApplyLoop<Context> implements ApplyControl {
     }
   }
 
-  /** The entry stays unapplied, so a later release finds it in the log. Any other error is a bug. */
+  /**
+   * Halts if the state machine has met an entry that needs a later release. The entry stays unapplied, so that release
+   * finds it in the log. Any other error is a bug, and is thrown again.
+   */
   private haltIfIncompatible(error: unknown): void {
     if (!(error instanceof Incompatible)) throw error
     this.core.halt({ code: 'incompatible', message: error.message })
   }
 
-  /** A Byzantine engine has no recovery elections, and a faulty member could choose the term. */
+  /**
+   * Whether this term comes from a recovery election, which follows the loss of a majority's data and begins a new
+   * generation of terms. A Byzantine engine has no such elections, and a faulty member could choose the term.
+   */
   private isRecovery(term: Term): boolean {
     return generationOf(term) > generationOf(this.lastTerm) && !this.core.faultModel.isByzantine
   }
@@ -236,7 +249,7 @@ export class ApplyLoop<Context> implements ApplyControl {
     }
 
     this.becomeIdle()
-    const duration = applyTime.total - this.timeBefore
+    const duration = applyTime.total - this.applyTimeBeforeCommand
     this.parts.proposals.applied(this.commandBytes, duration)
     this.core.hooks.applied?.(duration, this.hasLocalClients ? this.parts.proposals.timings : undefined)
     this.entryApplied(index, term, false)

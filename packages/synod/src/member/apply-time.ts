@@ -31,7 +31,7 @@ export class ApplyTime {
     return this.began !== undefined
   }
 
-  /** Called once per tick. */
+  /** Gives the state machine another `sliceMs`. Called once per tick, which is one turn of the member's event loop. */
   beginSlice(): void {
     this.sliceEnd = this.total + sliceMs
   }

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import type { NodeId } from '../core/index.ts'
 import { DeferredMessages } from './deferred-messages.ts'
 
-/** Runs `DeferredMessages` on a manual clock. */
+/**
+ * Runs `DeferredMessages` on a manual clock. A deferred message waits for 5 ms, unless entries for the same peer make
+ * it redundant. `sent` lists what has left, as "peer: message".
+ */
 class Sender {
   readonly sent: string[] = []
   private readonly messages = new DeferredMessages<string>({
@@ -81,6 +84,7 @@ test('a steady stream of deferred messages is not postponed forever', () => {
     sender.advance(2)
   }
 
+  // In 40 ms, a message leaves about every 6 ms.
   expect(sender.sent.length).toBeGreaterThan(4)
 })
 

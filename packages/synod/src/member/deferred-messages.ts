@@ -31,6 +31,7 @@ export class DeferredMessages<Message> {
     this.dependencies = dependencies
   }
 
+  /** Sends the message at once, or holds it back for a while if it is `deferrable`. */
   send(to: NodeId, message: Message, deferrable: boolean): void {
     if (deferrable) {
       this.defer(to, message)
@@ -58,6 +59,7 @@ export class DeferredMessages<Message> {
     this.dependencies.transmit(to, deferred.message)
   }
 
+  /** Sends the messages whose delay is over, and schedules the next call if any others are left. */
   sendDue(): void {
     const now = this.dependencies.now()
     for (const [to, { message, until }] of this.deferred) {

@@ -92,10 +92,12 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     else this.held.push({ after: this.appended, to, message })
   }
 
+  /** Sends without waiting for the disk. It is for messages that promise nothing about this member's records. */
   sendAhead(to: NodeId, message: Message, deferrable = false): void {
     this.deliver(to, message, deferrable)
   }
 
+  /** Sets the timer to a random delay between `min` and `max`. */
   setTimer(timer: string, min: Milliseconds, max: Milliseconds): void {
     this.dependencies.setTimer(timer, min + (max - min) * this.dependencies.random())
   }
@@ -103,6 +105,8 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
   clearTimer(timer: string): void {
     this.dependencies.clearTimer(timer)
   }
+
+  // Optional services. A host that lacks one behaves as if links and disks were fast.
 
   roundTrip(to: NodeId): Milliseconds {
     return this.dependencies.links?.roundTrip?.(to) ?? 0
@@ -132,15 +136,19 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     this.dependencies.syncs?.sendSignOfLife(leader, term, round)
   }
 
+  /** Returns a random integer from 0 to `alternatives - 1`. */
   choose(alternatives: number): number {
     return Math.floor(this.dependencies.random() * alternatives)
   }
+
+  // Events, which are queued as outputs
 
   decide(index: Index, term: Term, command: Command | undefined): void {
     if (command !== undefined) this.dependencies.decided?.(index, command)
     this.outputs.push({ type: 'decided', index, term, command })
   }
 
+  /** The leader or the term has changed. */
   led(): void {
     this.outputs.push({ type: 'led' })
   }
@@ -164,6 +172,8 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
   takeSnapshot(snapshot: SnapshotId): void {
     this.outputs.push({ type: 'takeSnapshot', snapshot })
   }
+
+  // The methods for the member
 
   /** Runs an action once everything persisted so far is durable. */
   onceDurable(action: () => void): void {

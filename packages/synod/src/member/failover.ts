@@ -3,6 +3,8 @@ import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'state' | 'engine' | 'status' | 'afterEngineCall'>
 
+const noLeader = undefined
+
 /**
  * Turns connection events into hints for the engine, so that an election need not wait for a timeout. A hint may be
  * wrong or missing: the engine replaces a leader only if a quorum has lost it.
@@ -16,9 +18,9 @@ export class Failover {
     this.core = core
   }
 
-  /** The initial members of a new cluster connect before their engines start. */
+  /** The initial members of a new cluster connect before their engines start, so that hint is given only now. */
   engineStarted(): void {
-    if (this.reached.size > 0) this.suspect(undefined)
+    if (this.reached.size > 0) this.suspect(noLeader)
   }
 
   /**
@@ -29,14 +31,17 @@ export class Failover {
     if (this.reached.has(peer)) return
 
     this.reached.add(peer)
-    this.suspect(undefined)
+    this.suspect(noLeader)
   }
 
   disconnected(peer: NodeId): void {
     this.suspect(peer)
   }
 
-  /** Tells the engine to suspect its leader, if that is `leader`. Pass undefined for an engine that knows no leader. */
+  /**
+   * Hints that an election is needed, but only if `leader` is whom the engine takes for its leader. With `noLeader`,
+   * the hint is thus given only to an engine that knows none.
+   */
   private suspect(leader: NodeId | undefined): void {
     const { options, state, status, engine } = this.core
     if (options.fastFailover !== true || state.phase !== 'running' || status.leader !== leader) return

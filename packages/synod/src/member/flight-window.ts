@@ -10,13 +10,16 @@ export interface Flight {
   readonly applyTime: Milliseconds
 }
 
-/** Commands may be delayed by `tolerated`. Beyond that the path is congested, and their delay is kept near `target`. */
+/**
+ * The load may delay commands by `tolerated` milliseconds. Beyond that the path is congested, and their delay is kept
+ * near `target`.
+ */
 const delays = { tolerated: 500, target: 250 }
 /** Without evidence of congestion, a path is assumed to carry this much: 10 Mbit/s, as the narrowest supported link. */
 const assumedBytesPerMs = 1250
 /** A congestion is over once the window has not limited anything for this long. */
 const congestionMemory: Milliseconds = 10_000
-/** If the cluster applies no more than this while a command is in flight, that command has met no queue on a link. */
+/** A command is quiet if the cluster applies at most this much while it is in flight. It has then met no queue. */
 const quietBytes = 64 * 1024
 /** How much of a window depends on the whole cluster's throughput, so that the members converge on equal shares. */
 const sharedPart = 0.25
@@ -27,8 +30,8 @@ const sharedPart = 0.25
  * instead.
  *
  * Only a delay that grows with the load counts. Distance and slow syncs delay a small command as much as a large one,
- * and smaller commands would then only lower the throughput. The methods get the latency that the round trips and this
- * member's own disk explain as `unavoidable`.
+ * and smaller commands would then only lower the throughput. The parameter `unavoidable` is that part of the latency:
+ * the round trips, and the syncs of this member's own disk.
  *
  * `Proposals` asks for the `size` before each command, calls `depart` when it proposes one, and `landed` when that has
  * been applied. Each landing scales the window, so that the next commands take about as long as `delays` allows.
@@ -88,7 +91,10 @@ export class FlightWindow {
     recent.applyTime = recent.applyTime / 2 + applyTime
   }
 
-  /** Called after `applied` for this member's own commands. While it sheds writes, the path counts as congested. */
+  /**
+   * Called after `applied` for this member's own commands. `isShedding` says that the member is rejecting writes
+   * because of overload, in which case the path counts as congested.
+   */
   landed(
     flight: Flight,
     now: Milliseconds,
@@ -118,10 +124,10 @@ export class FlightWindow {
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
     // Scale the load that this command met to the load that would have taken exactly the allowed time.
-    const share = (1 - sharedPart) * flight.bytes + sharedPart * clusterBytes
-    const fitting = (share * allowed) / Math.max(took, 1)
+    const loadBytes = (1 - sharedPart) * flight.bytes + sharedPart * clusterBytes
+    const fittingBytes = (loadBytes * allowed) / Math.max(took, 1)
     // A fast command shows that its load is fine, but not that more would be too much.
-    this.bytes = isTooSlow ? fitting : Math.max(this.bytes, fitting)
+    this.bytes = isTooSlow ? fittingBytes : Math.max(this.bytes, fittingBytes)
   }
 
   /** One stall delays all commands in flight, so a higher latency counts only if a later command confirms it. */

@@ -5,9 +5,12 @@ import type { LogReport } from './peer-messages.ts'
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'halt'>
 
 /**
- * Keeps a learner from following a recovered cluster with entries that the recovery has discarded. A recovery election
- * (see `Recovery`) keeps everything that a voter has committed, but a learner has no vote, and its copy may be the
- * newest. Such a learner halts when it first sees a term of the new generation, which shows that there was a recovery.
+ * Keeps a learner from following a recovered cluster with entries that the recovery has discarded. After most voters
+ * have lost data, a recovery election (see `Recovery`) keeps everything that a voter has committed. But a learner has
+ * no vote, and its copy may be the newest.
+ *
+ * Each recovery begins a new generation, which is a higher range of terms. Such a learner therefore halts when it first
+ * sees a term of a new generation.
  */
 export class LearnerCheck {
   private readonly core: Core
@@ -20,6 +23,7 @@ export class LearnerCheck {
     this.core = core
   }
 
+  /** Called with the report that each member sends about its log while there is no leader. */
   handleReport(from: NodeId, { decided, voters }: LogReport): void {
     if (!voters.includes(from)) return
 
@@ -31,6 +35,7 @@ export class LearnerCheck {
   /** Called when the engine has started. An earlier run may have learned of the recovery, and halted. */
   started(): void {
     const { engine, status, faultModel } = this.core
+    // Generation 0 means that there has never been a recovery.
     if (generationOf(status.term) === 0 || faultModel.isByzantine) return
 
     this.check(engine.snapshotAt(status.decided).term, status.decided)

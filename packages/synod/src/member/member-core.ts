@@ -104,6 +104,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       delay: options.newsDelay,
       now: () => ports.clock.now(),
       scheduleSend: (delay) => timers.ensure('deferred', delay),
+      // Messages with entries travel on the `bulk` channel, and heartbeats on the `urgent` one.
       supersedes: (message) => codec.urgency(message) === 'bulk',
       transmit: (to, message) => {
         if (this.transmit(to, { type: 'protocol', message })) return true
@@ -152,7 +153,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
     return this.engine.status
   }
 
-  /** Returns false if the message was dropped. */
+  /** Returns false if the message was dropped. A member whose directory proved to be an older copy sends nothing. */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     return this.state.lifecycle.type !== 'reverted' && this.links.transmit(to, message)
   }

@@ -242,6 +242,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.replay.opened(this.status, this.applied)
 
     const begin = (): void => {
+      // The record that `journal.begin` writes is record 1 of this run.
       core.effects.onceSynced(1, () => this.beginJoining(opened, done))
       journal.begin(epoch)
       // The first election needs to know whether the disk is slow.
@@ -249,6 +250,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     }
 
     if (this.options.watermarks !== true) {
+      // Without watermarks, a reverted directory is not detected, so the numbers need no random starting point.
       core.sequences.begin(epoch, 0)
       begin()
       return
@@ -266,6 +268,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { state } = this
     const { peerSet, knownDisks } = this.membership
     if (!state.isHalted) {
+      // A member that was stopped while it read its directory stays cancelled.
       state.enter(state.lifecycle.type === 'cancelled' ? { type: 'cancelled', isOpen: true } : { type: 'joining' })
       this.snapshots.compaction.removeSuperseded(opened.snapshot)
       peerSet.begin(opened.peers?.introducers ?? {})
@@ -395,6 +398,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.submitUnless(isStopping ? undefined : this.refusal, operation, context)
   }
 
+  /** Queues the operation. It is rejected if there is a `refusal`, the disk is full or the queue declines it. */
   private submitUnless(refusal: Rejected | undefined, operation: Uint8Array, context: Context): void {
     const rejection = refusal ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
     if (rejection !== undefined) this.counters.proposalsFailed++
@@ -433,12 +437,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.membership.selfDescription.set(description)
   }
 
+  /** Returns true if a transfer of leadership has begun. */
   transfer(to?: NodeId): boolean {
     const begun = this.phase === 'running' && this.leadership.transferOnRequest(to)
     this.afterEngineCall()
     return begun
   }
 
+  /** If members exchange health reports (`isShared`), a timer makes the checks, and this does nothing. */
   checkHealth(): void {
     if (this.phase !== 'running' || this.health.isShared) return
     this.health.check()
@@ -521,6 +527,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (message === undefined) return
 
     this.health.peers.heard(from)
+    // In a Byzantine cluster, the sender may lie, so messages that cannot be verified are ignored.
     const isIgnored = this.core.faultModel.isByzantine && needsTrust(message)
     if (!isIgnored) this.dispatch(from, message)
     this.afterEngineCall()
@@ -539,7 +546,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Fires all timers that are due, earliest first. */
   alarm(): void {
     const { state, timers } = this
-    // Nothing else may run while the engine is only partly restored.
+    // While the journal is being read in slices, the alarm only continues that. Nothing else may run, because the
+    // engine is only partly restored.
     if (state.isHalted || this.startup.resume()) return
 
     const now = this.ports.clock.now()
@@ -608,6 +616,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.ports.endOfTurn()
   }
 
+  /** Ends a tick: sends its requests, writes its records with one sync, and delivers the responses that are due. */
   flush(): void {
     const { state, requests } = this
     // What the host submits here is part of this tick, and needs no further one.

@@ -3,7 +3,7 @@ import { assert, type Milliseconds } from '../core/index.ts'
 /** In a command, each operation follows its length as a little-endian 32-bit integer. */
 export const lengthBytes = 4
 
-/** Consecutive operations, encoded as in a command. */
+/** Consecutive operations, encoded as in a command. Each has a context, which identifies the caller that waits. */
 export interface Run<Context> {
   readonly bytes: Uint8Array
   readonly contexts: Context[]
@@ -120,12 +120,12 @@ export class OperationQueue<Context> {
     return batch
   }
 
-  /** Returns operations that were taken to their old position. The queue may overwrite their bytes. */
+  /** Puts operations that were taken back at their old position. The queue may overwrite their bytes. */
   putBack({ bytes, contexts, arrivals }: Run<Context>): void {
     if (contexts.length === 0) return
 
     this.batches.unshift({ bytes, start: 0, end: bytes.length, contexts, arrivals, first: 0 })
-    // Refusals arrive one by one, which would reverse the order.
+    // Refused commands come back one by one, oldest first, so `unshift` alone would reverse their order.
     this.batches.sort((a, b) => (a.arrivals[a.first] ?? 0) - (b.arrivals[b.first] ?? 0))
     this.count += contexts.length
     this.bytes += bytes.length

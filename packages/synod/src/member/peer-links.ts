@@ -11,7 +11,8 @@ import {
 
 /**
  * Turns peer messages into checksummed frames and back. Every message between members passes through here. It also
- * tracks which peers run an earlier release, and withholds the message types that those do not know.
+ * tracks which peers run an "earlier" release, one from before watermarks and health reports, and withholds the message
+ * types that those do not know.
  */
 export class PeerLinks<Message> {
   private readonly ports: Ports
@@ -28,7 +29,7 @@ export class PeerLinks<Message> {
     this.codec = codec
   }
 
-  /** Called with each acceptable handshake. Earlier releases send no `lastSeen`. */
+  /** Called with each acceptable handshake. An earlier release is recognized by its missing watermark (`lastSeen`). */
   greeted({ from, lastSeen }: Hello): void {
     this.skipsUnknown.set(from, lastSeen !== undefined)
   }
@@ -45,11 +46,12 @@ export class PeerLinks<Message> {
     return skipsUnknown ? 'current' : 'earlier'
   }
 
-  /** See `LinkDelays`. */
+  /** The round-trip time to the peer, or 0 if the links report none. See `LinkDelays`. */
   roundTrip(to: NodeId): Milliseconds {
     return this.ports.links.roundTrip?.(to) ?? 0
   }
 
+  /** How long the oldest bulk message to the peer has been in transit, or 0 if none is. */
   backlog(to: NodeId): Milliseconds {
     return this.ports.links.backlog?.(to) ?? 0
   }
@@ -63,8 +65,9 @@ export class PeerLinks<Message> {
       message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
     beginFrame(this.out, ports.links.version?.(to, channel))
     writePeerMessage(message, this.codec, this.out)
-    // The payload consists of commands, which are never modified.
-    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), true)
+    // The links need not copy the payload: it consists of commands, which are never modified.
+    const isPayloadConstant = true
+    return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), isPayloadConstant)
   }
 
   /** Returns undefined if the frame is unreadable. It then counts as lost, which protocols must handle anyway. */

@@ -4,6 +4,9 @@ import { Malformed, Reader, Writer, type MembershipChange } from '../core/index.
 import { changeRefusals } from './membership/membership-changes-codec.ts'
 import { readPeerMessage, writePeerMessage, type PeerMessage } from './peer-messages.ts'
 
+// Property tests for the encoding of the messages with which a member forwards a membership change to its leader.
+
+/** The engine's codec, which these messages do not use. */
 const codec = { message: () => undefined, readMessage: () => 'none' }
 const id = fc.string({ maxLength: 16 })
 const contact = fc.string({ maxLength: 40 })

@@ -50,7 +50,8 @@ export class PeerRouter<Message> {
         return this.core.engine.receiveSignOfLife?.(from, message.term, message.round)
 
       case 'forward':
-        // The origin repeats an ignored command, or proposes it again under the next leader.
+        // A leader that is about to leave ignores forwarded commands. The origin repeats them, or proposes them again
+        // under the next leader.
         if (!leadership.isLeaving) proposals.handleForward(from, message, health.hasSpace)
         return
       case 'taken':
@@ -97,6 +98,7 @@ export class PeerRouter<Message> {
         return this.core.syncTimes.reported(from, message)
 
       case 'hosted':
+        // A message between the host programs, which the member only carries.
         return this.core.hooks.received?.(from, message.bytes)
 
       case 'leaseQuery':
@@ -106,7 +108,10 @@ export class PeerRouter<Message> {
     }
   }
 
-  /** The engine receives a message only if its entries can be stored, and once the snapshot that it offers is here. */
+  /**
+   * Passes a protocol message to the engine. A message with entries (`bulk`) is dropped if they cannot be stored. One
+   * that offers a snapshot goes to `snapshots`, which delivers it once that snapshot is here.
+   */
   admit(from: NodeId, message: Message): void {
     const { core } = this
     const { codec, disk, snapshots, learnerCheck } = this.parts

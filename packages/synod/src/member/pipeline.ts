@@ -18,11 +18,12 @@ const margin = 1.25
 /** Each decision moves the spacing by one part in this many towards its target. */
 const smoothing = 16
 
+/** While a quorum's disks are slow, this many commands are proposed during one sync. */
 const commandsPerSlowSync = 8
 /** A command is stuck once it has taken this many times as long as the links or the disks explain. */
 const stuckFactor = 4
 
-/** A command of up to `bytes` is never too large. Nor is any other, if at least `queued` commands are waiting. */
+/** For `isTooLarge`: a command of up to `bytes` is always fine. So is any size, once `queued` commands are waiting. */
 const small = { bytes: 64 * 1024, queued: 16 }
 
 /**
@@ -107,6 +108,7 @@ export class Pipeline {
   ): Milliseconds {
     const { options, ports, faultModel, status } = this.core
     const roundTrips = this.roundTrips(leader)
+    // A round trip of 0 means that all members are near each other.
     if (roundTrips === 0) return this.nextDepartureNearby(oldest, newest, bytesInFlight)
 
     // A command is passed on only once it has arrived whole, so each of two hops holds one more.
@@ -121,6 +123,7 @@ export class Pipeline {
     return newest.at + Math.max(spacingMin * status.membership.voters.length, roundTrips / byzantine.commands)
   }
 
+  /** Like `nextDeparture`, between nearby members. Only a light load is sent without waiting for a decision. */
   private nextDepartureNearby(oldest: Departure, newest: Departure, bytesInFlight: number): Milliseconds {
     const { faultModel, effects } = this.core
     const isLight = this.outstanding() <= light.operations && bytesInFlight < light.bytes

@@ -21,7 +21,8 @@ function followerProposals(parts: object): Proposals<undefined> {
     transmit: () => {},
     ...parts,
   }
-  return new Proposals(follower as unknown as MemberCore<undefined>, () => 0)
+  const syncTime = (): number => 0
+  return new Proposals(follower as unknown as MemberCore<undefined>, syncTime)
 }
 
 /** Returns the times at which a follower sends a command of this size to a leader that does not respond. */
@@ -40,11 +41,13 @@ function forwardTimes(bytes: number): number[] {
 }
 
 test('a large command is forwarded again less often than a small one', () => {
+  // The retry interval is 300 ms. A large command waits one interval for every 4 MiB.
   expect(forwardTimes(100)).toEqual([0, 300, 600, 900])
   expect(forwardTimes(12 * 1024 * 1024)).toEqual([0, 900])
 })
 
 test('each command has one preface, however many operations it has', () => {
+  // A preface is an operation that the host puts at the start of each command.
   const proposals = followerProposals({ hooks: { preface: () => ({ operation: Uint8Array.of(0) }) } })
 
   // The preface counts as an outstanding operation too.

@@ -56,7 +56,7 @@ const congestedSplit = 3
 
 /** A command that was proposed or forwarded, and is not decided yet. */
 interface Pending<Context> {
-  /** The operations, until they have timed out. */
+  /** The command's operations and their callers. Undefined once they were answered, requeued or have timed out. */
   draft: Draft<Context> | undefined
   readonly command: Command
   /** The term whose leader is to propose the command. */
@@ -119,6 +119,7 @@ export class Proposals<Context> implements RequestTracker {
   private readonly proposed = { count: 0, bytes: 0 }
   /** This member's command that the state machine is applying. */
   private applying: Pending<Context> | undefined
+  /** Set by `proposeNothing`, until a command has been proposed. */
   private wantsEmptyCommand = false
   /** On the leader: the final outcomes of the commands that each origin forwarded in `forwardTerm`. */
   private readonly forwardOutcomes = new Map<NodeId, ForwardOutcomes>()
@@ -188,6 +189,7 @@ export class Proposals<Context> implements RequestTracker {
     const windowBytes = this.window.size(now, this.unavoidableLatency(leader), this.queue.meanOperationBytes)
     const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
 
+    // Stop once both the number of commands and the bytes in flight have reached their limits.
     if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
 
     if (!this.mayProposeAnother(inFlight, commandBytes, now)) return false
@@ -261,7 +263,7 @@ export class Proposals<Context> implements RequestTracker {
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
       if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
-      // Earlier releases do not take part in pipelining.
+      // A release from before pipelining cannot take part in it, so nothing is added to the commands in flight.
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
     }
 
@@ -276,6 +278,7 @@ export class Proposals<Context> implements RequestTracker {
     const atForLinks = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
     const atForDisks = this.pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
     const at = Math.min(atForLinks, atForDisks)
+    // Infinity means that the command must wait for a decision.
     if (at === Infinity) return false
 
     const wait = at - now
@@ -299,6 +302,7 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private forward(pending: Pending<Context>): void {
+    // The oldest command that is still pending. The leader may forget its outcomes for all earlier ones.
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
     this.core.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
@@ -313,7 +317,8 @@ export class Proposals<Context> implements RequestTracker {
       return
     }
 
-    // The link is still carrying what was sent at about that time.
+    // The link is still carrying what was sent at about the same time as this command, so the command is probably not
+    // lost. `backlog` is how long the link's oldest message has been in transit.
     if (links.backlog(pending.leader) > now - pending.forwarded - options.retry / 2) return
 
     pending.forwarded = now
@@ -338,6 +343,7 @@ export class Proposals<Context> implements RequestTracker {
 
     const outcomes = this.forwardOutcomesOf(from, term, lowest)
 
+    // Ignore a late duplicate whose outcome the origin already knows, and a command that is not the sender's own.
     if (command.sequence < outcomes.lowest || command.origin !== from) return
 
     // The outcome stays the same for the rest of the term, however often the command is resent.
@@ -381,7 +387,7 @@ export class Proposals<Context> implements RequestTracker {
 
     this.pending.delete(sequence)
     if (reason === 'no-space') {
-      // A repair would replace its empty command at once, and be refused again.
+      // Pause after an empty command. It comes from a repair, which would propose another at once and be refused again.
       if (countSubmitted(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
@@ -541,7 +547,7 @@ function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
   return bytes.length - lengthBytes * contexts.length
 }
 
-/** The number of operations that wait for a command, without its preface. */
+/** The number of operations that wait for a command, without the preface that the host adds to each command. */
 function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

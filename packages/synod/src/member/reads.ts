@@ -46,6 +46,7 @@ interface Round {
   readonly through: number
   readonly leader: NodeId
   readonly term: number
+  /** When the request was sent. */
   readonly asked: Milliseconds
   /** After this time, the request is repeated with a new ID. */
   readonly until: Milliseconds
@@ -99,6 +100,7 @@ export class Reads<Context> implements RequestTracker {
   private lastSlowId: ReadId = 0
   /** The number of reads in `waiting` and `confirmed`. */
   private count = 0
+  /** Set by `probe`, until a request has been sent. */
   private wantsProbe = false
 
   constructor(core: Core<Context>, proposals: Pick<Proposals<Context>, 'proposeNothing'>) {
@@ -119,6 +121,7 @@ export class Reads<Context> implements RequestTracker {
     return this.count
   }
 
+  /** Queues a read. Returns a rejection if too many are in flight. */
   read(context: Context): Rejected | undefined {
     if (this.count >= this.limit)
       return new Rejected('too many reads are in flight: try again later', { code: 'overloaded' })
@@ -141,9 +144,9 @@ export class Reads<Context> implements RequestTracker {
 
     const { options, status, links } = this.core
     // A Byzantine engine confirms reads on every member.
-    const forwards = !this.core.faultModel.isByzantine
+    const asksLeader = !this.core.faultModel.isByzantine
     const { leading, term } = status
-    const leader = forwards ? status.leader : options.self
+    const leader = asksLeader ? status.leader : options.self
     if (leader === undefined) {
       this.scheduleRepeat()
       return
@@ -155,12 +158,14 @@ export class Reads<Context> implements RequestTracker {
     const until = asked + this.retry + roundTripsVia(this.core, leader)
     this.rounds.set(id, { through: this.arrived, leader, term, asked, until })
 
-    if (!leading && forwards) {
-      // A member that has lost part of its journal may have forgotten a vote in a later term.
+    if (!leading && asksLeader) {
+      // A `confirmingRead` also counts as this member's confirmation of the leader's term. A member that has lost part
+      // of its journal must not send one, because it may have forgotten a vote in a later term.
       const confirms = !status.repairing && links.releaseOf(leader) === 'current'
       this.core.transmit(leader, { type: confirms ? 'confirmingRead' : 'read', term, id })
       this.scheduleRepeat()
     } else if (!this.core.engine.read(id)) {
+      // The engine cannot confirm a read index now, so the request is tried again later.
       this.rounds.delete(id)
       this.scheduleRepeat()
     }
@@ -222,6 +227,7 @@ export class Reads<Context> implements RequestTracker {
     const oldest = waiting[0]
     if (oldest === undefined) return
 
+    // For the timings: when the oldest of these reads arrived.
     const opened = oldest.deadline - this.patience
     const confirmed = this.core.ports.clock.now()
     this.confirmed.push({ opened, asked: round.asked, confirmed, reads: waiting.length, index, waiting })
@@ -295,27 +301,27 @@ export class Reads<Context> implements RequestTracker {
   /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { self } = this.core.options
-    const forwards = !this.core.faultModel.isByzantine
+    const asksLeader = !this.core.faultModel.isByzantine
 
     for (const [id, round] of this.rounds) {
       if (round.until > now) continue
 
       if (id > this.lastSlowId) this.core.counters.slowReadIndexes++
       this.lastSlowId = Math.max(this.lastSlowId, id)
-      if (forwards && round.leader !== self) {
+      if (asksLeader && round.leader !== self) {
         this.rounds.delete(id)
         this.overdue.set(id, round)
       }
 
       // A new decision shows the engine where the log ends. A health probe alone must not write.
-      if (!forwards && this.count > 0) this.proposals.proposeNothing()
+      if (!asksLeader && this.count > 0) this.proposals.proposeNothing()
     }
 
     this.waiting = this.expire(this.waiting, expired)
     this.confirmed = this.confirmed.map((group) => ({ ...group, waiting: this.expire(group.waiting, expired) }))
     for (const [id, { asked }] of this.overdue) if (asked + this.patience <= now) this.overdue.delete(id)
 
-    return this.count > 0 || (forwards && this.rounds.size > 0)
+    return this.count > 0 || (asksLeader && this.rounds.size > 0)
   }
 
   /** Fails the reads whose deadline is `expired` or earlier, and returns the others. */

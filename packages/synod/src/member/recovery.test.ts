@@ -3,6 +3,9 @@ import { recoveryTermAfter, simpleMembership, type RecoveryStage, type Term } fr
 import type { MemberCore } from './member-core.ts'
 import { Recovery } from './recovery.ts'
 
+// After most voters have lost data, a recovery election begins a new generation of terms. `Recovery` tells the engine
+// whether another such election is needed (`due`), or ordinary ones may be held again (`allowed`).
+
 const recoveryTerm = recoveryTermAfter(1)
 
 /**
@@ -22,6 +25,7 @@ function stageWith(decidedTerms: { readonly b: Term; readonly c: Term }): Recove
   }
   const recovery = new Recovery(core as unknown as MemberCore)
 
+  // A finding counts only after it has held for several checks.
   for (let checks = 0; checks < 10; checks++) {
     for (const [id, decidedTerm] of Object.entries(decidedTerms)) {
       const decided = decidedTerm === recoveryTerm ? 20 : 10

@@ -18,7 +18,8 @@ type Finding =
 
 const checksPerElectionTimeout = 4
 /**
- * A report counts for this many checks. A finding that lasts longer was therefore made twice, from different reports.
+ * A report is valid for this many checks. A finding that lasts longer is confirmed, because it was then made twice,
+ * from different reports.
  */
 const reportChecks = 4
 /** After a start or a sign of a revert, ordinary elections wait for missing reports for this many election timeouts. */
@@ -44,7 +45,7 @@ export class Recovery {
   private streak: { readonly type: Finding['type']; checks: number } | undefined
   /** Until this time, ordinary elections wait for missing reports. */
   private waitEnds: Milliseconds = 0
-  /** The generation of this member's last committed entry, as of the last time that it mattered. */
+  /** The generation of this member's last committed entry. It is a cache for `isInUnfinishedRecovery`. */
   private decidedGeneration = 0
 
   constructor(core: Core) {
@@ -190,6 +191,10 @@ export class Recovery {
     return voteResult(membership, votes) === 'won'
   }
 
+  /**
+   * Returns the engine's stage for a finding. `waiting` holds back elections, `allowed` permits ordinary ones, and
+   * `due` starts a recovery election. With undefined, the engine takes no part in a recovery.
+   */
   private stageFor({ type }: Finding, isConfirmed: boolean): RecoveryStage | undefined {
     switch (type) {
       case 'incomplete':

@@ -22,7 +22,7 @@ const quietTimeouts = 2
 export class RepairProgress {
   private readonly core: Core
   private readonly parts: Parts
-  /** Undefined unless a repair is in progress. */
+  /** What the repair is waiting for, and since when. Undefined unless a repair is in progress. */
   private wait: { readonly cause: string | undefined; readonly since: Milliseconds; isLogged: boolean } | undefined
 
   constructor(core: Core, parts: Parts) {
@@ -39,7 +39,8 @@ export class RepairProgress {
       return
     }
 
-    // The lost log may have been longer than what was ever committed, and an idle cluster would never get that far.
+    // The repair ends once the log is as long as the lost one. That may have been longer than what was ever committed,
+    // so an idle cluster would never get that far without these empty proposals.
     this.parts.proposals.proposeNothing()
     this.parts.requests.scheduleRepeat()
 
@@ -71,6 +72,7 @@ export class RepairProgress {
     const { health } = this.parts
     if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
 
+    // The result is negative if the voters that are not under repair are too few for a quorum.
     const spareVoters = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
     if (spareVoters >= 0) return undefined
 

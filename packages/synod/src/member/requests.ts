@@ -24,6 +24,7 @@ export interface RequestTracker {
 export class Requests {
   private readonly core: Core
   private readonly trackers: RequestTracker[] = []
+  /** The callbacks of `rejectLater`. */
   private readonly rejections: (() => void)[] = []
 
   constructor(core: Core) {
@@ -39,6 +40,7 @@ export class Requests {
     })
   }
 
+  /** Registers a tracker, and returns it. */
   track<Tracker extends RequestTracker>(tracker: Tracker): Tracker {
     this.trackers.push(tracker)
     return tracker

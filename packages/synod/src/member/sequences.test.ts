@@ -1,11 +1,16 @@
 import { expect, test } from 'vitest'
 import { epochOf, Sequences } from './sequences.ts'
 
+// Each run of a member numbers its commands within its own epoch. A number is foreign if it can only come from a run
+// that the member has forgotten, because its data directory was reverted.
+
 const perEpoch = 2 ** 32
 
 test('a run recognizes the numbers of another run with the same or a later epoch', () => {
   const sequences = new Sequences(() => undefined)
-  sequences.begin(3, 0.5)
+  const epoch = 3
+  const random = 0.5
+  sequences.begin(epoch, random)
   const used = sequences.take()
 
   // An earlier epoch, and this run itself.

@@ -3,7 +3,10 @@ import { assert } from '../core/index.ts'
 const perEpoch = 2 ** 32
 /** A run begins within this distance from the start of its epoch, and reserves the next one this far from its end. */
 const margin = 2 ** 30
-/** The PBFT adversaries forge their own commands from this number on. It is 262,144 startups away. */
+/**
+ * The simulator's faulty PBFT members number their forged commands from here on, so such a number is no sign of a
+ * forgotten run. A real member would get there only after 262,144 startups.
+ */
 const forgedFrom = 2 ** 50
 
 export function epochOf(sequence: number): number {
@@ -50,6 +53,7 @@ export class Sequences {
     return this.use(this.first + n)
   }
 
+  /** Returns the number unchanged. Near the end of an epoch, it first begins to reserve the next one. */
   private use(number: number): number {
     if (number === this.reserveAt) {
       this.reserveAt += perEpoch

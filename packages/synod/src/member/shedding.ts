@@ -9,7 +9,7 @@ export interface Served {
 
 /** A command is wasted if at least this share of its callers had given up when it was decided. */
 const wastedShare = 0.2
-/** A write is worth proposing if its caller waits for this many times the recent latency. */
+/** A write is worth proposing if its caller has at least this many times the recent latency left. */
 const safetyFactor = 1.5
 /** Shedding ends after this time, plus two latencies, without a wasted command or a late write. */
 const memory: Milliseconds = 2000
@@ -49,6 +49,7 @@ export class Shedding {
 
   /** Called with the time from the proposal of each of this member's commands to its last response. */
   measured(latency: Milliseconds): void {
+    // An increase counts in full. A decrease counts by a quarter, as in a moving average.
     this.latency = Math.max(latency, (3 * this.latency + latency) / 4)
   }
 
@@ -59,6 +60,7 @@ export class Shedding {
     // One stall, or one client that exits, wastes all commands in flight. They count as one.
     if (proposedAt < this.wastedAt) return
 
+    // Shedding begins only with the second wasted command within a short time.
     const isRepeated = proposedAt - this.wastedAt < memory + 2 * this.latency
     this.wastedAt = now
     if (!isRepeated) return

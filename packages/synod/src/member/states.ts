@@ -91,7 +91,7 @@ const stageTransitions: Transitions<ApplyStage> = {
  */
 export type Phase = 'opening' | 'joining' | 'running' | 'stopping' | 'halted'
 
-/** All parts of a member read its state. `Member` changes the first two fields, and `ApplyLoop` the others. */
+/** All parts of a member read its state. `Member` changes `lifecycle` and `diskId`, and `ApplyLoop` the others. */
 export class MemberState {
   lifecycle: Lifecycle = { type: 'opening' }
   /** The ID of this member's disk, once its directory has been read. */
@@ -137,7 +137,7 @@ export class MemberState {
     return type === 'running' || type === 'removed' || type === 'stopping'
   }
 
-  /** Whether the engine must stay silent, because it is only restored. */
+  /** Whether the engine has not started. It is only restored from the journal, and must neither write nor send. */
   get isStarting(): boolean {
     const { type } = this.lifecycle
     return type === 'opening' || type === 'joining' || type === 'cancelled'

@@ -13,6 +13,7 @@ export class Timers {
   private readonly handlers = new Map<string, (now: Milliseconds) => void>()
   /** When the clock's alarm goes off. */
   private alarmAt: Milliseconds = Infinity
+  /** The names under which the engine's timers are kept here. */
   readonly engine: EngineTimers = new EngineTimers()
 
   constructor(clock: Clock) {
@@ -31,6 +32,7 @@ export class Timers {
     handler(now)
   }
 
+  /** Arms the timer, and replaces any earlier deadline. */
   set(name: string, delay: Milliseconds): void {
     const at = this.clock.now() + delay
     const i = this.names.indexOf(name)
@@ -104,8 +106,8 @@ export class Timers {
   }
 
   /**
-   * Sets the alarm for the next timer, after the due ones were handled. A timer that is postponed later costs one idle
-   * alarm.
+   * Sets the alarm for the next timer, after the due ones were handled. Postponing a timer does not move the alarm, so
+   * the alarm may then go off once with nothing due.
    */
   rearm(): void {
     let at = Infinity
@@ -129,6 +131,7 @@ export class EngineTimers {
   private readonly names = new Map<TimerName, string>()
   private readonly timers = new Map<string, TimerName>()
 
+  /** Returns the member's name for one of the engine's timers. */
   name(timer: TimerName): string {
     let name = this.names.get(timer)
     if (name === undefined) {
@@ -139,7 +142,7 @@ export class EngineTimers {
     return name
   }
 
-  /** Returns undefined if the timer belongs to the member itself. */
+  /** The reverse of `name`. Returns undefined if the timer belongs to the member itself. */
   timer(name: string): TimerName | undefined {
     return this.timers.get(name)
   }

@@ -23,6 +23,7 @@ export interface DirectoryAdmissionParts {
   readonly identity: Identity
   /** The contacts of the founding members. */
   readonly contacts: Readonly<Record<NodeId, string>>
+  /** `member` for a founding member. A joiner is a `signer`, or an `observer` if it signs nothing. */
   readonly role: Role
   /** Whether the protocol admits joiners. */
   isOpen(): boolean
@@ -59,6 +60,7 @@ export class DirectoryAdmission implements Admission {
   private readonly welcomedBy = new Set<NodeId>()
   /** For a joiner: the members that refuse it for a lasting reason. */
   private readonly refusedBy = new Set<NodeId>()
+  /** The callback of `onceAdmitted`. */
   private start: (() => void) | undefined
 
   constructor(parts: DirectoryAdmissionParts) {
@@ -134,6 +136,7 @@ export class DirectoryAdmission implements Admission {
     // This member's own disk may be a replacement, which has forgotten the disks of earlier joiners.
     if (!this.isAdmitted) return answer({ code: 'busy', message: `${identity.self} has not met all members yet` })
 
+    // The handshake is checked twice: here, and again in `acceptOnceDurable` once a signer's disk is recorded.
     this.knownDisks.greeted(hello, (mismatch) => {
       const refusal = mismatch ?? joiners.refusalOf(hello) ?? this.registerIfSigner(hello, joiners.max)
       if (refusal === undefined) this.acceptOnceDurable(hello, joiners, answer)
@@ -148,6 +151,7 @@ export class DirectoryAdmission implements Admission {
       return { code: 'busy', message: `${to} has registered its limit of ${max} signers: raise \`joinersMax\`` }
 
     this.signers.add(from)
+    // For a peer whose disk is not known yet, this remembers the disk.
     this.knownDisks.checkDisk(from, diskId)
     return undefined
   }
@@ -180,7 +184,8 @@ export class DirectoryAdmission implements Admission {
       return
     }
 
-    // `KnownDisks` records the admission once it has heard of every member, so the majority speaks for the rest.
+    // A signer needs only a majority. `KnownDisks` records an admission only once every member has accepted the disk,
+    // so it is told that all of them have.
     const members = Object.keys(contacts)
     if (this.welcomedBy.size < majority(members.length)) return
     for (const member of members) this.knownDisks.handshakeAccepted(member)

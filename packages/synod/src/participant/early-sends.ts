@@ -7,14 +7,14 @@ interface Waiting<Message> {
 
 /** One channel to one peer. */
 interface Link<Message> {
-  /** It has accepted a message. From then on, a message that it refuses is lost. */
+  /** Whether the link has ever accepted a message. From then on, a message that it refuses is lost. */
   hasOpened: boolean
   waiting: Waiting<Message>[]
 }
 
-/** A running peer is reached within this time, including the transport's backoff. Any other peer counts as crashed. */
+/** How long a message waits. A running peer is reached within this time, so any other peer counts as crashed. */
 const waitMax: Milliseconds = 5000
-/** The limit for each link. */
+/** The number of messages that may wait for each link. Further ones are dropped. */
 const messagesMax = 1024
 
 /**

@@ -20,6 +20,7 @@ interface Joiner {
   readonly contact: string
   /** The number of bytes that had arrived from it at the last tick. */
   receivedBytes: number
+  /** The number of ticks in a row at which nothing new had arrived from it. */
   silentTicks: number
 }
 
@@ -44,6 +45,7 @@ export class Joiners {
 
   /** Returns why the sender of this handshake cannot join now, or undefined if it can. */
   refusalOf({ from, to, contact }: Hello): Refusal | undefined {
+    // An unreadable contact counts as an empty one, which is refused below.
     const { name, peerUrls } = readContact(isContact(contact) ? contact : undefined)
     const [url] = peerUrls
     // The transport has checked the name in the contact against the certificate, but not the sender's ID.

@@ -24,6 +24,7 @@ export function withAdvice(halt: Halt, role: Role, admitsJoiners: boolean): Halt
   const problem = damageOf(halt)
   if (problem === undefined) return halt
 
+  // The members do not remember an observer's disk, so it can simply start over.
   const isUnregistered = role === 'observer' && halt.code === 'corrupt'
   return { ...halt, problem, message: `${problem}. ${adviceFor(isUnregistered, admitsJoiners)}` }
 }
@@ -43,8 +44,9 @@ function damageOf({ code, message, cause }: Halt): string | undefined {
   if (cause instanceof UnknownFormat) return undefined
   if (!(cause instanceof DirectoryUnusable)) return message
 
-  // Without a cause, the file is intact and belongs to another release.
+  // `DirectoryUnusable` has an underlying error only if the file is damaged. Otherwise it is from another release.
   if (cause.cause === undefined) return undefined
-  // The last clause is advice for a cluster member, which its peers can repair. It is unsafe for a participant.
+  // Cut off the message's last clause, which advises restoring a copy. That suits a cluster member, which its peers can
+  // repair, but is unsafe for a participant.
   return message.slice(0, message.lastIndexOf(': '))
 }

@@ -53,7 +53,7 @@ export interface ParticipantObserver<P, Durable> {
   persisted?(record: Durable): void
   /** Called when the first `count` records persisted since this start are durable. */
   synced?(count: number): void
-  /** Called when the chain changes, as in `Reorganizes`. It precedes the decisions of the same handler. */
+  /** Called when a blockchain switches to `commands` after index `kept`. It precedes the same handler's decisions. */
   adopts?(kept: Index, commands: readonly Command[]): void
   decides?(index: Index, term: Term, command: Command | undefined): void
   /** Called for each `env.respond`, while the protocol's handler is still running. */
@@ -67,14 +67,15 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
   /** The contacts of all members, and of this participant. */
   readonly contacts: Readonly<Record<NodeId, string>>
   readonly admission: Admission
+  /** Creates the protocol. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds) => P
   readonly codec: Codec<Message, Durable>
   readonly observer: ParticipantObserver<P, Durable>
   /** The size of a journal segment. Each record must fit in one. */
   readonly segmentBytes: number
   /**
-   * Whether a message waits for a link that has not opened yet. The simulator's campaigns lose such messages, as their
-   * stored replays require. Default: false.
+   * Whether a message waits for a link that has not opened yet. The simulator leaves this off, because its stored
+   * replay files depend on such messages being lost. Default: false.
    */
   readonly waitsForLinks?: boolean
   /** Returns false after a simulated power loss, which the process itself does not notice. Default: always true. */
@@ -226,7 +227,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     else answer({ code: 'busy', message: `${this.parts.id} is not ready` })
   }
 
-  /** A joiner is told the members by its operator, so there is nothing to report. */
+  /** A new node that asks who the members are gets no answer: a joiner learns that from its operator. */
   introduce(): undefined {
     return undefined
   }
@@ -290,6 +291,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     const now = this.ports.clock.now()
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
       this.parts.goOn?.()
+      // The participant has two timers of its own. All others belong to the protocol.
       if (timer === 'room') this.retryFullDisk()
       else if (timer === 'links') this.retryEarlySends()
       else this.timeout(timer.slice(protocolTimerPrefix.length))
@@ -390,7 +392,7 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     this.afterFirstSync = undefined
     afterFirstSync?.()
 
-    // The first record after each start belongs to the journal.
+    // The first record after each start belongs to the journal, so the observer does not count it.
     this.parts.observer.synced?.(count - 1)
     this.effects.durableUpTo(count)
     this.afterProtocolCall()

@@ -3,9 +3,17 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: with `acknowledgesFirst`, applying does not delay a follower's acknowledgement, and the wait for its disk is
 // bounded. Method: one follower has a slow disk, and receives an entry that carries the previous one's commit index.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
-/** Runs until a follower with this sync time knows that the first of two writes is committed. */
+/**
+ * Writes the numbers 1 and 2, and runs until a follower whose syncs take `syncTime` ms knows that the first is
+ * committed. `applied` returns the numbers that the follower has applied.
+ */
 function afterTwoPuts(syncTime: number): { cluster: TallyCluster; id: string; applied: () => number[] } {
+  // With a long `newsDelay`, the commit index reaches the follower only together with the next entry.
   const cluster = new TallyCluster({ options: { acknowledgesFirst: true, newsDelay: 1000 } })
   cluster.startAll()
   cluster.run(500)

@@ -7,6 +7,11 @@ import { TallyMachine, tallyOperation, type TallyContext } from '../../src/testi
 
 // Goal: each stage of the apply loop is entered and left as states.ts says. Method: simulated clusters in which one
 // follower's state machine blocks, or cannot load a snapshot.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// `agree()` runs until all members have the same list.
 
 /** While `isBusy` is set, each step blocks the apply loop and adds the function that wakes it to `wakes`. */
 class BlockingMachine extends TallyMachine {

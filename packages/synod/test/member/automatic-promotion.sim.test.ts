@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/index.ts'
 import { HealthCluster, timeout } from '../fixtures/health-cluster.ts'
 
 // Goal: a learner becomes a voter by itself only if it is healthy, and the new voters can commit. Method: whole members
-// on virtual disks and links.
+// on virtual disks and links. `timeout` is the election timeout, and the members' health conditions are mocked.
 
 function votersOf(cluster: HealthCluster): readonly NodeId[] {
   return cluster.present(cluster.leading).status.membership.voters
@@ -30,6 +30,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
     expect(votersOf(cluster)).toContain('d')
   })
 
+  // A voter with a full disk cannot help to commit, but a lagging one can.
   test.each([
     { condition: 'disk-full', isPromoted: false },
     { condition: 'lagging', isPromoted: true },

@@ -4,6 +4,9 @@ import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts
 // Goal: a member that is alive but cannot write gives up leadership and reports its problem, and recovers by itself.
 // Method: whole members on virtual disks and links. The election timeout is 150 ms.
 // `cluster.check(n)` runs for n election timeouts, and returns the problem that each member has reported meanwhile.
+// Its second argument is a load that runs meanwhile. `fillDisks(members, writer)` writes at `writer` until these
+// members' disks are full, and `cut.add('a>b')` drops the messages from a to b. `stepsPerEntry` slows down a state
+// machine, by about a millisecond per step.
 
 describe.each(['raft', 'multi-paxos', 'pbft'] as const)('%s', (engine) => {
   test.each([
@@ -148,6 +151,7 @@ describe.each(['raft', 'multi-paxos'] as const)('%s', (engine) => {
   })
 
   test('a leader that cannot save a snapshot hands over', () => {
+    // A snapshot is due after ten entries. The journal is already allocated, so only the snapshot lacks space.
     const cluster = new Cluster(engine, { entries: 10 })
     const leader = cluster.leading
     const [follower = ''] = cluster.followers()

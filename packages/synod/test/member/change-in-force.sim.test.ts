@@ -5,10 +5,17 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a membership change is acknowledged only when the old voters are no longer needed. Method: switch them off at
 // the instant of the acknowledgement, and then write.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 type Outcome = Parameters<ChangeAnswer>[0]
 
-/** Requests the changes at each of `asked`. Cuts the power of `victims` as soon as the first of them responds. */
+/**
+ * Requests the changes at each of `asked`. Cuts the power of `victims` as soon as the first of them responds. Returns
+ * that response, which has an `index` if the change succeeded.
+ */
 function changeAndSwitchOff(
   cluster: TallyCluster,
   asked: readonly NodeId[],
@@ -72,8 +79,10 @@ describe.each(['raft', 'multi-paxos'] as const)('with %s', (engine) => {
 
 test.each(roles)('with pbft, four voters tolerate a failure once the removal of a %s is acknowledged', (leaving) => {
   const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
+  // Member a is the first leader. PBFT needs the same request on several members, so all of them are asked.
   const removed = leaving === 'leader' ? 'a' : 'e'
 
+  // Member d fails at the same moment as the removed one is switched off.
   const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: removed }], [removed, 'd'])
 
   expect(outcome).toHaveProperty('index')
@@ -86,6 +95,7 @@ test.each(['a', 'b', 'c', 'e'])(
     const cluster = startCluster(new TallyCluster({ engine: 'pbft', nodes: ['a', 'b', 'c', 'd', 'e'] }))
     const survivors = ['a', 'b', 'c', 'e'].filter((id) => id !== down)
 
+    // All members lose power when the removal of d is acknowledged. Only three of the remaining four return.
     const outcome = changeAndSwitchOff(cluster, cluster.members, [{ type: 'remove', id: 'd' }], cluster.members)
     for (const id of survivors) cluster.start(id)
     cluster.run(2000)

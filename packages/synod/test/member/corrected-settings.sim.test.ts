@@ -6,6 +6,7 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a misconfigured initial member accepts corrected settings until it has participated, even if that start is
 // interrupted. After it has participated, it refuses them. Method: real members in a simulation, with crashes.
 
+// The mistaken settings name a peer that never starts, so the member cannot participate under them.
 const mistaken = { cluster: '00000000000000c1', voters: ['a', 'x'] }
 const corrected = { cluster: '00000000000000c2', voters: ['a', 'b'] }
 
@@ -18,7 +19,7 @@ function worldWith(settings: { now: typeof mistaken }): TallyCluster {
 }
 
 describe('an initial member with changed settings', () => {
-  // A start takes some milliseconds.
+  // A start takes a few milliseconds, so these times interrupt it at different steps. After 2,000 ms it is complete.
   it.each([0, 0.2, 0.5, 1, 1.5, 2, 3, 5, 8, 13, 2000])(
     'accepts them before it has participated, even if it crashes after %d ms',
     (interruption) => {

@@ -5,6 +5,10 @@ import { HealthCluster as Cluster, timeout } from '../fixtures/health-cluster.ts
 
 // Goal: a cluster that is overloaded, restarting or partly connected can still be operated, and keeps its quorum.
 // Method: whole members on virtual disks and links.
+//
+// `timeout` is the election timeout, and `check(n, load)` runs a load for n of them. `cut.add('a>b')` drops the
+// messages from a to b. `seenBy(id)` returns a member's view: how many more failures the cluster tolerates, and the
+// condition of each member that is not healthy. A membership change has succeeded if its outcome has an `index`.
 
 /** Slows down these members' state machines, and writes at `writer` until they count as lagging. */
 function overload(cluster: Cluster, slow: readonly NodeId[], writer: NodeId): void {

@@ -6,10 +6,17 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member that restarts alone either has an operation for which it has recorded the commit index, or can tell
 // that the operation may be committed. Method: members of each engine that lose power at the instant of a response.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const nothing = (): void => undefined
 
-/** Submits an operation, and asks for a durable commit index when it is applied. Returns the outcomes so far. */
+/**
+ * Submits the number 7, and asks for a durable commit index when it is applied. The returned list later receives the
+ * outcome of that request, which is undefined for success.
+ */
 function putDurably(cluster: TallyCluster, id: NodeId, whenApplied: () => void = nothing): (Unknown | undefined)[] {
   const outcomes: (Unknown | undefined)[] = []
   const member = cluster.present(id)
@@ -22,6 +29,7 @@ function putDurably(cluster: TallyCluster, id: NodeId, whenApplied: () => void =
   return outcomes
 }
 
+/** Cuts the power of all members, and starts only this one, so that it has nothing but its own disk. */
 function restartAlone(cluster: TallyCluster, id: NodeId): void {
   for (const each of cluster.members) cluster.powerCut(each)
   cluster.start(id)
@@ -66,6 +74,7 @@ test('the outcome is unknown if the disk does not take the commit index in time'
   const [id = ''] = cluster.followers()
   const { space } = cluster.present(id).disk
 
+  // The disk fills up just as the operation is applied.
   const outcomes = putDurably(cluster, id, () => Object.defineProperty(space, 'hasSpaceHere', { value: false }))
   cluster.run(20_000, () => outcomes.length > 0)
 

@@ -5,8 +5,12 @@ import { epochOf } from '../../src/member/sequences.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: a response to an earlier incarnation of a member completes no request of a later one. Method: record everything
-// that a follower receives. After its restart, it makes the same requests, which are lost, and receives it all again.
+// Goal: a response to an earlier run of a member completes no request of a later run. Method: record everything that a
+// follower receives. After its restart, it makes the same requests, which are lost, and receives it all again.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true.
 
 const nothing = (): void => undefined
 
@@ -73,6 +77,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     cluster.kill(id)
     const copy = disk.copy()
 
+    // The earlier run makes its requests, and gets responses.
     cluster.start(id)
     const deliverAgain = recordFrames(cluster, id)
     const earlier = startRequests(cluster, id)
@@ -81,6 +86,7 @@ describe.each(['raft', 'multi-paxos', 'pbft'] as const)('with %s', (engine) => {
     // Health checks use further read IDs.
     cluster.run(600)
 
+    // The later run's requests never leave, so only an old response could complete them.
     if (event === 'a restart') restart(cluster, id)
     else revertUnnoticed(cluster, id, () => disk.revert(copy))
     silence(cluster, id)

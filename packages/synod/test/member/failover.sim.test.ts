@@ -5,6 +5,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: closed connections speed up failover, and never depose a leader that a quorum can hear.
 // Method: whole members in the simulator, with an election timeout of one second of virtual time.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const timeout = 1000
 const timing = { electionTimeoutMin: timeout, heartbeatInterval: 100, maxMessageBytes: 4096 }

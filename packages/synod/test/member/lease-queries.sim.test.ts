@@ -8,6 +8,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: only a confirmed leader responds to a lease query, and the response reaches only that query.
 // Method: whole members in the simulator. In place of a lessor, each responds with the lease's ID.
 // A response of undefined means that the query was declined or given up.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member.
 
 function started(engine: EngineName = 'raft', nodes?: readonly NodeId[]) {
   const cluster = new TallyCluster({ engine, nodes, options: { retry: 1000 } }, (given) => new MemberWithLeases(given))

@@ -2,8 +2,11 @@ import { expect, test } from 'vitest'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
-// Goal: the log before a snapshot takes much memory only while a peer needs it. Method: use limits that would allow
-// keeping the whole log.
+// Goal: the log tail, the entries that a member keeps although its snapshot covers them, takes much memory only while a
+// peer needs it. Method: use limits that would allow keeping the whole log. `compacted` is the last discarded index.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member.
 
 function started(): TallyCluster {
   const snapshots = { ...defaultMemberOptions.snapshots, entries: 100, keepBytes: 256 * 1024 }
@@ -12,6 +15,7 @@ function started(): TallyCluster {
   return cluster
 }
 
+/** Writes the numbers from `from` to `to`, one at a time. */
 function putEach(cluster: TallyCluster, from: number, to: number): void {
   for (let value = from; value <= to; value++) cluster.puts(value, value)
 }
@@ -23,6 +27,7 @@ test('members keep a short log tail while all are caught up', () => {
 
   for (const id of cluster.nodes.keys()) {
     const { status, journal } = cluster.present(id)
+    // The journal is far below `keepBytes`, but more than 50 entries from before the snapshot are still there.
     expect(journal.length).toBeLessThan(64 * 1024)
     expect(status.compacted).toBeLessThan((status.snapshot?.index ?? 0) - 50)
   }
@@ -39,6 +44,7 @@ test('a leader keeps the entries that a follower lacks, so it needs no snapshot'
 
   const leader = [...cluster.nodes.keys()].find((id) => id !== away && cluster.present(id).status.leading)
   const { compacted, snapshot } = cluster.present(leader ?? away).status
+  // The leader has taken snapshots far beyond the follower's log, and still has every entry that the follower lacks.
   expect(snapshot?.index).toBeGreaterThan(1000)
   expect(compacted).toBeLessThanOrEqual(lastIndex)
 })

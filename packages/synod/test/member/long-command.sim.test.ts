@@ -23,7 +23,8 @@ class Cluster {
       nodes,
       disk: () => ({}),
       machine: (id) => {
-        const machine = new ReplicatedStore(undefined, 1)
+        const keysPerStep = 1
+        const machine = new ReplicatedStore(undefined, keysPerStep)
         this.machines.set(id, machine)
         return machine
       },
@@ -78,6 +79,7 @@ function clusterWithFiftyKeys(): Cluster {
   return cluster
 }
 
+/** Deletes all keys that begin with "k". */
 const deletion: Operation = { type: 'deleteRange', key: bytes('k'), rangeEnd: bytes('l'), prevKv: false }
 
 test('reads and writes during a long deletion come after it, and the members agree', () => {
@@ -91,6 +93,7 @@ test('reads and writes during a long deletion come after it, and the members agr
   cluster.run(() => cluster.answers.length === 4)
 
   expect(cluster.answers.slice(0, 2)).toEqual(['delete: deleteRange', 'same command: put'])
+  // The read may come before or after the second put, but finds none of the deleted keys.
   expect(cluster.answers.slice(2).toSorted()).toEqual(['next command: put', expect.stringMatching(/^read: [12]$/)])
 
   const hashes = (): unknown[] =>

@@ -6,6 +6,11 @@ import { tallyOperation } from '../../src/testing/tally-machine.ts'
 // Goal: a member keeps its basic promises to clients, also when leaders change and disks fail. Method: three Raft
 // members in the simulator. Their state machine is a list of numbers: `put` appends one and returns its position, and
 // `read` returns the list. The pitfalls in the titles are described in docs/contribute/pitfalls.md.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// `agree()` runs until all members have the same list.
 
 const nodes = ['a', 'b', 'c']
 const ignored = { applied: () => undefined, failed: () => undefined, readable: () => undefined }

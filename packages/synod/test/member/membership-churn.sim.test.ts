@@ -9,6 +9,7 @@ import { runMembershipChurn } from '../fixtures/member/membership-churn.ts'
 const minimum = { runs: 20, occurrences: 4 }
 const runsMax = 100
 
+/** Names under which `runMembershipChurn` counts events. `part two` is a partition between two members. */
 const importantEvents = [
   'addVoter: done',
   'addLearner: done',

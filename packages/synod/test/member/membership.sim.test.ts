@@ -8,6 +8,10 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: members can be added and removed while the cluster runs, and a member that has lost its disk cannot return.
 // Method: each test begins with three simulated Raft members a, b and c, which have applied five writes. `cluster.cut`
 // holds the broken links as "from>to", and `cluster.onFrame` drops a frame by returning false.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 /** Returns the type of the message in a frame. */
 function kindOf(frame: Uint8Array): string {

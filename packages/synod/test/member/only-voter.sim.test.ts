@@ -5,58 +5,64 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a cluster's only member reports a hole in its journal and says what to do, instead of waiting for peers that do
 // not exist. A member that has or ever had a peer waits for it. Method: real members in a simulation, where one disk
 // loses a sector in the middle of its synced data.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const alone = (engine: EngineName): TallyCluster => new TallyCluster({ engine, seed: 7, nodes: ['a'] })
 
+/** The size of a journal segment's head, at its start, and of the copy of that head, at its end. */
+const headBytes = 4096
 /** The first records ever written, just after the head. */
-const sector = { file: 'journal-0000000001', offset: 4096 + 256, bytes: 128 }
+const sector = { file: 'journal-0000000001', offset: headBytes + 256, bytes: 128 }
 
 describe.each(['raft', 'multi-paxos'] as const)('the only member of a %s cluster', (engine) => {
   it('halts when its journal has a hole, and says what to do', () => {
-    const world = alone(engine)
-    world.start('a')
-    world.run(2000)
-    world.puts(1, 10)
+    const cluster = alone(engine)
+    cluster.start('a')
+    cluster.run(2000)
+    cluster.puts(1, 10)
 
-    world.kill('a')
-    world.node('a').disk.corrupt(sector.file, sector.offset, sector.bytes)
-    world.start('a')
-    world.run(2000)
+    cluster.kill('a')
+    cluster.node('a').disk.corrupt(sector.file, sector.offset, sector.bytes)
+    cluster.start('a')
+    cluster.run(2000)
 
-    expect(world.node('a').halted).toMatchObject({
+    expect(cluster.node('a').halted).toMatchObject({
       code: 'corrupt',
       message: expect.stringMatching(/this is the only member.*restore a backup, or save the data that is left/),
     })
   })
 
   it('names a damaged snapshot file, and does not blame its journal', () => {
-    const world = alone(engine)
-    const { disk } = world.node('a')
-    world.start('a')
-    world.run(2000)
-    world.puts(1, 200)
-    world.run(2000)
+    const cluster = alone(engine)
+    const { disk } = cluster.node('a')
+    cluster.start('a')
+    cluster.run(2000)
+    cluster.puts(1, 200)
+    cluster.run(2000)
 
-    world.kill('a')
+    cluster.kill('a')
     for (const name of disk.files.keys()) if (name.startsWith('snapshot-')) disk.corrupt(name, 32, 8)
-    world.start('a')
-    world.run(2000)
+    cluster.start('a')
+    cluster.run(2000)
 
-    expect(world.node('a').halted?.message).toMatch(/^the snapshot cannot be used \(snapshot-\d+-\d+: .*only member/)
+    expect(cluster.node('a').halted?.message).toMatch(/^the snapshot cannot be used \(snapshot-\d+-\d+: .*only member/)
   })
 
   it('starts again when nothing is lost', () => {
-    const world = alone(engine)
-    world.start('a')
-    world.run(2000)
-    world.puts(1, 10)
+    const cluster = alone(engine)
+    cluster.start('a')
+    cluster.run(2000)
+    cluster.puts(1, 10)
 
-    world.kill('a')
-    world.start('a')
-    world.run(2000)
+    cluster.kill('a')
+    cluster.start('a')
+    cluster.run(2000)
 
-    expect(world.node('a').halted).toBeUndefined()
-    expect(world.node('a').member?.status.leading).toBe(true)
+    expect(cluster.node('a').halted).toBeUndefined()
+    expect(cluster.node('a').member?.status.leading).toBe(true)
   })
 })
 
@@ -74,9 +80,10 @@ it('a member that has met a peer waits for it, even if its log no longer names t
 
   // Corrupt everything but the very end, which proves that the rest was synced.
   const { disk } = cluster.node('a')
-  const bytes = disk.files.get(sector.file)?.bytes.subarray(0, -4096) ?? new Uint8Array(0)
+  const bytes = disk.files.get(sector.file)?.bytes.subarray(0, -headBytes) ?? new Uint8Array(0)
   const end = bytes.findLastIndex((byte) => byte !== 0)
-  disk.corrupt(sector.file, 4096, end - 4096 - 192)
+  const intactEndBytes = 192
+  disk.corrupt(sector.file, headBytes, end - headBytes - intactEndBytes)
   cluster.start('a')
   cluster.run(2000)
 

@@ -10,6 +10,9 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member spends its capacity on writes whose callers still wait, and takes nothing else for overload.
 // Method: whole members in the simulator, with independent writers. All times are virtual.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `present(id)` returns a running member.
+// `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 interface Conditions {
   readonly megabits?: number

@@ -37,6 +37,7 @@ test('a validator that abstains signs neither blocks nor votes', () => {
     return node
   })
 
+  // Six epochs of four slots.
   world.runFor(24 * options.blockInterval)
 
   expect([...signers].toSorted()).toEqual(['a', 'b', 'c'])
@@ -53,6 +54,7 @@ test('a producer that abstains misses its turns', () => {
     return node
   })
 
+  // Four turns for each of the four producers.
   world.runFor(16 * options.blockInterval)
 
   expect([...signers].toSorted()).toEqual(['a', 'b', 'c'])

@@ -52,8 +52,8 @@ function phases(): (string | undefined)[] {
 }
 
 /**
- * Starts all nodes, and calls `interrupt` at the disk operation of a that follows `skipped` others. Returns false if a
- * was running before that.
+ * Starts all nodes, lets a complete `skipped` disk operations, and calls `interrupt` at its next one. Returns false
+ * if a's start was over before that, so that nothing was interrupted.
  */
 function interruptFirstStart(skipped: number, interrupt: () => void): boolean {
   let operations = 0
@@ -139,6 +139,7 @@ test.each(['identity', 'peers'])('a participant is not advised to restore a dama
   world.run(1000)
   world.kill('a')
   world.start('a')
+  // Overwrite some bytes after the file's 16-byte header, so that its checksum fails.
   world.node('a').disk.write(name, 20, Uint8Array.of(1, 2, 3, 4))
   world.kill('a')
 

@@ -7,6 +7,7 @@ import { World } from '../../src/simulator/index.ts'
 
 // Goal: a member's rules for joiners hold for handshakes that `runParticipant` would not send, and for joiners that
 // vanish. Method: one simulated member, to which the test passes handshakes. Its protocol plays no part.
+// A joiner is a node outside the founding members. It is a signer if it signs blocks or votes.
 
 const contacts = { a: '', b: '' }
 
@@ -54,7 +55,7 @@ class Members {
     return present(this.world.node('a').member, 'a is running')
   }
 
-  /** Returns a's response to a handshake. */
+  /** Returns a's response to a handshake. Undefined means that it is accepted. */
   greet(from: NodeId, { name = from, features = [] as string[] } = {}): Refusal | undefined | 'no response' {
     const contact = writeContact({ name, peerUrls: ['http://127.0.0.1:7005'], features })
     const hello = { cluster: 'participants', from, to: 'a', diskId: 'disk', protocol: paxosCodec.protocol, contact }
@@ -105,6 +106,7 @@ test('a joiner stays while bytes arrive from it, and loses its place once it is 
   const members = new Members()
   members.greet('e')
 
+  // The callback returns the total bytes received from the joiner. It grows at first, and then stays at 20.
   for (let tick = 1; tick <= 20; tick++) members.joiners?.tick(() => tick)
   expect(members.nodes).toEqual(['a', 'b', 'e'])
 

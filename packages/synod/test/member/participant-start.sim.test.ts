@@ -36,6 +36,7 @@ class Greeter implements Protocol<string[], number, never> {
 
 type Greeters = World<Participant<Greeter, number, never>>
 
+/** Starts three participants, each of which sends `count` messages to each peer. */
 function startGreeters(seed: number, count: number): Greeters {
   const codec = jsonCodec<number, never>()
   const world: Greeters = new World({
@@ -60,6 +61,7 @@ function startGreeters(seed: number, count: number): Greeters {
   return world
 }
 
+/** Returns what `at` has received from `from`. "b0" is the number 0 from b. */
 function received(world: Greeters, at: NodeId, from: NodeId): string[] {
   const all = world.node(at).member?.protocol.state ?? []
   return all.filter((message) => message.startsWith(from))
@@ -78,6 +80,7 @@ test('on a first start, every message arrives in order, whoever is admitted firs
 })
 
 test('a participant that waits for its admission keeps a limited number of messages', () => {
+  // The limit is 1,024 messages for each peer. Participant b is not admitted while it cannot reach c.
   const world = startGreeters(1, 1100)
   world.cut.add('b>c')
   world.run(2000)

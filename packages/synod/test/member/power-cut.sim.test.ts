@@ -11,10 +11,12 @@ import { playPowerCut } from '../fixtures/member/power-cut.ts'
  */
 describe('power cuts', () => {
   const script = { seed: 1, puts: 40, member: tinyMemberOptions }
+  // A run without a power cut counts each member's disk operations.
   const uncut = playPowerCut({ ...script, cut: undefined })
 
   it('the script without a cut acknowledges 40 puts through two elections, over several segments and snapshots', () => {
     const synced: string[] = []
+    // The hook only observes: returning false lets the sync take effect.
     const recordSync = (name: string): boolean => {
       synced.push(name)
       return false
@@ -33,6 +35,7 @@ describe('power cuts', () => {
       const broken: unknown[] = []
       for (let after = 1; after <= operations; after++) {
         const outcome = playPowerCut({ ...script, cut: { node, after } })
+        // `happened` says that the script got as far as the cut.
         if (outcome.violations.length > 0 || !outcome.happened) broken.push({ after, ...outcome })
       }
 

@@ -4,12 +4,16 @@ import { epochOf } from '../../src/member/sequences.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member handles the disk writes and failures that no random run reaches. Method: provoke each one directly.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `present(id)` returns a running member.
+// `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 test('a member halts if it cannot record its peers’ disks', () => {
   const cluster = new TallyCluster()
   cluster.start('a')
   cluster.run(100)
 
+  // When b connects, a must save b's disk ID in its file `peers`.
   cluster.node('a').disk.faults.failsSync = (name) => name.includes('peers')
   cluster.start('b')
   cluster.run(500)
@@ -23,6 +27,7 @@ test('a member halts if an I/O error prevents the next journal segment', () => {
   cluster.start('a')
   cluster.run(100, () => disk.files.has('journal-0000000001'))
 
+  // The first segment exists, so the next allocation is that of the second.
   vi.spyOn(disk, 'allocate').mockImplementation((_name, _size, done) =>
     disk.world.schedule('allocate', () => done(new DiskError('io', 'cannot allocate'))),
   )
@@ -37,6 +42,7 @@ test('an epoch that a running member has reserved is not used again after a powe
   cluster.startAll()
   cluster.run(500)
 
+  // Sequence numbers are divided into epochs. A very long run uses up its own, and reserves the next one on disk.
   const member = cluster.present('a')
   const epoch = epochOf(member.nextSequence()) + 1
   let isReserved = false

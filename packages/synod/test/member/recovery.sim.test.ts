@@ -21,6 +21,10 @@ import { LoneSnapshots } from '../fixtures/member/lone-snapshots.ts'
 // Goal: what a member writes to its journal and snapshots is still usable after a restart, however slow disks,
 // elections and snapshot transfers overlap. Method: simulated Raft members, whose disk operations are delayed or
 // damaged so that one particular race occurs in each test.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
 
 const nodes = ['a', 'b', 'c']
 

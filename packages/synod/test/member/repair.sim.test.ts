@@ -5,6 +5,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a repair finishes whenever a quorum of the other voters is healthy, and says what it is waiting for otherwise.
 // Method: whole members in the simulator, of which one is reverted to an older copy of its directory.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
 

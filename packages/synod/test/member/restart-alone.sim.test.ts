@@ -8,6 +8,10 @@ import { engineParts, TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: one member's disk is enough to get its data back, by a restart without peers or by reading the files offline.
 // Method: members of each engine on virtual machines, of which only one comes back.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 const nothing = (): void => undefined

@@ -2,6 +2,10 @@ import { expect, test } from 'vitest'
 import type { Failure } from '../../src/core/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
+
 // Goal: a shortage that may end, of disk space or file descriptors, never stops a running member.
 const nodes = ['a', 'b', 'c']
 
@@ -10,6 +14,7 @@ test('a cluster without file descriptors rejects writes, still reads and votes, 
   cluster.startAll()
   cluster.puts(1, 20)
 
+  // Write until the journal needs a new file, which it cannot open. A failed `put` returns an error object.
   for (const id of nodes) cluster.node(id).disk.faults.noDescriptors = true
   let value = 20
   let refusal: number | Failure | undefined
@@ -17,6 +22,7 @@ test('a cluster without file descriptors rejects writes, still reads and votes, 
     refusal = cluster.put(cluster.leader() ?? 'a', ++value, 3_000)
   expect(refusal).toMatchObject({ name: 'Rejected', detail: { code: 'no-space' } })
 
+  // Reads and elections need no new file.
   const leader = cluster.leader() ?? 'a'
   expect(cluster.read(leader)).toBeInstanceOf(Array)
   cluster.kill(leader)
@@ -39,6 +45,7 @@ test.each([
   cluster.start('a')
   expect(cluster.run(1_000, () => cluster.member('a')?.phase === 'joining')).toBe(true)
 
+  // Member a must write its peers' disk IDs before it accepts them. While it cannot, it waits in the phase `joining`.
   const { disk } = cluster.node('a')
   Object.assign(disk.faults, faults)
   for (const id of ['b', 'c']) cluster.start(id)
@@ -54,6 +61,7 @@ test.each([
 // A first start writes the journal before the identity.
 test('a start that cannot open files reports that as the cause, wherever the first start was interrupted', () => {
   const codes = new Set<string | undefined>()
+  // Kill the first start after 0 to 5.5 ms, and so at each of its steps.
   for (let interruption = 0; interruption < 6; interruption += 0.5) {
     const cluster = new TallyCluster()
     cluster.start('a')

@@ -11,6 +11,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Method: whole members in the simulator. All times are virtual, in milliseconds. The bounds are a margin times the
 // ideal latency: between regions, a write takes 62 ms at the leader (a round trip and a sync), and 122 ms at a
 // follower.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time,
+// and returns whether `until` became true. `agree()` runs until all members have the same list.
 
 const engineOptions = {
   raft: defaultRaftOptions,

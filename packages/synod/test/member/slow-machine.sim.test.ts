@@ -5,6 +5,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: entries that take long to apply neither block a member nor make its restart slow. Method: simulated time stands
 // still during an event, so the tests add to the time that the member has measured.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
 
 function started(): TallyCluster {
   const cluster = new TallyCluster({ options: { snapshots: { ...defaultMemberOptions.snapshots, replayTime: 1000 } } })
@@ -44,7 +48,9 @@ test('a member that catches up pauses after each time slice, and takes snapshots
 
   expect(applied).toBe(300)
   expect(cluster.agree()).toBe(true)
+  // A time slice of 15 ms has room for two commands of 10 ms, and one event may include two slices.
   expect(mostInOneEvent).toBeLessThanOrEqual(4)
+  // The first snapshot is due after about 100 commands, which reach the `replayTime` of 1,000 ms.
   expect(snapshotAt.mock.calls[0]?.[0]).toBeLessThan(120)
 })
 
@@ -53,6 +59,7 @@ test('a snapshot is due when a replay would take too long, however few entries t
   slowDown(cluster, 'a', 100)
   const hasSnapshot = (): boolean[] => ['a', 'b'].map((id) => (cluster.present(id).status.snapshot?.index ?? 0) > 0)
 
+  // A snapshot is due at 75% to 100% of the `replayTime`. On a, seven commands take 700 ms, and ten take 1,000 ms.
   cluster.puts(1, 7)
   cluster.run(1000)
   expect(hasSnapshot()).toEqual([false, false])
@@ -67,6 +74,7 @@ test('a member that pauses while it reads its journal restores the same state', 
   for (let i = 1; i <= 20; i++) cluster.puts(i, i)
   cluster.run(1000)
 
+  // Every time slice ends at once, so a starting member pauses after each item of its journal.
   using isOver = vi.spyOn(StartupSlices.prototype, 'isOver').mockReturnValue(true)
   using resume = vi.spyOn(StartupSlices.prototype, 'resume')
   for (const id of ['a', 'b', 'c']) cluster.kill(id)
@@ -74,6 +82,7 @@ test('a member that pauses while it reads its journal restores the same state', 
   cluster.puts(21, 21)
   cluster.run(1000)
 
+  // Each of the three members has paused at least once for each write, and each pause was resumed.
   expect(isOver.mock.calls.length).toBeGreaterThan(3 * 20)
   expect(resume.mock.results.filter(({ value }) => value === true)).toHaveLength(isOver.mock.calls.length)
   for (const machine of cluster.machines.values()) expect(machine.operations).toHaveLength(21)

@@ -5,6 +5,9 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a snapshot takes small steps, but does not fall behind the journal.
 // Method: the leader's state machine has an endless snapshot, whose pieces are counted. All times are virtual.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member.
 
 const pieceBytes = 1000
 
@@ -16,6 +19,7 @@ test('a snapshot writes as much as the journal does, and no more than its steps 
   const leader = present(cluster.leader(), 'a leader')
   const member = cluster.present(leader)
 
+  // Give the leader an endless snapshot, and write until it has begun.
   let written = 0
   const next = (): Uint8Array => {
     written += pieceBytes
@@ -24,10 +28,12 @@ test('a snapshot writes as much as the journal does, and no more than its steps 
   Object.assign(member.machine, { snapshot: () => ({ next, close: () => {} }) })
   for (let id = 2; written === 0; id++) cluster.puts(id, id)
 
+  // While the cluster is idle, the snapshot takes one step per millisecond, with one piece each.
   const beforeIdle = written
   cluster.run(100)
   expect(written - beforeIdle).toBeLessThanOrEqual(101 * pieceBytes)
 
+  // After a large write, it catches up with the journal, which would take 900 ms at that pace.
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   cluster.act(leader, () => member.submit(new Uint8Array(900_000), ignored))
   cluster.run(100)
@@ -56,6 +62,7 @@ test('a snapshot ends when its state machine halts the member, even if it is beh
   Object.assign(member.machine, { snapshot: () => ({ next, close: () => {} }) })
   for (let id = 2; pieces === 0; id++) cluster.puts(id, id)
 
+  // A large write makes the snapshot catch up by about 900 pieces. The state machine fails in the middle of those.
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   cluster.act(leader, () => member.submit(new Uint8Array(900_000), ignored))
   failsAt = pieces + 500

@@ -6,6 +6,11 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: after `stopAndSave`, a restart replays nothing that the member had applied, and the stop always ends.
 // Method: a stopped member loses power, and is opened again. Its snapshot must be exactly what it had applied.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+// `agree()` runs until all members have the same list.
 
 const grace = 3000
 const nothing = (): void => undefined

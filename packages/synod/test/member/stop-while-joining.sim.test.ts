@@ -2,6 +2,12 @@ import { expect, test, vi } from 'vitest'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../src/testing/tally-machine.ts'
 
+// Goal: a member can be stopped before its engine has started. Method: only member a of a new cluster is started, so
+// it keeps waiting for b and c to accept its disk.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `present(id)` returns a running member.
+
 test('a member that is stopped while it waits for its peers rejects its requests, and never starts its engine', () => {
   const cluster = new TallyCluster()
   cluster.start('a')

@@ -6,6 +6,10 @@ import { TallyCluster as Cluster } from '../fixtures/member/tally-cluster.ts'
 
 // Goal: a member accepts any process that connects, since its own membership may be stale, but a non-member cannot harm
 // it. Method: handshakes and refusals from such processes, with values that no member would send.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true.
 
 /** Returns a's response to a handshake, by default from the unknown process x. Undefined means that it is accepted. */
 function greet(cluster: Cluster, hello: Partial<Hello>): Refusal | undefined | 'no answer' {
@@ -31,7 +35,7 @@ function started(): Cluster {
   return cluster
 }
 
-/** Returns the size of the `peers` file. */
+/** Returns the size of a's file `peers`, in which it records the disk IDs of its peers. */
 function peersFileSize(cluster: Cluster): number {
   return cluster.node('a').disk.files.get('peers')?.bytes.length ?? 0
 }

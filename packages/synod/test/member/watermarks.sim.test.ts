@@ -6,6 +6,10 @@ import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 // Goal: a member whose directory has gone back in time knows it before it votes or acknowledges a write. It learns that
 // from a watermark: how far its journal once reached, as remembered by itself or by a peer.
 // Method: whole members in the simulator, whose disks are reverted or lose files.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
 
 const timing = { electionTimeoutMin: 300, heartbeatInterval: 50, maxMessageBytes: 2048 }
 

@@ -38,6 +38,7 @@ test('each start marks the directory with the current version', () => {
 test('a directory of an earlier version is read, and one of a later version is refused', () => {
   const { disk, directory, runDisk } = directoryAfterStart()
 
+  // The current version is 5. Versions 4 and 3 are earlier, and 6 is later.
   const found: unknown[] = []
   for (const version of [5, 4, 3, 6]) {
     disk.write('openings', versionAt, Uint8Array.of(version))

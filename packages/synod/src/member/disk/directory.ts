@@ -74,8 +74,9 @@ export interface Removed {
 
 export const directoryVersion = 3
 /**
- * The file has the layout of version 3. The number keeps out the releases that do not know incremental snapshots (4) or
- * Raft's commit records (5). Do not raise it for a new format: `formatVersions` in core/codec.ts does that job.
+ * The version of the file `openings`. Its layout is that of version 3. The number was raised only so that older
+ * releases refuse the directory: to 4 for incremental snapshots, and to 5 for Raft's commit records. Do not raise it
+ * for a new format: `formatVersions` in core/codec.ts does that job.
  */
 const openingsVersion = 5
 const identityFile = 'identity'
@@ -100,6 +101,7 @@ export class Directory {
   readonly disk: Disk
   readonly checksum: Checksum
   private readonly mayWait: (error: DiskError) => boolean
+  /** The writes that wait for `retry`. */
   private waiting: (() => void)[] = []
 
   /**
@@ -225,6 +227,7 @@ export class Directory {
   }
 
   private replace(name: string, magic: string, fields: Writer, done: (error: DiskError | undefined) => void): void {
+    // `control` is the writer's main buffer.
     const body = fields.control.subarray(0, fields.length)
     const bytes = new Uint8Array(headerBytes + body.length)
     const view = new DataView(bytes.buffer)
@@ -235,6 +238,7 @@ export class Directory {
 
     const write = (): void =>
       runTask(this.writeAtomically(name, bytes), (error) => {
+        // `lacks` is set if the disk is short of space or file descriptors, which may pass.
         if (error?.lacks !== undefined && this.mayWait(error)) this.waiting.push(write)
         else done(error)
       })

@@ -51,7 +51,9 @@ export class DiskManager<Durable> {
     this.directory = new Directory(disk, checksum, (error) => this.waitsForSpace(error))
     const journalOptions = { segmentBytes: options.segmentBytes, checksum, random: () => ports.random() }
     this.journal = new Journal(disk, parts.codec, journalOptions, {
+      // A checkpoint restores the engine's state apart from its log, and begins each segment of the journal.
       checkpoint: () => ({ record: core.engine.checkpoint(), index: core.status.lastIndex }),
+      // A mark changes nothing. An idle journal writes one, `markAfter` ms after a sync, as evidence of that sync.
       mark: () => core.engine.mark?.() ?? core.engine.checkpoint(),
       durable: (count) => {
         this.syncWatch.done()
@@ -72,7 +74,7 @@ export class DiskManager<Durable> {
     })
   }
 
-  /** Whether the journal is waiting for the disk. */
+  /** Whether the journal is waiting for the disk, either for a sync or for the change to its next segment. */
   get isSyncing(): boolean {
     return this.journal.busy || this.journal.rolling
   }
@@ -89,7 +91,10 @@ export class DiskManager<Durable> {
     if (this.isSyncing) this.syncWatch.begin()
   }
 
-  /** Records the commit index together with other records, or by itself once the member is idle. */
+  /**
+   * Called in each tick. Records the commit index (`decided`) if other records are being written anyway, and otherwise
+   * once the member has been idle for `idleMs`.
+   */
   followDecided(): void {
     const { engine, status, timers } = this.core
     if (this.journal.hasOpenBatch) engine.persistDecided?.()
@@ -104,7 +109,7 @@ export class DiskManager<Durable> {
     if (this.space.hasSpaceHere) this.core.engine.persistDecided?.()
   }
 
-  /** Records that the running member uses another epoch, so that the next start does not. */
+  /** Records that the running member has begun a new epoch of sequence numbers, so that no later start reuses it. */
   reserveEpoch(epoch: number, done: () => void): void {
     this.directory.writeOpenings({ epoch }, (error) => {
       if (error === undefined) done()

@@ -2,13 +2,16 @@ import { Rejected, type DiskError, type Logger, type Milliseconds } from '../../
 
 const reportInterval: Milliseconds = 500
 
-/** Tracks whether this member has disk space for new entries. */
+/** Tracks whether this member has disk space for new entries. `DiskManager` reports each change. */
 export class DiskSpace {
   /** Whether the local journal has space. */
   hasSpaceHere = true
   private reportedAt: Milliseconds = -Infinity
 
-  /** Called when the journal runs out of space or regains it. Returns true if it must be checked again later. */
+  /**
+   * Called when the journal runs out of space or file descriptors (`low`), or regains them (`ready`). Returns true if
+   * the journal cannot grow now, so that the caller must check again later.
+   */
   journalChanged(state: 'ready' | 'low', cause: DiskError | undefined, log: Logger): boolean {
     this.hasSpaceHere = state === 'ready'
     if (this.hasSpaceHere) {
@@ -22,7 +25,7 @@ export class DiskSpace {
     return !this.hasSpaceHere
   }
 
-  /** Whether to report the full disk to the leader again. */
+  /** Whether to report the full disk to the leader again. A result of true counts as a report. */
   shouldReport(now: Milliseconds): boolean {
     if (now - this.reportedAt < reportInterval) return false
 
@@ -31,6 +34,7 @@ export class DiskSpace {
   }
 }
 
+/** Returns the rejection for a write that the journal cannot store. */
 export function noSpace(): Rejected {
   const message = 'cannot write to the journal: the disk is full, or too many files are open'
   return new Rejected(message, { code: 'no-space' })

@@ -33,6 +33,7 @@ export class DurableCommits implements RequestTracker {
     return this.waiting.size
   }
 
+  /** Calls `done` once the current commit index is durable, or when the request timeout (`patience`) has passed. */
   request(done: CommitRecorded): void {
     const deadline = this.core.ports.clock.now() + this.core.options.proposals.patience
     this.waiting.add({ done, deadline, isAppended: false })
@@ -51,6 +52,7 @@ export class DurableCommits implements RequestTracker {
     }
   }
 
+  /** Fails the requests whose deadline is `expired` or earlier. Returns true if any are still waiting. */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const request of this.waiting) {
       if (request.deadline > expired) continue

@@ -56,7 +56,8 @@ export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt
   const { hooks } = parts.core
   const start = (isSetAside: boolean): void => runOpening(open(parts, isSetAside), done)
   if (hooks.prepare === undefined) {
-    start(false)
+    const isSetAside = false
+    start(isSetAside)
     return
   }
 
@@ -84,6 +85,7 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt>
   if ('code' in loaded) return loaded
   const { snapshot, damage } = loaded
 
+  // The description of the damage is used only if the engine has in fact lost data.
   const unrepairable = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
   if (unrepairable !== undefined) return corrupt(unrepairable)
 
@@ -184,6 +186,7 @@ function* formatAgain(parts: StartupParts, names: readonly string[]): Task<Claim
   const peers = yield* outcomeOf<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
 
+  // A member takes part only once the others have confirmed its disk. A damaged `peers` file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   if (!isUnused || names.some(isSnapshot)) return undefined
 
@@ -198,8 +201,8 @@ function isLaterSegment(name: string): boolean {
 }
 
 /**
- * The identity is written last. A directory without one was therefore never in use, unless it contains more than an
- * interrupted format leaves behind.
+ * Returns a `Halt` if a directory without an identity was in use, or undefined if it may be formatted. The identity is
+ * written last, so the directory is unused unless it contains more than an interrupted format leaves behind.
  */
 function* checkUnused({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
   if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
@@ -237,6 +240,7 @@ function* format({ core, directory, journal, codec }: StartupParts, names: reado
 
 // Reading the directory's contents
 
+/** Returns undefined if watermarks are turned off, or if their file is missing or damaged. */
 function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity): Task<StoredWatermarks | undefined> {
   if (core.options.watermarks !== true) return undefined
   const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
@@ -293,6 +297,7 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
   if (found.torn > 0) ports.log.info('discarded a torn write at the end of the journal', { bytes: found.torn })
 }
 
+/** Passes one item of the journal to the engine: a checkpoint, some records, or a hole where records were lost. */
 export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['items'][number]): void {
   if (item.type === 'checkpoint') {
     engine.restore(item.record)
@@ -332,7 +337,10 @@ function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): 
   throw outcome
 }
 
-/** A repair would discard the log for good, although the files may only have been moved, perhaps on every member. */
+/**
+ * Returns the halt for a state machine whose own files are missing or too old. No repair is begun, because it would
+ * discard the log for good, although the files may only have been moved, perhaps on every member.
+ */
 function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
   const problem = storedIndex === 0 ? 'are missing or empty' : `end at index ${storedIndex}`
   const message =

@@ -2,13 +2,17 @@ import { expect, test, vi } from 'vitest'
 import { simpleMembership, type EngineStatus } from '../../core/index.ts'
 import { Replay } from './replay.ts'
 
+// After a start, `Replay` says when the state machine is back where it was. `advance(status, index)` reports that the
+// entries up to `index` are applied.
+
 /** Returns a replay after the start of a member with ten entries, of which eight are known to be committed. */
 function startedReplay(overrides: Partial<EngineStatus>): { replay: Replay; status: EngineStatus } {
   const membership = simpleMembership(['a', 'b', 'c'])
   const status = { lastIndex: 10, decided: 8, remembersDecided: true, repairing: false, membership, ...overrides }
 
   const replay = new Replay()
-  replay.opened(status as EngineStatus, 0)
+  const applied = 0
+  replay.opened(status as EngineStatus, applied)
   replay.started(status as EngineStatus)
   return { replay, status: status as EngineStatus }
 }

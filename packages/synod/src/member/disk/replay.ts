@@ -8,12 +8,17 @@ import type { EngineStatus, Index } from '../../core/index.ts'
  * result.
  */
 export class Replay {
-  /** The index that the state machine must reach. It is 0 if the member started with an empty log. */
+  /**
+   * The index that the state machine must reach. It is Infinity until the journal has been read, and 0 if the member
+   * started with an empty log.
+   */
   private target: Index = Infinity
   /** The member knows from its own disk that entries up to here are committed. */
   private committed: Index = 0
   private applied: Index = 0
+  /** Whether the member is still fetching lost records from its peers. */
   private isRepairing = false
+  /** The callbacks of `whenSettled`. */
   private waiting: (() => void)[] = []
 
   /** Whether the state machine is back where it was. Commits from just before a crash may be missing. */
@@ -36,7 +41,8 @@ export class Replay {
   /** Called when the engine has started, and has reported the entries that it knows to be committed. */
   started({ decided, remembersDecided, membership }: EngineStatus): void {
     this.committed = decided
-    // A sole voter commits its whole log right away, so it waits for that instead of serving a stale read.
+    // An engine that stores its commit index (`remembersDecided`) need only replay up to it. A sole voter is the
+    // exception: it commits its whole log right away, so it waits for that instead of serving a stale read.
     if (remembersDecided === true && membership.voters.length > 1) this.target = decided
   }
 
@@ -61,6 +67,7 @@ export class Replay {
 
   /** Called when the member has halted. */
   stop(): void {
+    // Nothing more will be applied, so later calls of `whenSettled` must not wait either.
     this.committed = 0
     this.release()
   }

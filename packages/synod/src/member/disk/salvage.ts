@@ -86,14 +86,15 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
 
   const files = new SnapshotFiles()
   files.add(names)
+  // The index that the state machine's own files have reached, or 0 if it has none.
   const stored = member.stored?.index ?? 0
   const storedState = stored === 0 ? [] : [{ index: stored, term: 0 }]
-  const withoutLog = [...storedState, ...files.positions].map((snapshot): Source => ({
+  const snapshotsAlone = [...storedState, ...files.positions].map((snapshot): Source => ({
     snapshot,
     log: { commands: [], decided: snapshot.index, omitted: 0 },
   }))
 
-  const newestFirst = [...fromJournal, ...withoutLog].toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))
+  const newestFirst = [...fromJournal, ...snapshotsAlone].toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))
   for (const source of newestFirst) {
     const { snapshot, log } = source
     const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
@@ -123,10 +124,12 @@ export function scanJournal<Durable>(
   done: Parameters<Journal<Durable>['open']>[1],
 ): void {
   const directory = new Directory(disk, checksum)
+  // The journal is only read, so the segment size and the random numbers for new segments do not matter.
   const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
 
   directory.readIdentity((identity) => {
     if (identity instanceof DiskError) return done(identity)
+    // Without an identity or watermarks, the journal is read without the checks that depend on them.
     if (isError(identity) || identity === undefined) return journal.open(names, done)
 
     directory.readWatermarks(identity.diskId, (watermarks) => {

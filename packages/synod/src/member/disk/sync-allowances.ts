@@ -2,6 +2,7 @@ import type { Milliseconds, TimerName } from '../../core/index.ts'
 import type { SyncTimes } from './sync-times.ts'
 
 interface Allowance {
+  /** How many syncs of a quorum the timer waits for, in addition to its own delay. */
   readonly syncs: number
   /** By how much the timer has been postponed so far. */
   used: Milliseconds
@@ -23,11 +24,12 @@ export class SyncAllowances {
     this.stepMax = stepMax
   }
 
+  /** Lets the timer wait for this many syncs. If it has an allowance already, that one stays. */
   allow(timer: TimerName, syncs: number): void {
     if (!this.allowances.has(timer)) this.allowances.set(timer, { syncs, used: 0 })
   }
 
-  /** Called when the engine sets the timer anew, which it does for nearly every message. */
+  /** Drops the timer's allowance. Called when the engine sets the timer anew, as it does for nearly every message. */
   reset(timer: TimerName): void {
     if (this.allowances.size > 0) this.allowances.delete(timer)
   }
@@ -38,6 +40,7 @@ export class SyncAllowances {
     if (allowance === undefined) return 0
 
     const left = allowance.syncs * this.syncTimes.ofQuorum - allowance.used
+    // Less than a millisecond is left, so the allowance is used up.
     if (left < 1) {
       this.allowances.delete(timer)
       return 0

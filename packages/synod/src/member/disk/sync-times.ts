@@ -31,13 +31,14 @@ export function expectedSyncTime({ current, usual }: SyncTime): Milliseconds {
 }
 
 /**
- * The sync times of all members. They tell a problem of one disk, which another leader can avoid, from one that a
- * quorum shares, for which everyone must wait longer. They decide only how long to wait, so safety does not depend on
- * them.
+ * The sync times of all members. They distinguish two cases: if only one disk is slow, another leader can avoid it, and
+ * if a quorum's disks are slow, everyone must wait longer. They decide only how long to wait, so safety does not depend
+ * on them.
  */
 export class SyncTimes {
   /** This member's time, as measured by `SyncWatch`. */
   own: SyncTime = fast
+  /** Whether `own` has ever been above 0. Until then, the peers need no reports of it. */
   hasBeenSlow = false
   /** The members that cannot be part of a quorum now, however fast their disks are. */
   absent: readonly NodeId[] = []
@@ -83,7 +84,7 @@ export class SyncTimes {
     return this.isAnySlow ? this.quorumTime(({ usual }) => usual) : 0
   }
 
-  /** How much longer than its usual timeout a request may take. */
+  /** How much time to add to a request's timeout (`patience` in the options), because the disks are slow. */
   get extraPatience(): Milliseconds {
     return requestSyncsMax * this.usualOfQuorum
   }
@@ -98,6 +99,7 @@ export class SyncTimes {
     const { voters, outgoing } = status.membership
 
     let slowest = 0
+    // During a membership change, the new voters and the outgoing ones each need a quorum.
     for (const group of [voters, outgoing]) {
       const times = group.filter((id) => !this.absent.includes(id)).map((id) => timeOf(this.of(id)))
       const fastestQuorum = times.toSorted((a, b) => a - b).slice(0, faultModel.quorum(group.length))

@@ -10,8 +10,8 @@ const syncsRemembered = 8
 const forgetFactor = 6
 
 /**
- * Measures this member's journal syncs for `SyncTimes`. It counts steps of a tenth of the election timeout, so a faster
- * sync counts as 0, and a pause of the whole process counts only once.
+ * Measures this member's journal syncs for `SyncTimes`. A timer counts the steps that a sync lasts, and a step is a
+ * tenth of the election timeout. A faster sync therefore counts as 0, and a pause of the whole process as one step.
  */
 export class SyncWatch {
   /** How long recent syncs took, even if they were fast. It follows an increase at once. */
@@ -57,10 +57,12 @@ export class SyncWatch {
 
     const time = this.core.ports.clock.now() - this.began
     this.began = undefined
+    // An increase counts in full. A decrease counts by a quarter, as in a moving average.
     this.recentTime = Math.max(time, (3 * this.recentTime + time) / 4)
     this.core.hooks.synced?.(time)
   }
 
+  /** Adds the sync that has just ended to the history. */
   private remember(): void {
     const { timers, options } = this.core
     const latest = [...this.history, this.steps].slice(-syncsRemembered)
@@ -80,12 +82,14 @@ export class SyncWatch {
     this.publish()
   }
 
+  /** Passes the current and the usual sync time to `SyncTimes`. */
   private publish(): void {
     const { syncTimes, options } = this.core
     const current = this.steps * this.step
     const slowest = Math.max(0, ...this.history) * this.step
     const usual = Math.min(slowest, syncTimeMax(options))
 
-    if (syncTimes.measured({ current, usual })) this.changed()
+    const haveTimesChanged = syncTimes.measured({ current, usual })
+    if (haveTimesChanged) this.changed()
   }
 }

@@ -7,12 +7,15 @@ import { present, readWatermark, writeWatermark } from '../../core/index.ts'
 import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
 import { JournalUnreadable, seedOf, segmentFileName, type Scan } from '../../journal/index.ts'
 
-/** One run of this member, from a start to the next. */
+/**
+ * One run of this member, from a start to the next. `epoch` counts the starts, `run` is a random number that tells two
+ * runs of one epoch apart, and `position` is how far the journal was synced.
+ */
 export type Run = Omit<Watermark, 'diskId'>
 
 /** The contents of the file `watermarks`. */
 export interface StoredWatermarks {
-  /** Earlier releases leave the file behind when they format the directory again. It is then ignored. */
+  /** Releases that do not know this file leave it behind when they reformat the directory. A stale ID reveals that. */
   readonly diskId: string
   /** The random seed of segment 1, which identifies this directory's journal. */
   readonly journalSeed: number
@@ -28,7 +31,10 @@ export interface StoredWatermarks {
 
 const runsMax = 64
 
-/** The position that the journal must reach. No journal of a reverted directory is long enough. */
+/**
+ * Returns the position that the journal must reach, or else it has lost its end. For a reverted directory that is
+ * Infinity, so that its end always counts as lost.
+ */
 export function expectedPosition(stored: StoredWatermarks | undefined): number {
   return stored?.isReverted === true ? Infinity : (stored?.runs.at(-1)?.position ?? 0)
 }
@@ -40,6 +46,7 @@ export function checkJournalOwner(
 ): JournalUnreadable | undefined {
   if (stored === undefined) return undefined
 
+  // `seedOf(1, …)` derives the seed of segment 1 from any segment, so it is the same for all segments of one journal.
   const foreign = segments.find((head) => seedOf(1, head) !== stored.journalSeed)
   if (foreign === undefined) return undefined
   return new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
@@ -86,6 +93,7 @@ export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: Stored
   // A different disk is refused by `KnownDisks`.
   if (seen.diskId !== diskId) return false
 
+  // A known run must not have got further than this directory shows. An unknown run is one that it has forgotten.
   const known = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
   return known === undefined ? seen.epoch > settledEpoch : seen.position > known.position
 }

@@ -66,6 +66,7 @@ export class Watermarks {
   private readonly reportedPositions = new Map<NodeId, number>()
   /** The peers whose watermark is beyond this directory, with its epoch. */
   private readonly witnesses = new Map<NodeId, number>()
+  /** See `StoredWatermarks.settledEpoch`. */
   private settledEpoch: number
   private isReverted = false
   /** The journal's last segment as of the last sync. A new segment is saved at once. */
@@ -146,13 +147,17 @@ export class Watermarks {
     }
   }
 
-  /** Checks an otherwise acceptable handshake. A peer of an earlier release sends no watermark, and is sent none. */
+  /**
+   * Checks an otherwise acceptable handshake. Returns a refusal if the peer has seen writes of this member that this
+   * directory lacks. A peer of a release without watermarks sends none (`lastSeen`), and is sent none.
+   */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
     const { options, engine } = this.core
     this.reportedPositions.delete(from)
     if (lastSeen === undefined) return undefined
 
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
+      // Position 0 stands for "nothing reported yet".
       this.reportedPositions.set(from, 0)
       this.report()
       return undefined
@@ -206,10 +211,12 @@ export class Watermarks {
 
   // The peers' watermarks
 
+  /** Returns the peer's latest watermark, which this member repeats in its handshake with that peer. */
   lastSeen(peer: NodeId): Watermark {
     return this.peers.get(peer) ?? noWatermark
   }
 
+  /** Remembers a peer's watermark if it is later than the known one. */
   received(from: NodeId, watermark: Watermark): void {
     if (!this.isKnownDisk(from, watermark)) return
 

@@ -2,14 +2,16 @@ import type { NodeId } from '../../core/index.ts'
 import type { Candidacy } from './report.ts'
 
 /**
- * A peer's probation: for how many checks it must stay healthy before its leader priority counts. The index is the
- * number of its failures. The first costs nothing, because it is usually a planned restart.
+ * A peer's probation: for how many checks, one per election timeout, it must stay healthy before its leader priority
+ * counts. The index is the number of its failures. The first failure does not lengthen the probation, because it is
+ * usually a planned restart.
  */
 const probations = [10, 10, 40, 160, 640]
+/** The probation after more failures than the list covers. */
 const probationMax = 2560
 /**
- * Failures are forgotten after this many healthy checks. It exceeds `probationMax`, so that waiting alone is not
- * enough.
+ * Failures are forgotten after this many healthy checks. It exceeds `probationMax`, so that a peer must stay healthy
+ * beyond its probation.
  */
 const checksToForget = 3600
 
@@ -18,7 +20,7 @@ const checksToForget = 3600
  * member that keeps failing. The record outlasts the peer's restarts, which is why the peer does not keep it itself.
  */
 export class Candidate {
-  /** From its latest report. */
+  /** What the peer said about itself as a possible leader, in its latest health report. */
   candidacy: Candidacy = { priority: 0, declines: false, wasAskedToTransfer: false }
   private healthyChecks = 0
   private failures = 0

@@ -2,6 +2,8 @@ import { expect, test } from 'vitest'
 import { byzantineFaults, crashFaults } from '../../core/index.ts'
 import { spareVoters } from './condition.ts'
 
+// `spareVoters` returns how many working voters there are beyond a quorum. It is negative if they are too few.
+
 const names = ['a', 'b', 'c', 'd']
 
 test.each([
@@ -23,5 +25,6 @@ test.each([
 test('during a membership change, the old voters need a quorum too', () => {
   const membership = { voters: names, outgoing: ['d', 'x'] }
 
+  // All new voters work. The two old ones are a quorum only together, and x is down.
   expect(spareVoters(membership, crashFaults.quorum, (id) => id !== 'x')).toBe(-1)
 })

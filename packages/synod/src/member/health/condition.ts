@@ -23,7 +23,10 @@ export const reportedConditions = [
 ] as const
 export type ReportedCondition = (typeof reportedConditions)[number]
 
-/** A member's health. `unknown` is a connected member of an earlier release, which sends no reports. */
+/**
+ * A member's health. The last three are what others conclude about it. `unknown` is a connected member whose release
+ * predates health reports.
+ */
 export type Condition = ReportedCondition | 'unreachable' | 'partitioned' | 'unknown'
 
 /** `votes` says whether the member still helps to commit entries. `text` follows the member's name in messages. */

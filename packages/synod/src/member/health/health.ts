@@ -26,7 +26,7 @@ type Core = Pick<
 
 type Parts = OwnFacts & { candidacy(): Candidacy }
 
-/** The `survey` of a periodic query, which writes nothing. */
+/** The survey ID of an ordinary periodic query. Unlike a real survey, it makes the peer write nothing. */
 const routine = 0
 
 /**
@@ -42,7 +42,8 @@ export class Health {
   readonly peers: PeerHealth
   readonly candidates: Candidates = new Candidates()
   /**
-   * Reports need the handshake of `MemberOptions.watermarks`. Without it, no timer runs, and every peer is `unknown`.
+   * Whether members exchange health reports. That needs the handshake of `MemberOptions.watermarks`. Without it, no
+   * timer runs, and every peer is `unknown`.
    */
   readonly isShared: boolean
   /**
@@ -133,8 +134,8 @@ export class Health {
   }
 
   /**
-   * Returns the healthy voters that must not be counted, because of two voters that cannot reach each other only one
-   * counts. There are none in a Byzantine cluster, where a faulty member could use this against another.
+   * Returns the healthy voters that must not count towards the tolerance: if two voters cannot reach each other, only
+   * one of them counts. The list is empty in a Byzantine cluster, where a faulty member could use this against another.
    */
   private partitionedVoters(): readonly NodeId[] {
     const { membership, leader } = this.core.status
@@ -186,7 +187,8 @@ export class Health {
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
 
-    // Peers respond to a leader's heartbeats, and they campaign if there is no leader.
+    // Whether every working peer sends messages to this engine. Peers respond to a leader's heartbeats, and they
+    // campaign if there is no leader.
     const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
     this.peers.check(this.others, engineHearsAll)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
@@ -243,7 +245,10 @@ export class Health {
     return responds && (this.surveyed.get(id) ?? routine) < survey
   }
 
-  /** A member whose condition keeps it from voting responds to a survey at once, because it has nothing to prove. */
+  /**
+   * Responds to a periodic query at once, and to a survey only after a sync. A member whose condition keeps it from
+   * voting responds to a survey at once too, because it has nothing to prove.
+   */
   handleQuery(from: NodeId, survey: number): void {
     if (survey === routine || !conditions[this.condition].votes) {
       this.report(from, survey)
@@ -289,6 +294,7 @@ export class Health {
     if (this.isShared) this.core.scheduleFlush()
   }
 
+  /** Sends this member's report. `survey` is the ID of the query that it answers, or undefined if nobody has asked. */
   private report(to: NodeId, survey: number | undefined): void {
     const { state, options } = this.core
     const silent = this.others.filter((id) => this.peers.isSilent(id))

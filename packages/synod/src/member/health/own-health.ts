@@ -9,7 +9,7 @@ type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTim
 export interface OwnFacts {
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   readonly space: { readonly hasSpaceHere: boolean }
-  /** While the journal waits for the disk, returns the number of records that are durable. */
+  /** Returns the number of durable records while the journal waits for the disk, and undefined while it is idle. */
   syncingAfter(): number | undefined
 }
 
@@ -22,7 +22,7 @@ const problems = {
   lagging: 'this member is behind the leader and not catching up',
 } as const
 
-/** A member may be this many checks behind, or more if it has been catching up all along. */
+/** A member is far behind if it has not applied what was committed this many checks ago. */
 const checksBehindMax = 6
 
 /** A record, and a read index that depends on it, may have to wait for a sync in progress and for the next. */
@@ -44,6 +44,7 @@ class Wait {
     this.limit = checksMax + extraChecks
   }
 
+  /** Whether the wait has reached its limit, and nothing has advanced since the last check either. */
   isStuckAt(position: number | undefined): boolean {
     return this.checks >= this.limit && position === this.position
   }
@@ -51,7 +52,8 @@ class Wait {
 
 /**
  * Computes this member's own condition. Heartbeats prove nothing: they also arrive if its disk is full or hangs, or if
- * its own messages are lost. It therefore relies on the read indexes that `Health` requests, which write nothing.
+ * its own messages are lost. It therefore relies on the read indexes that `Health` requests at each check. A read index
+ * is the leader's commit index, confirmed by a quorum, and obtaining one writes nothing.
  *
  * Four waits are watched. Each becomes a problem if it makes no progress for `checksMax` checks.
  */
@@ -92,6 +94,7 @@ export class OwnHealth {
     return obstacle === undefined ? undefined : problems[obstacle]
   }
 
+  /** The most serious reason why this member cannot apply new entries, if there is one. */
   private get obstacle(): keyof typeof problems | undefined {
     const { stage, applied } = this.core.state
     if (!this.facts.space.hasSpaceHere) return 'disk-full'
@@ -156,14 +159,17 @@ export class OwnHealth {
     }
   }
 
-  /** The position of the wait for the leader. A missing leader is no such wait: the engine's status reports that. */
+  /**
+   * The number of read indexes that the leader has confirmed, or undefined if the member is not waiting for one. A
+   * missing leader is no such wait: the engine's status reports that.
+   */
   private get responsePosition(): number | undefined {
     const { facts } = this
     if (this.core.status.leader === undefined || !facts.space.hasSpaceHere) return undefined
     return facts.reads.confirmations.count
   }
 
-  /** The position of the wait for the state machine. */
+  /** The applied index, or undefined if the state machine has nothing to apply or is in the middle of its work. */
   private get entryPosition(): Index | undefined {
     const { applied } = this.core.state
     return applied < this.committed && !this.isBusy ? applied : undefined

@@ -8,8 +8,8 @@ const fullValidFor: Milliseconds = 2000
 
 /**
  * Stores what this member has heard from its peers, and derives the condition of each for `Health`. A peer is silent
- * once it has left several queries in a row unanswered. A peer of an earlier release sends no reports, so it is judged
- * by whether any message arrives from it.
+ * once it has left several queries in a row unanswered. A peer of an "earlier" release, one that predates health
+ * reports, is judged by whether any message arrives from it.
  */
 export class PeerHealth {
   private readonly clock: Clock
@@ -17,6 +17,7 @@ export class PeerHealth {
   private readonly reports = new Map<NodeId, HealthReport & { readonly lag: number }>()
   /** The checks since each peer's last response. Only a response shows that both directions work. */
   private silence = new Map<NodeId, number>()
+  /** For each peer that has reported a full disk, when that report expires. */
   private readonly fullUntil = new Map<NodeId, Milliseconds>()
 
   constructor(clock: Clock, links: Pick<PeerLinks<never>, 'releaseOf'>) {
@@ -31,6 +32,7 @@ export class PeerHealth {
   /** `committed` is this member's commit index at its last query, so that the time in transit does not count as lag. */
   reported(id: NodeId, report: HealthReport, committed: Index): void {
     this.reports.set(id, { ...report, lag: Math.max(0, committed - report.applied) })
+    // Only the response to a query has a `survey`. An unsolicited report does not show that the peer hears this member.
     if (report.survey !== undefined) this.silence.delete(id)
   }
 
@@ -89,6 +91,7 @@ export class PeerHealth {
     return this.isSilent(id) ? undefined : this.reports.get(id)
   }
 
+  /** Returns those of `members` from which `id` is not partitioned. */
   reachableFrom(id: NodeId, members: readonly NodeId[]): readonly NodeId[] {
     return members.filter((other) => !this.arePartitioned(id, other))
   }

@@ -15,7 +15,7 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers
 /**
  * Checks that one membership change leaves a healthy quorum. A member may have died, or its disk may have begun to
  * hang, just before the request. A voter therefore counts only after it has responded to a survey that began
- * afterwards.
+ * afterwards. A survey is a health query for which the voter must first sync its disk.
  *
  * The leader's `MembershipChanges` creates one check for each change, and polls it before it appends the change.
  */
@@ -36,14 +36,17 @@ export class QuorumCheck {
   advance(): 'passed' | 'waiting' | ChangeRefused {
     const { ports, options, status, timers, sequences } = this.core
     const plan = planChanges(status.membership, this.changes, () => undefined)
-    // The engine explains why a change is impossible. A new member begins as a learner, which affects no quorum.
+    // There is nothing to check if the members exchange no health reports, or if the change is impossible anyway. The
+    // engine then explains why.
     if (!this.health.isShared || 'code' in plan) return 'passed'
 
+    // Nor is there if the voters stay the same. A new member begins as a learner, which affects no quorum.
     const { voters } = plan.result
     if (voters.length === 0 || voters.join() === status.membership.voters.join()) return 'passed'
 
     const now = ports.clock.now()
     const responseTime = options.retry + 2 * this.health.longestRoundTrip
+    // The survey may use at most half of the change's own timeout (`patience`).
     const timeout = Math.min(2 * options.electionTimeout + responseTime, options.changes.patience / 2)
 
     // A voter may have to finish a sync before it begins the survey's.
@@ -52,7 +55,8 @@ export class QuorumCheck {
     const { survey } = this
     const deadline = survey.deadline + timeForDisks
 
-    // An earlier release cannot respond. By the deadline, its connection or the engine shows whether it has failed.
+    // A release without health reports cannot respond, and is `unknown`. By the deadline, its connection or the engine
+    // shows whether it has failed.
     const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
     const refusal = this.refusal(voters, awaited)

@@ -5,7 +5,7 @@ import { reportedConditions, type ReportedCondition } from './condition.ts'
 /** What a member reports about itself as a possible leader. */
 export interface Candidacy {
   readonly priority: number
-  /** It gave up leadership for a reason that its condition does not show, so its priority must not bring it back. */
+  /** The member does not want to lead, for a reason that its condition does not show. Its priority is then ignored. */
   readonly declines: boolean
   /** Its latest leadership ended, or is about to end, at an operator's request. */
   readonly wasAskedToTransfer: boolean
@@ -13,10 +13,11 @@ export interface Candidacy {
 
 /** What a member reports to its peers about itself, in response to a health query or when its condition changes. */
 export interface HealthReport {
-  /** The `survey` of the query to which this responds. Undefined if it was sent because the condition has changed. */
+  /** The ID of the query to which this responds (0 for a periodic one), or undefined if it was sent unasked. */
   readonly survey: number | undefined
   readonly condition: ReportedCondition
   readonly applied: Index
+  /** The size of the sender's data, if its host reports one. */
   readonly sizeBytes: number | undefined
   /** The members that have stopped responding to the sender. */
   readonly silent: readonly NodeId[]

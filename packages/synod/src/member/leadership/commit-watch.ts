@@ -16,9 +16,9 @@ export class CommitWatch {
   /** A sum of indexes at the last check. It changes with any progress. */
   private progress = 0
   /** The checks without progress. */
-  private stalled = 0
+  private stalledChecks = 0
   /** How many of those found a link in the middle of a long transfer. */
-  private transferring = 0
+  private transferChecks = 0
 
   constructor(core: Core, interval: Milliseconds) {
     this.core = core
@@ -27,12 +27,12 @@ export class CommitWatch {
 
   /** The time without progress that no long transfer explains. */
   get waited(): Milliseconds {
-    return (this.stalled - this.transferring) * this.interval
+    return (this.stalledChecks - this.transferChecks) * this.interval
   }
 
   restart(): void {
-    this.stalled = 0
-    this.transferring = 0
+    this.stalledChecks = 0
+    this.transferChecks = 0
   }
 
   /** Called once per interval. Progress is a commit, or a voter that gets closer to the first uncommitted entry. */
@@ -40,6 +40,7 @@ export class CommitWatch {
     const { status } = this.core
     const { decided, lastIndex, membership } = status
 
+    // `reached` is how far a voter's log is known to go. Entries beyond the first uncommitted one are not progress.
     let progress = decided
     for (const id of [...membership.voters, ...membership.outgoing])
       progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
@@ -51,8 +52,8 @@ export class CommitWatch {
       return
     }
 
-    this.stalled++
-    if (this.stalled > 1 && this.isWaitingForTransfer()) this.transferring++
+    this.stalledChecks++
+    if (this.stalledChecks > 1 && this.isWaitingForTransfer()) this.transferChecks++
   }
 
   /**
@@ -62,8 +63,9 @@ export class CommitWatch {
   private isWaitingForTransfer(): boolean {
     const { status, links } = this.core
     const { voters, outgoing } = status.membership
-    if (this.transferring * this.interval >= transferMax) return false
+    if (this.transferChecks * this.interval >= transferMax) return false
 
+    // `backlog` is how long the oldest message with entries has been in transit on the link.
     return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)
   }
 }

@@ -14,7 +14,7 @@ export type HandicapName =
 
 /** What a handicap means for the decision to give up leadership. */
 export interface Handicap {
-  /** Follows "the leader" in the log. */
+  /** The description for the log, where it follows the words "the leader". */
   readonly text: string
   /** Whether a successor can count on this member for a quorum. If not, the others must be one without it. */
   readonly countsForQuorum: boolean
@@ -24,7 +24,10 @@ export interface Handicap {
    * - `resign`: no successor can catch up with it, so it steps down at once.
    */
   readonly exit: 'transfer' | 'transfer-or-resign' | 'resign'
-  /** Set if a successor may develop it only once it leads. A member then only rarely gives up leadership for it. */
+  /**
+   * Set if the cause may be leadership itself, so that a successor would develop the same handicap. A member then only
+   * rarely gives up leadership for it, or the members would keep passing it around.
+   */
   readonly mayFollowLeadership?: true
 }
 
@@ -42,7 +45,7 @@ export const handicaps: Readonly<Record<HandicapName, Handicap>> = {
   diverged: { text: conditions.diverged.text, countsForQuorum: true, exit: 'transfer' },
   blocked: { text: conditions.blocked.text, countsForQuorum: true, exit: 'transfer' },
   lagging: { text: conditions.lagging.text, countsForQuorum: true, exit: 'transfer', mayFollowLeadership: true },
-  // Its disk is probably about to fill up.
+  // It does not count for a quorum, because its disk is probably about to fill up.
   'no-snapshot': {
     text: 'cannot save a snapshot',
     countsForQuorum: false,

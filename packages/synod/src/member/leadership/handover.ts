@@ -15,7 +15,7 @@ export class Handover {
   private readonly health: HealthView
   /** The transfer in progress. `tried` includes `to`. */
   private attempt: { readonly term: Term; readonly to: NodeId; readonly tried: readonly NodeId[] } | undefined
-  /** The commit index at this leader's last two checks. */
+  /** The commit index at this leader's last two checks, the older one first. */
   private commits: readonly Index[] = []
 
   constructor(core: Core, health: HealthView) {
@@ -40,8 +40,8 @@ export class Handover {
   }
 
   /**
-   * What distance and slow disks add to a transfer. It takes one round trip each for queued entries, the last entry,
-   * the news of its commit, and the request for votes.
+   * What distance and slow disks add to a transfer. It takes four round trips: one each for the queued entries, the
+   * last entry, the news of its commit, and the request for votes.
    */
   get transitTime(): Milliseconds {
     return 4 * this.health.longestRoundTrip + transferSyncs * this.core.syncTimes.usualOfQuorum
@@ -62,7 +62,7 @@ export class Handover {
     return this.successors.filter((id) => this.rank(id) > 0)
   }
 
-  /** Returns a voter's priority, or 0 if it declines, is unreliable or has not caught up. */
+  /** Returns a voter's priority, or 0 if it does not want to lead, has failed repeatedly or has not caught up. */
   private rank(id: NodeId): number {
     const report = this.health.peers.reportOf(id)
     if (report === undefined || report.candidacy.declines || this.health.candidates.of(id).isUnreliable) return 0
@@ -77,6 +77,7 @@ export class Handover {
     return (this.core.status.reached?.(id) ?? 0) - (this.health.peers.reportOf(id)?.lag ?? 0)
   }
 
+  /** The other voters that are healthy enough to lead. */
   private get ableVoters(): readonly NodeId[] {
     const { health, others } = this
     const voters = health.view().members.filter(({ id }) => others.includes(id))
@@ -92,13 +93,17 @@ export class Handover {
     return this.core.status.membership.voters.filter((id) => id !== this.core.options.self)
   }
 
-  /** Returns false if no voter can take over. If `to` is given, no other is tried. */
+  /**
+   * Begins a transfer. Returns true if one is now in progress, and false if no voter can take over. If `to` is given,
+   * no other voter is tried.
+   */
   begin(to?: NodeId): boolean {
     const { engine } = this.core
     const { successors } = this
     if (to !== undefined) return successors.includes(to) && engine.transfer(to)
 
-    // With rotating leadership there is no choice. Without reports, the engine knows best who has responded lately.
+    // Let the engine choose in two cases. A Byzantine engine rotates leadership, so there is no choice. And if members
+    // exchange no health reports (`isShared`), the engine knows best who has responded lately.
     if (engine.faultModel.isByzantine || (!this.health.isShared && successors.length === this.others.length))
       return engine.transfer()
 
@@ -119,12 +124,13 @@ export class Handover {
     if (tried !== undefined) this.transferExcept(tried)
   }
 
-  /** Begins a transfer to the best successor that was not tried yet. */
+  /** Begins a transfer to the best successor that was not tried yet. Returns false if none has begun. */
   private transferExcept(tried: readonly NodeId[]): boolean {
     const { engine, status, timers } = this.core
     const to = this.successors.find((id) => !tried.includes(id))
     if (to === undefined || !engine.transfer(to)) return false
 
+    // Without health reports, only this one successor is tried.
     if (!this.health.isShared) return true
     this.attempt = { term: status.term, to, tried: [...tried, to] }
     timers.set('handover', this.timeout)

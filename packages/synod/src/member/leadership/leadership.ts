@@ -20,12 +20,15 @@ type Core = Pick<
  */
 const backOffChecks = 8
 
-/** A member steps aside for a handicap that `mayFollowLeadership` only once in this many election timeouts. */
+/**
+ * After it has stepped aside for a handicap that `mayFollowLeadership`, a member rests for this many election timeouts.
+ * Meanwhile it neither steps aside for such a handicap again, nor takes leadership back because of its priority.
+ */
 const restTimeouts = 300
 
 /**
- * A wait that becomes a handicap once `waited` reaches `limit`. It may span `syncs` syncs in a row, so disks that need
- * `waited / syncs` for each would explain it under any leader.
+ * A wait that becomes a handicap once `waited` reaches `limit`. The wait may consist of `syncs` syncs in a row. If the
+ * other voters' disks also need `waited / syncs` for one sync, another leader would wait just as long.
  */
 interface Wait {
   readonly name: HandicapName
@@ -38,8 +41,9 @@ interface Wait {
  * Keeps leadership away from a member that cannot serve. The engines replace only a leader whose heartbeats stop, but a
  * leader with a full or hanging disk still sends them.
  *
- * There is one rule, in `review`: **a leader with a handicap makes way if the other voters would do better.** If they
- * share its problem, it stays. An election would then cure nothing, and this leader at least serves what it can.
+ * A handicap is such a problem. There is one rule, in `review`: **a leader with a handicap makes way if the other
+ * voters would do better.** If they share its problem, it stays. An election would then cure nothing, and this leader
+ * at least serves what it can.
  * `handicaps.ts` lists the handicaps. To make way, the leader transfers leadership through `Handover`, or resigns.
  */
 export class Leadership {
@@ -82,6 +86,7 @@ export class Leadership {
     return this.core.options.electionTimeout + this.handover.transitTime
   }
 
+  /** What this member tells its peers about itself as a possible leader. */
   get candidacy(): Candidacy {
     return {
       priority: this.health.priorityOf(this.core.options.self),
@@ -165,7 +170,7 @@ export class Leadership {
     this.canSaveSnapshots = true
   }
 
-  /** Transfers leadership to `to`, or to the best of `Handover.successors`. */
+  /** Transfers leadership to `to`, or to the best of `Handover.successors`. Returns false if no transfer has begun. */
   transfer(to?: NodeId): boolean {
     return this.handover.begin(to)
   }
@@ -194,6 +199,7 @@ export class Leadership {
 
     this.testOtherDisks()
 
+    // If `resignsIn` is the current term, this leader is already on its way out.
     const reason = this.reasonToLeave()
     if (reason === undefined) this.resignsIn = undefined
     else if (this.resignsIn !== this.core.status.term) this.leave(handicaps[reason])
@@ -217,7 +223,8 @@ export class Leadership {
   }
 
   /**
-   * The handicaps that this member reports, and that it can therefore look up for the others. The worst comes first.
+   * This member's handicaps of the kinds that health reports show, so that it can tell whether the others have them
+   * too. The worst comes first.
    */
   private get reportedHandicaps(): readonly HandicapName[] {
     const { condition, isShared } = this.health
@@ -230,8 +237,8 @@ export class Leadership {
   }
 
   /**
-   * The handicaps for which the others must show that their disks are faster. A sync of the leader may wait for one in
-   * progress, which makes two. A commit may need two such pairs.
+   * The waits that may become handicaps, for which the others must show that their disks are faster. A sync of the
+   * leader may have to wait for one in progress, which makes two syncs. A commit may need two such pairs.
    */
   private get waits(): readonly Wait[] {
     const { options, syncTimes } = this.core

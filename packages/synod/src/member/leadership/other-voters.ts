@@ -13,7 +13,7 @@ type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
 export class OtherVoters {
   private readonly core: Core
   private readonly health: Health
-  /** The survey in which they show that their disks work. It lasts as long as this member's wait. */
+  /** The ID of the current survey, in which the others show that their disks work. It lasts until `endTest`. */
   private survey: number | undefined
 
   constructor(core: Core, health: Health) {
@@ -22,8 +22,8 @@ export class OtherVoters {
   }
 
   /**
-   * Asks the voters to sync their disks, except those that are already known to need `limit` or longer. Their next
-   * entries would have to wait for that sync.
+   * Asks the voters to sync their disks. It skips those whose syncs are already known to take `limit` or longer,
+   * because the extra sync would only delay their next entries.
    */
   testDisks(limit: Milliseconds): void {
     this.survey ??= this.core.sequences.take()
@@ -53,6 +53,7 @@ export class OtherVoters {
     return formQuorumOf(membership) && formQuorumOf(committedMembership)
   }
 
+  /** Whether the voter could help the others to commit. */
   private isAble(id: NodeId): boolean {
     const condition = this.health.conditionOf(id)
     if (condition === 'unreachable') return !this.isDown(id)

@@ -21,7 +21,7 @@ const waitForBetter = 10
 /** How far the leader has come in passing on leadership. `since` is the value of `tenure` when a step began. */
 type Move =
   | { readonly type: 'none' }
-  /** The successor must sync its disk and report `index` as applied, by the deadline. */
+  /** The successor must sync its disk and report `index` as applied, by the deadline. `survey` is the query's ID. */
   | Readonly<{ type: 'surveying'; to: NodeId; survey: number; index: Index; deadline: Milliseconds }>
   | Readonly<{ type: 'transferring'; to: NodeId; since: number }>
   /** An operator has asked for a transfer. If it succeeds, this lasts until the member leads again. */
@@ -45,8 +45,9 @@ export class Placement {
   /** The latest known leader, and the one before it. */
   private leader: NodeId | undefined
   private predecessor: NodeId | undefined
-  /** The checks since this member became the leader, and the number that must pass before it makes way. */
+  /** The number of checks since this member became the leader. */
   private tenure = 0
+  /** The number of checks that must pass before this leader makes way. */
   private tenureMin = tenureChecks
 
   constructor(core: Core, health: Health, handover: Handover) {
@@ -68,7 +69,7 @@ export class Placement {
     this.notifyPeers()
   }
 
-  /** The peers must also know when a request is over, or they would take a crash for that transfer. */
+  /** Ends the move. If an operator requested it, the peers are told, or they would mistake a later crash for it. */
   private endMove(): void {
     const { wasAskedToTransfer } = this
     this.move = none
@@ -105,6 +106,7 @@ export class Placement {
     const { move, predecessor, health, handover } = this
     const now = this.core.ports.clock.now()
     this.tenure++
+    // The predecessor left at an operator's request, so this leader is the operator's choice.
     if (predecessor !== undefined && health.candidates.of(predecessor).candidacy.wasAskedToTransfer)
       this.tenureMin = chosenTenureChecks
 

@@ -13,6 +13,7 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'status'>
 export class AutomaticPromotion {
   private readonly core: Core
   private readonly health: Health
+  /** The earliest time at which a learner is asked for its health report again. */
   private askAt: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
@@ -20,6 +21,7 @@ export class AutomaticPromotion {
     this.health = health
   }
 
+  /** Whether the learner may be promoted now. If its health is not known, it is asked for a report. */
   allows(learner: NodeId): boolean {
     const { health } = this
     const condition = health.conditionOf(learner)
@@ -28,10 +30,11 @@ export class AutomaticPromotion {
 
     const voters = [...this.core.status.membership.voters, learner]
     const helpsToCommit = (id: NodeId): boolean => conditions[health.conditionOf(id)].votes
+    // `spare` is the number of such voters beyond a quorum.
     return health.spare({ voters, outgoing: [] }, helpsToCommit) >= 0
   }
 
-  /** A learner that has just connected would otherwise wait for the next check. */
+  /** Asks at once, because a learner that has just connected would otherwise wait for the next health check. */
   private askForReport(learner: NodeId): void {
     const now = this.core.ports.clock.now()
     if (now < this.askAt) return

@@ -14,8 +14,11 @@ export interface ValidationContext {
 }
 
 /**
- * Validates and completes the contacts in a change, which are opaque to engines. Each contact is merged with the
- * member's existing one. No two members may share an address. Only a member itself may set its disk ID, and only once.
+ * Validates and completes the contacts in a change. A contact is a member's metadata, such as its addresses, and is
+ * opaque to engines. Returns the completed changes, or the first refusal.
+ *
+ * Each contact is merged with the member's existing one. No two members may share an address. Only a member itself may
+ * set its disk ID, and only once.
  */
 export function validateChanges(
   changes: readonly MembershipChange[],
@@ -73,19 +76,19 @@ function contactProblem(id: NodeId, contact: string, context: ValidationContext)
 
   const { contacts } = context.membership
   const { peerUrls, disk } = readContact(contact)
-  const known = diskIn(contacts, id)
-  const allowedDisk = known ?? (id === context.origin ? context.diskOf : undefined)
+  const registeredDisk = diskIn(contacts, id)
+  const allowedDisk = registeredDisk ?? (id === context.origin ? context.diskOf : undefined)
   if (disk !== undefined && disk !== allowedDisk) {
     const message =
-      known === undefined
+      registeredDisk === undefined
         ? `only member ${id} itself can set its disk ID`
         : `member ${id} is registered with another disk: if that disk is lost, remove the member and add it again`
     return { code: 'lost-disk', message }
   }
 
-  const unreachable = peerUrls.find((url) => addressIn(url) === undefined)
-  if (unreachable !== undefined)
-    return { code: 'malformed', message: `${unreachable} is not http://host:port or https://host:port` }
+  const invalidUrl = peerUrls.find((url) => addressIn(url) === undefined)
+  if (invalidUrl !== undefined)
+    return { code: 'malformed', message: `${invalidUrl} is not http://host:port or https://host:port` }
 
   // A member keeps its existing addresses, even if a faulty peer has since published the same ones.
   const existing = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []

@@ -3,9 +3,11 @@ import { simpleMembership } from '../../core/index.ts'
 import { LevelSupport } from './cluster-level.ts'
 import { writeContact } from './contact.ts'
 
+// The cluster level says which formats are in force, and may be raised once the members support the next one. Here,
+// this release supports level 2. An earlier release publishes no level: the feature `users` implies level 1.
 const support = new LevelSupport(2, (features) => (features.includes('users') ? 1 : 0))
 
-/** A member without a list of features has never started. */
+/** Returns a membership whose members have published these features. One with undefined has never started. */
 function membershipWith(features: Record<string, string[] | undefined>, learners: string[] = []) {
   const contacts = Object.entries(features).map(([name, published]) => {
     const contact = published === undefined ? { name } : { name, disk: 'disk', features: published }

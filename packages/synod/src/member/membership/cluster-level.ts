@@ -8,6 +8,7 @@
 import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { readContact } from './contact.ts'
 
+/** A member publishes its level as one of the features in its metadata, such as `level:3`. */
 const featurePattern = /^level:(\d{1,9})$/
 
 /** Tells which levels the members of a cluster support. */
@@ -62,6 +63,7 @@ export class LevelSupport {
     const levels = new Map<NodeId, number>()
     for (const member of membersOf(membership)) {
       const { disk, features } = readContact(membership.contacts[member])
+      // A member publishes its disk ID and its features when it first starts.
       const hasStarted = disk !== undefined || features.length > 0
       if (hasStarted) levels.set(member, this.levelAmong(features))
     }

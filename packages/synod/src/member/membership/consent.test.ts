@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { consentIn, mayReplaceContact, signerIn, writeConsent, writeContactWithKey } from './consent.ts'
 import { mergeContact } from './contact.ts'
 
+// In a Byzantine cluster, a member publishes its consent to a membership change in its contact, which is its metadata
+// as JSON. The contact also has its public key, as `signer`.
+
 test('consent is merged into a contact, and replaces the previous consent', () => {
   const change = { type: 'addVoter', id: 'e', contact: writeContactWithKey(['http://e:2380'], 'key') } as const
 
@@ -27,6 +30,7 @@ test.each([
 test('a member cannot replace the key that the others consented to', () => {
   const known = writeContactWithKey(['http://e:2380'], 'key')
 
+  // The arguments are the new contact and the old one. Only the first of these keeps the key as it was.
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"name":"e"}'), known)).toBe(true)
   expect(mayReplaceContact(mergeContact(known, '{"v":1,"signer":"other"}'), known)).toBe(false)
   expect(mayReplaceContact('{"v":1,"name":"e"}', known)).toBe(false)

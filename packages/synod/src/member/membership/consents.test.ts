@@ -4,6 +4,8 @@ import type { MemberCore } from '../member-core.ts'
 import { Consents } from './consents.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
 
+// In a Byzantine cluster, `Consents` responds to a membership change once it is in force. `patience` is its timeout.
+
 test('a committed removal waits for the new voters as long as decisions are made', () => {
   // The removal of e is committed, but the cluster stays in joint consensus. Publishing the consent succeeds at once.
   const patience = 1000

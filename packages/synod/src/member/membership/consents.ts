@@ -21,6 +21,7 @@ export class Consents {
   private readonly core: Core
   private readonly changes: Pick<MembershipChanges, 'submit'>
   private awaited: readonly Awaited[] = []
+  /** The commit index at the last call of `respond`, which shows whether the cluster is making progress. */
   private lastDecided: Index = 0
 
   constructor(core: Core, changes: Pick<MembershipChanges, 'submit'>) {
@@ -28,20 +29,24 @@ export class Consents {
     this.changes = changes
   }
 
-  /** Like `MembershipChanges.submit`. */
+  /** Requests the changes. Returns a rejection if they are refused at once. Otherwise `answer` is called later. */
   submit(changes: readonly MembershipChange[], answer: ChangeAnswer): Rejected | undefined {
     const { options, state, engine, ports } = this.core
     const [change] = changes
+    // Only a single change that adds, promotes or removes a member needs consent. Anything else takes the usual path.
     const isPassedOn = change === undefined || changes.length > 1 || change.type === 'update'
     if (isPassedOn) return this.changes.submit(changes, answer)
 
-    // A Byzantine engine only checks the change here.
+    // A Byzantine engine does not make the change here, but only checks it. `pending` means that an earlier change is
+    // still in progress, which does not prevent consenting.
     const refused = state.runsEngine ? engine.change(changes) : undefined
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
 
+    // A member publishes its consent by updating its own contact (metadata).
     const consent: MembershipChange = { type: 'update', id: options.self, contact: writeConsent(change) }
     const awaitOthers: ChangeAnswer = (outcome) => {
+      // An outcome without a membership is the failure to publish the consent.
       if (!('membership' in outcome)) return answer(outcome)
       if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
 
@@ -58,13 +63,15 @@ export class Consents {
     const { committedMembership: membership, decided: index } = status
     const now = this.core.ports.clock.now()
 
-    // New voters take over only after hundreds of decisions, so a committed change may wait while these continue.
+    // New voters take over only after hundreds of decisions. A committed change therefore gets a new timeout
+    // (`patience`) for as long as decisions continue.
     if (index > this.lastDecided) {
       const committed = this.awaited.filter(({ change }) => isCommitted(change, membership))
       for (const request of committed) request.deadline = now + this.core.options.changes.patience
     }
     this.lastDecided = index
 
+    // Requests get more time while the disks are slow.
     const expired = now - this.core.syncTimes.extraPatience
     const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= expired)
     this.awaited = this.awaited.filter((request) => !due.includes(request))

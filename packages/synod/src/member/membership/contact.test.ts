@@ -3,6 +3,8 @@ import { Malformed, simpleMembership, type Membership, type MembershipChange } f
 import { validateChanges } from './change-validation.ts'
 import { contactLengthMax, mergeContact, readContact, writeContact } from './contact.ts'
 
+// A contact is a member's metadata in the membership, as JSON: its name, its addresses and its disk ID.
+
 describe('a contact', () => {
   it('is empty if nothing was published', () => {
     for (const text of [undefined, '', '{"v":1}']) {
@@ -33,6 +35,7 @@ describe('a contact', () => {
 })
 
 describe('the leader', () => {
+  // Of the two learners, c was added as a voter and is still catching up (`joining`).
   const membership: Membership = {
     ...simpleMembership(['a', 'b']),
     learners: ['c', 'd'],
@@ -62,6 +65,7 @@ describe('the leader', () => {
     expect(validate(diskUpdate, 'a', 'disk of b')).toMatchObject({ code: 'lost-disk' })
     expect(validate(diskUpdate, 'b', 'another')).toMatchObject({ code: 'lost-disk' })
 
+    // Member a cannot replace its registered disk, nor set the disk of another member.
     expect(validate(update('a', '{"v":1,"disk":"another"}'), 'a', 'another')).toMatchObject({ code: 'lost-disk' })
     expect(validate({ type: 'promote', id: 'c', contact: '{"v":1,"disk":"x"}' }, 'a')).toMatchObject({
       code: 'lost-disk',

@@ -41,7 +41,7 @@ export interface KnownDisksDependencies {
  */
 const removedMax = 256
 
-/** A few such writes in a row outlast a handshake's timeout. */
+/** A write of the file that takes this long marks the disk as slow. A few in a row outlast a handshake's timeout. */
 const slowWrite: Milliseconds = 500
 
 /**
@@ -66,8 +66,9 @@ export class KnownDisks {
   private ready = false
   /** The callbacks that wait for the write in progress, or undefined if there is none. */
   private writing: (() => void)[] | undefined
-  /** The callbacks that wait for the next write. `changed` is set if the file must be written again. */
+  /** The callbacks that wait for the next write. */
   private waiting: (() => void)[] = []
+  /** Whether `peers` has changed since the last write began. */
   private changed = false
   private isDiskSlow = false
 
@@ -156,8 +157,9 @@ export class KnownDisks {
   }
 
   /**
-   * Checks the disk of a peer that connected before it was in the local membership. Every membership in which the peer
-   * votes records its disk.
+   * Checks the disk of a peer that connected before it was in the local membership. Returns false if the peer is known
+   * with another disk. If none is known, this one is remembered. Every membership in which the peer votes records its
+   * disk.
    */
   checkDisk(id: NodeId, disk: string): boolean {
     const known = diskIn(this.dependencies.membership.contacts, id) ?? this.diskOf(id)
@@ -227,8 +229,9 @@ export class KnownDisks {
       return
     }
 
-    // On a slow disk, a handshake times out and is repeated. If each attempt needed a new write, none would succeed. On
-    // a fast one that write is harmless, and users' replay files depend on its events.
+    // Nothing has changed, so the write in progress is enough. On a slow disk, a handshake times out and is repeated,
+    // and none would succeed if each attempt needed a new write. A fast disk still gets the needless extra write below:
+    // it is harmless, and the simulator's saved replay files depend on its events.
     if (!this.changed && this.isDiskSlow) {
       this.writing?.push(callback)
       return

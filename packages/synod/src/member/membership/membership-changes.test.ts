@@ -14,6 +14,10 @@ import type { PeerMessage } from '../peer-messages.ts'
 // Goal: "not applied" and "unknown" are distinguished correctly, in any order of responses and commits. Method: run
 // `MembershipChanges` alone, with the test acting as the leader.
 
+// `changes.decided(index, term, kind)` reports a committed entry. A membership change is one of the engine's own.
+const engineEntry = true
+const clientEntry = false
+
 const remove: MembershipChange = { type: 'remove', id: 'c' }
 const membership = simpleMembership(['a', 'b', 'c'])
 const followerStatus: EngineStatus = {
@@ -39,8 +43,9 @@ describe('a change that was sent to the leader of a term', () => {
   let changes: MembershipChanges
   let sequence: number
 
-  // Member a has sent the removal to its leader b in term 3, as request 100. The arguments of `decided` are the index,
-  // the term, and whether the entry is one of the engine's own, as a membership change is.
+  // Member a has sent the removal to its leader b in term 3, as request 100. It is resent after 300 ms, tried again
+  // 10 ms after a refusal, and times out after 1,000 ms. The leader's response `changing` says that it has appended
+  // the change, and `unchanged` that it has refused it.
   beforeEach(() => {
     now = 0
     sent = []
@@ -68,13 +73,13 @@ describe('a change that was sent to the leader of a term', () => {
     expect(sent).toEqual([{ type: 'change', term: 3, id: 100, changes: [remove] }])
 
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
-    changes.decided(6, 3, true)
+    changes.decided(6, 3, engineEntry)
 
     expect(outcomes).toEqual([{ index: 6, membership }])
   })
 
   it('succeeds if that entry was committed before its index was known', () => {
-    changes.decided(6, 3, true)
+    changes.decided(6, 3, engineEntry)
     expect(outcomes).toEqual([])
 
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
@@ -83,7 +88,7 @@ describe('a change that was sent to the leader of a term', () => {
 
   it("is retried when another leader's entry is committed at its index", () => {
     changes.handleAppended('b', { type: 'changing', id: 100, index: 6 })
-    changes.decided(6, 4, true)
+    changes.decided(6, 4, engineEntry)
     expect(outcomes).toEqual([])
 
     status = { ...followerStatus, term: 4, leader: 'c' }
@@ -93,13 +98,13 @@ describe('a change that was sent to the leader of a term', () => {
 
     // The previous leader's response no longer counts.
     changes.handleAppended('b', { type: 'changing', id: 100, index: 7 })
-    changes.decided(7, 4, true)
+    changes.decided(7, 4, engineEntry)
     expect(outcomes).toEqual([])
   })
 
   it('is rejected if no committed entry of that leader could be the change', () => {
-    changes.decided(6, 3, false)
-    changes.decided(7, 4, true)
+    changes.decided(6, 3, clientEntry)
+    changes.decided(7, 4, engineEntry)
     now = 1000
     changes.repeat(now)
 
@@ -107,8 +112,8 @@ describe('a change that was sent to the leader of a term', () => {
   })
 
   it('has an unknown outcome if a committed entry of that leader could be the change', () => {
-    changes.decided(6, 3, true)
-    changes.decided(7, 4, true)
+    changes.decided(6, 3, engineEntry)
+    changes.decided(7, 4, engineEntry)
 
     expect(outcomes).toMatchObject([{ name: 'Unknown', detail: { code: 'timeout' } }])
   })

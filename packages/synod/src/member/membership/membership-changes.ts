@@ -84,6 +84,9 @@ interface Received {
 /** Refusals that clear once there is a leader, and its first entry and the previous change are committed. */
 const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-leader', 'pending', 'too-early'])
 
+/** The term that is passed with a refusal, for which it does not matter. */
+const noTerm: Term = 0
+
 /**
  * Tracks membership changes from the local request to the commit, one at a time. As with commands, the leader of a term
  * appends a change in that term or never. The origin can therefore tell from its own log whether the change was
@@ -100,6 +103,7 @@ export class MembershipChanges {
   private readonly queue: Pending[] = []
   /** On the leader: each origin's last request. */
   private readonly received = new Map<NodeId, Received>()
+  /** Set by `close`: the member is stopping, so no change is retried. */
   private closed = false
 
   /** `diskOf` returns a member's known disk ID. */
@@ -177,7 +181,7 @@ export class MembershipChanges {
       pending.validated = { against: status.membership, result: this.validate(self, pending.changes) }
     const validated = pending.validated.result
     if ('code' in validated) {
-      this.handleOutcome(pending, validated, 0)
+      this.handleOutcome(pending, validated, noTerm)
       return
     }
 
@@ -191,7 +195,7 @@ export class MembershipChanges {
     const verdict = pending.consentCheck?.advance() ?? 'passed'
     if (verdict === 'waiting') return
     if (verdict !== 'passed') {
-      this.handleOutcome(pending, verdict, 0)
+      this.handleOutcome(pending, verdict, noTerm)
       return
     }
 
@@ -267,6 +271,7 @@ export class MembershipChanges {
     }
   }
 
+  /** Returns the index of the new entry, a refusal, or `waiting` while the quorum check needs more responses. */
   private checkAndAppend(origin: NodeId, { term, changes, check }: Received): AppendOutcome | 'waiting' {
     const { status, engine } = this.core
     if (!status.leading || status.term !== term)
@@ -404,6 +409,7 @@ export class MembershipChanges {
     return first !== undefined
   }
 
+  /** Fails a change that has timed out. `wasFirst` is false if it spent that time behind another change. */
   private giveUp(pending: Pending, wasFirst: boolean): void {
     const { state } = pending
     if (state.type === 'waiting') {

@@ -66,6 +66,7 @@ export class MembershipManager {
       membershipChanged: () => this.selfDescription.publishIfNew(),
       selfRemoved: () => {
         const cause = `a membership change committed at index ${core.status.decided}`
+        // `farewell` is the grace period in which a removed member still sends messages.
         this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, farewell)
       },
     })
@@ -89,8 +90,10 @@ export class MembershipManager {
     this.refusedBy.set(code, reporters)
     if (!believes(core.engine, reporters)) return
 
-    if (code === 'removed')
-      this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, 0)
+    if (code === 'removed') {
+      const noGracePeriod = 0
+      this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, noGracePeriod)
+    }
 
     // Only a member that has never participated can have the wrong engine. If an established member is refused, the
     // peer that refused it was just added with the wrong engine.
@@ -106,6 +109,7 @@ export class MembershipManager {
     }
   }
 
+  /** Whether this member has never taken part in the cluster. */
   private get isNew(): boolean {
     return this.core.state.phase === 'joining' || membersOf(this.core.status.membership).length === 0
   }

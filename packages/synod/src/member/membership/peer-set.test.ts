@@ -67,6 +67,7 @@ test('a member that replays old memberships after losing its snapshot treats no 
 
   status.membership = newest
   peerSet.refresh()
+  // The repair ends.
   status.repairing = false
   peerSet.refresh()
 

@@ -40,13 +40,14 @@ export class PeerSet {
   private newest: Membership | undefined
   private committed: Membership | undefined
   /**
-   * Like `committed`, but it stands still during a repair, which starts from a guess and replays older memberships. A
-   * member counts as removed when it disappears from this one.
+   * Like `committed`, but it stands still during a repair of the journal, which starts from a guess and replays older
+   * memberships. A member counts as removed when it disappears from this one.
    */
   private decided: Membership | undefined
   /** The contacts of the seed peers, through which a joining member finds its cluster. */
   private introducers: Readonly<Record<NodeId, string>> = {}
   private readonly unknownPeers = new Map<NodeId, UnknownPeer>()
+  /** Removed members that still have a link. `until` is the end of their grace period (the option `farewell`). */
   private readonly removedPeers = new Map<NodeId, { readonly contact: string; readonly until: Milliseconds }>()
   /** Learners whose disk ID is not in the membership yet. */
   private learnersWithoutDisk: ReadonlySet<NodeId> = new Set()
@@ -83,6 +84,7 @@ export class PeerSet {
   /** Called after anything that may have changed the latest or the committed membership. */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
+    // When a repair at startup ends, `decided` must be set even if neither membership has changed.
     const isUpToDate = repairing || this.decided !== undefined
     if (membership === this.newest && committedMembership === this.committed && isUpToDate) return
 
@@ -153,6 +155,7 @@ export class PeerSet {
     const contacts: Record<NodeId, string> = {}
     for (const membership of [this.committed, this.newest]) {
       if (membership === undefined) continue
+      // A member without a contact is listed too, with an empty one.
       for (const id of membersOf(membership)) contacts[id] = ''
       Object.assign(contacts, membership.contacts)
     }
@@ -195,6 +198,7 @@ export class PeerSet {
     const known = this.unknownPeers.get(from)
     if (known?.contact === contact && known.disk === disk) return
 
+    // At the limit, the peer that has been here longest makes room.
     const [oldest] = this.unknownPeers.keys()
     if (known === undefined && this.unknownPeers.size >= unknownPeersMax && oldest !== undefined) {
       this.unknownPeers.delete(oldest)

@@ -13,7 +13,9 @@ export class Removal {
   private readonly core: Core
   private readonly directory: Directory
   private readonly onBegin: () => void
+  /** Undefined until the member learns of its removal. */
   private reason: string | undefined
+  /** Whether the reason is durable in the data directory. */
   private isRecorded = false
   private isGraceOver = false
 
@@ -44,7 +46,7 @@ export class Removal {
     })
   }
 
-  /** Called when the grace period for sending the last messages is over. */
+  /** Called when the grace period for the last messages is over. The member halts once the reason is saved too. */
   halt(): void {
     this.isGraceOver = true
     this.haltIfReady()

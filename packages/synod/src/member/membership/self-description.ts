@@ -42,7 +42,8 @@ export class SelfDescription {
    * (see `PeerSet`).
    */
   publishIfNew(): void {
-    this.publishIfDifferent(false)
+    const hasWaited = false
+    this.publishIfDifferent(hasWaited)
   }
 
   private scheduleRetry(): void {
@@ -50,7 +51,8 @@ export class SelfDescription {
   }
 
   retry(): void {
-    this.publishIfDifferent(true)
+    const hasWaited = true
+    this.publishIfDifferent(hasWaited)
   }
 
   /**
@@ -71,6 +73,7 @@ export class SelfDescription {
     if (membersOf(committedMembership).includes(self) && !membersOf(membership).includes(self)) return
 
     const contact = writeContact({ ...this.description, disk: diskId })
+    // The description is published if merging it into this member's contact changes nothing.
     const isPublishedIn = ({ contacts }: Membership): boolean =>
       mergeContact(contacts[self], contact) === contacts[self]
     try {
@@ -87,6 +90,7 @@ export class SelfDescription {
     this.isInFlight = true
     this.change([{ type: 'update', id: self, contact }], (outcome) => {
       this.isInFlight = false
+      // The update has succeeded, but the description may have changed meanwhile.
       if ('membership' in outcome) return this.publishIfNew()
 
       if (outcome instanceof Rejected && permanentRefusals.has(outcome.detail.code)) this.logProblem(outcome.message)

@@ -7,7 +7,8 @@ import { isByzantineEngine, isJoint, type LogEngine, type NodeId } from '../../c
 export function believes(engine: LogEngine<unknown, unknown, unknown>, reporters: Iterable<NodeId>): boolean {
   if (!isByzantineEngine(engine)) return true
 
-  // The bound on faulty replicas holds for the current voters only. A joining member hears only from its seed peers.
+  // The bound on faulty members holds only for the voters in charge, which are the outgoing ones during a change. A
+  // joining member knows no voters yet. It hears only from its seed peers, so all reporters count.
   const { membership } = engine.status
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
   const credible = [...reporters].filter((id) => voters.length === 0 || voters.includes(id))

@@ -5,7 +5,8 @@ import { isContact, readContact } from '../membership/contact.ts'
  * Whether a snapshot file comes from another cluster than the journal that names it. Both have the membership at the
  * snapshot's index. The members' random disk IDs tell even two clusters apart that were created with the same settings.
  *
- * `isLast` is false for a file that incremental snapshots continue. Its members may all have been replaced since.
+ * A snapshot may consist of a chain of files, and `isLast` says whether this is the newest. An older file may share no
+ * member with the journal and still be genuine, because all members may have been replaced since.
  */
 export function isForeignSnapshot(inFile: Membership, inJournal: Membership, isLast: boolean): boolean {
   const expected = membersOf(inJournal)

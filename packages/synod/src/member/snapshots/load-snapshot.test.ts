@@ -73,9 +73,12 @@ test('a truncated file does not replace the state', () => {
 })
 
 test('each preparation step runs in its own tick', () => {
-  const { ticks, finished } = load(fileOf([Uint8Array.of(1)]), [1000], 3)
+  const file = fileOf([Uint8Array.of(1)])
+  const extraSteps = 3
 
-  expect(new Set(ticks).size).toBe(4)
+  const { ticks, finished } = load(file, [1000], extraSteps)
+
+  expect(new Set(ticks).size).toBe(1 + extraSteps)
   expect(finished).toBe(true)
 })
 

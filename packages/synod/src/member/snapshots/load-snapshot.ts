@@ -66,7 +66,8 @@ export function loadFiles(
   }
 
   const finish = (snapshot: SnapshotId): void => {
-    // The sink needs another step. Any disk call yields to the event loop, as the reads did. Its result is irrelevant.
+    // `prepare` returns true while the sink needs another step. Between steps, a disk call yields to the event loop, as
+    // the reads did. The size that it returns is irrelevant.
     if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => finish(snapshot))
 
     problem ??= attempt(() => sink.finish())

@@ -98,7 +98,9 @@ export class LogCompaction {
     const { engine, options, ports } = this.core
     if (this.taker.busy) return
 
+    // These are the snapshots on disk that the peers have not confirmed yet. See `WaitingSnapshots`.
     const unconfirmed = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
+    // A hash serves as a random number that differs between members.
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
     const action = this.taker.lackedSpace ? 'replace' : this.waiting.next(unconfirmed.length, chance)
     if (action === 'skip') return
@@ -152,9 +154,10 @@ export class LogCompaction {
     this.duration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
 
-    const kept = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
+    // The log is discarded up to this index, including any entries that a migration has made obsolete.
+    const discardable = Math.max(this.keptAfter(snapshot), this.core.machine.obsoleteThrough ?? 0)
     // A peer that is fetching a snapshot will need the entries after it.
-    const through = Math.min(kept, snapshot.index, this.store.served.least(ports.clock.now()))
+    const through = Math.min(discardable, snapshot.index, this.store.served.least(ports.clock.now()))
     engine.compact(snapshot, Math.max(through, compacted))
 
     if (isByzantineEngine(engine)) return this.deleteIfSuperseded()
@@ -176,13 +179,13 @@ export class LogCompaction {
   }
 
   /**
-   * Returns the index that all peers are known to have. A follower does not know its peers' progress, and serves them
-   * only if it is elected.
+   * Returns the index that all peers are known to have. On a follower it is Infinity, so nothing is kept for them: it
+   * does not know its peers' progress, and serves them only if it is elected.
    */
   private reachedByAll(): Index {
     const { engine, options } = this.core
     const { status } = engine
-    // A lagging member may ask any member for entries.
+    // A lagging member may ask any member for entries, so 0 keeps as many as the limits allow.
     if (isByzantineEngine(engine)) return 0
     if (!status.leading) return Infinity
     const peers = membersOf(status.membership).filter((id) => id !== options.self)

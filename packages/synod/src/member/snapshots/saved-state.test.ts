@@ -4,6 +4,8 @@ import { SavedStates } from './saved-state.ts'
 // Goal: the cost of snapshots is proportional to the changes. Method: model the sizes of a store and its files.
 
 const mebibyte = 2 ** 20
+/** The time does not matter here, so it stands still. */
+const now = 1
 
 /**
  * Returns the snapshot bytes written per byte put, while `total` bytes are put into a store of at most `live` bytes.
@@ -16,11 +18,12 @@ function writtenFor(total: number, live: number): number {
 
   for (let index = 1; put < total; index++) {
     // A snapshot is due at 75% of the limit at the earliest, and the default limit is at least 16 MiB.
-    const changed = 0.75 * Math.max(16 * mebibyte, saved.intervalBytes(1))
+    const changed = 0.75 * Math.max(16 * mebibyte, saved.intervalBytes(now))
     put += changed
     store.wholeBytes = Math.min(put, live)
 
-    const base = saved.base(1)
+    // Without a base, the whole store is written. With one, only the changes are.
+    const base = saved.base(now)
     const bytes = base === undefined ? store.wholeBytes : changed
     written += bytes
     const position = { index, term: 1 }

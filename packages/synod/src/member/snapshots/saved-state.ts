@@ -80,7 +80,10 @@ export class SavedStates {
     this.newest = undefined
   }
 
-  /** Returns true if the requested state is the latest one, which must then be written as a full snapshot. */
+  /**
+   * Called when a peer asks for a state that is not here as one file. Returns true if that is the latest state, which
+   * must then be written as a full snapshot. Later snapshots then stay full for a while.
+   */
   askWhole({ index, term }: Position, now: Milliseconds): boolean {
     if (this.newest?.position.index !== index || this.newest.position.term !== term) return false
     this.wholeUntil = now + wholeFor

@@ -1,5 +1,6 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
+/** A turn is the time that one peer gets to send the whole snapshot. */
 const firstTurn: Milliseconds = 10_000
 const stallFactorMax = 8
 
@@ -9,9 +10,9 @@ const stallFactorMax = 8
  * have failed least often.
  */
 export class SenderTurns {
-  /** The time limit for one peer's transfer. It doubles on each timeout, so an honest peer eventually has enough. */
+  /** The length of a turn. `SnapshotFetcher` doubles it on each timeout, so an honest peer eventually has enough. */
   length: Milliseconds = firstTurn
-  /** A multiplier for how long a sender may stall. It doubles too. */
+  /** A multiplier for how long a sender may stall. It doubles with each stall, up to `stallFactorMax`. */
   stallFactor = 1
   private readonly offerLasts: Milliseconds
   private readonly offeredAt = new Map<NodeId, Milliseconds>()

@@ -2,15 +2,17 @@ import type { Index, Milliseconds } from '../../core/index.ts'
 
 interface Served {
   readonly index: Index
+  /** When a peer last asked for a part of it. */
   askedAt: Milliseconds
+  /** The size of the file, or 0 until it is known. */
   bytes: number
-  /** When the engine began to rely on a newer snapshot. */
+  /** When the engine began to rely on a newer snapshot, or Infinity while it has not. */
   supersededAt: Milliseconds
 }
 
 /** A snapshot is kept for this long after the last request for it. */
 const servedFor: Milliseconds = 30_000
-/** One megabyte per second. */
+/** The speed of the slowest link that is allowed for: one megabyte per second. */
 const slowestBytesPerMs = 1000
 
 /**
@@ -19,8 +21,8 @@ const slowestBytesPerMs = 1000
  */
 export class ServedSnapshots {
   /**
-   * Set in a Byzantine cluster, where a peer could keep asking forever. It gets only the time that the slowest link
-   * needs.
+   * Set in a Byzantine cluster, where a faulty peer could keep asking forever. A superseded snapshot is then kept only
+   * for `servedFor` plus the time that the slowest link needs to carry it.
    */
   private readonly isBounded: boolean
   private readonly served = new Map<string, Served>()
@@ -60,6 +62,7 @@ export class ServedSnapshots {
     return new Set(this.served.keys())
   }
 
+  /** Whether the snapshot must still be kept for a peer. */
   private isHeld({ askedAt, supersededAt, bytes }: Served, now: Milliseconds): boolean {
     const from = this.isBounded ? Math.min(askedAt, supersededAt + bytes / slowestBytesPerMs) : askedAt
     return now < from + servedFor

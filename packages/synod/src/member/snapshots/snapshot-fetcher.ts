@@ -49,7 +49,7 @@ export class SnapshotFetcher {
   private readonly store: SnapshotStore
   private readonly limits: SnapshotLimits
   private readonly fetched: (snapshot: SnapshotId) => void
-  /** Set if transfers are limited. */
+  /** Set in a Byzantine cluster, where each sender gets only a limited time, called its turn. */
   private readonly turns: SenderTurns | undefined
   private readonly bytesMax: number
   private fetching: Fetching | undefined
@@ -144,9 +144,10 @@ export class SnapshotFetcher {
     const { from, requests, total } = fetching
     const { at, inFlight } = present(requests.shift(), 'chunks arrive only after a request')
 
+    // Two requests more than the measured window, which is what the link delivers in its round trips.
     const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
 
-    // An earlier release ignores a request while it serves another.
+    // A release that predates pipelined requests ignores a request while it serves another.
     const window = links.releaseOf(from) === 'current' ? Math.min(Math.round(needed), requestsMax) : 1
     while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
   }
@@ -158,7 +159,8 @@ export class SnapshotFetcher {
     if (fetching === undefined) return
 
     const timeout = this.limits.retry + 2 * this.core.links.roundTrip(fetching.from)
-    // New chunks are queued behind the duplicates that the last repetition caused. Another would cause more, forever.
+    // Duplicates count as activity. New chunks are queued behind the duplicates that the last repetition caused, and
+    // repeating again would only cause more of them, forever.
     const silence = ports.clock.now() - Math.max(fetching.progress, fetching.duplicated)
     if (!fetching.complete && silence >= timeout) this.restartRequests(fetching)
     timers.ensure('fetch', this.limits.retry)
@@ -171,6 +173,7 @@ export class SnapshotFetcher {
     const fetching = this.fetchFor(from, chunk)
     if (fetching?.ready !== true || fetching.complete || bytes.length === 0) return
 
+    // The sender contradicts the file size that it gave earlier.
     if (fetching.total >= 0 && fetching.total !== total) return this.giveUp(fetching)
     if (offset < fetching.offset) fetching.duplicated = clock.now()
     if (offset !== fetching.offset) return

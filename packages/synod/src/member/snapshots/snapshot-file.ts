@@ -1,6 +1,7 @@
 /**
  * Writes and reads the file of a snapshot. The state machine's data is stored as a series of pieces, each with a
- * checksum, so that neither side has to hold all of it in memory.
+ * checksum, so that neither side has to hold all of it in memory. Error messages call a piece a "chunk", and the head
+ * the "header".
  *
  * | bytes | what |
  * |---|---|
@@ -45,6 +46,7 @@ export class SnapshotWriter {
   readonly checksum: Checksum
   /** The size of the file so far. */
   length = 0
+  /** The checksum of everything so far, which the next piece continues. */
   private crc = 0
   /** Reused for all pieces. A new buffer for each would trigger frequent full garbage collections. */
   private readonly out = new Writer()
@@ -60,6 +62,7 @@ export class SnapshotWriter {
     out.reset(headLength)
     writeSnapshotId(snapshot, out)
 
+    // `control` is the writer's buffer. `reset` has left room at its start for the fixed part of the head.
     const { control, view, length } = out
     this.crc = this.checksum(control.subarray(headLength, length))
     for (let i = 0; i < magic.length; i++) control[i] = magic.charCodeAt(i)
@@ -97,7 +100,7 @@ export class SnapshotWriter {
   }
 }
 
-/** Accepts a file in chunks of any size, verifies each piece and passes it on. Throws `Malformed`. */
+/** Accepts a file in blocks of any size, verifies each piece and passes it on. Throws `Malformed`. */
 class Parser {
   private readonly checksum: Checksum
   private readonly piece: (bytes: Uint8Array) => void
@@ -112,7 +115,7 @@ class Parser {
     this.piece = piece
   }
 
-  /** Takes the next chunk of the file. Only a piece that spans two chunks is copied. */
+  /** Takes the next block of the file. Only a piece that spans two blocks is copied. */
   push(bytes: Uint8Array): void {
     const { rest } = this
     if (rest.length === 0) {
@@ -120,7 +123,7 @@ class Parser {
       return
     }
 
-    // Complete the unfinished piece. If its length is not known yet, take the whole chunk.
+    // Complete the unfinished piece. If its length is not known yet, take the whole block.
     const isLengthKnown = this.head !== undefined && rest.length >= pieceHeadLength
     const missing = isLengthKnown ? pieceHeadLength + viewOf(rest).getUint32(0, true) - rest.length : bytes.length
     const joined = new Uint8Array(rest.length + Math.min(missing, bytes.length))
@@ -148,6 +151,7 @@ class Parser {
       const start = at + pieceHeadLength
       if (all.length - start < length) break
 
+      // A length of 0 marks the end, which repeats the last checksum.
       const piece = all.subarray(start, start + length)
       const expected = length === 0 ? this.crc : this.checksum(piece, this.crc)
       if (expected !== crc) throw new Malformed('checksum mismatch in a chunk')
@@ -206,6 +210,7 @@ export function readSnapshot(
     disk.read(name, offset, readBytes, (bytes) => {
       if (bytes instanceof DiskError) return done(bytes)
       try {
+        // An empty read is the end of the file.
         if (bytes.length > 0) parser.push(bytes)
         else parser.finish()
       } catch (error) {

@@ -27,6 +27,7 @@ export class SnapshotServer {
    * Other requests are ignored, since each would cost a buffer.
    */
   private readonly readingFor = new Map<NodeId, { readonly name: string; readonly offset: number; end: number }>()
+  /** Whether `verifyAndResend` is reading a file. Only one is verified at a time. */
   private isChecking = false
 
   constructor(core: SnapshotHost, store: SnapshotStore, taker: SnapshotTaker) {
@@ -60,6 +61,7 @@ export class SnapshotServer {
       return
     }
 
+    // A read for this peer is in progress. Extend it if the request continues it, and the peer is within its limit.
     const isNext = reading.name === snapshotName(snapshot) && reading.end === offset
     if (isNext && offset - reading.offset < requestsMax * requestBytes) reading.end += requestBytes
   }

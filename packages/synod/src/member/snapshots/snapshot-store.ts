@@ -23,6 +23,7 @@ export interface SnapshotHost extends Pick<
   readonly status?: Pick<MemberCore['status'], 'membership'>
 }
 
+/** How long to wait after a snapshot could not be written, before another is tried. */
 export const pauseAfterFailure: Milliseconds = 10_000
 
 /**
@@ -33,7 +34,9 @@ export const pauseAfterFailure: Milliseconds = 10_000
  */
 export class SnapshotStore {
   readonly files: SnapshotFiles = new SnapshotFiles()
+  /** The latest saved state, which an incremental snapshot can follow. */
   readonly saved: SavedStates
+  /** The snapshots that peers are fetching. */
   readonly served: ServedSnapshots
   /** After the disk has lacked space or file descriptors, no snapshot is taken or fetched before this time. */
   pausedUntil: Milliseconds = 0
@@ -42,6 +45,7 @@ export class SnapshotStore {
   constructor(core: SnapshotHost) {
     const { faultModel, digests, machine } = core
     this.core = core
+    // With `digests`, a snapshot is identified by the digest of the whole state, so it cannot be incremental.
     this.saved = new SavedStates(digests === undefined ? machine.increments : undefined)
     this.served = new ServedSnapshots(faultModel.isByzantine)
   }
@@ -108,6 +112,7 @@ export class SnapshotStore {
       ports.disk.syncDirectory((error) => {
         if (failure !== undefined) return done(new DiskError('io', failure.message, failure))
 
+        // No snapshot file was written, so there are no bytes or files to count.
         if (error === undefined) this.saved.save({ position: snapshot, version: 0, bytes: 0, files: 0 })
         done(error ?? snapshot)
       }),

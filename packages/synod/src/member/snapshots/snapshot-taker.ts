@@ -16,6 +16,7 @@ interface TakerEvents {
 interface Taking {
   readonly snapshot: SnapshotId
   readonly name: string
+  /** The state machine's own counter for the state that is being saved. See `Increments`. */
   readonly version: number
   /** The total length and the number of the files that an incremental snapshot follows. */
   readonly before: { readonly bytes: number; readonly files: number }
@@ -58,6 +59,7 @@ export class SnapshotTaker {
   private isCancelled = false
   /** A file is damaged, or a peer needs a full snapshot. One is due even if nothing was decided since the last one. */
   private wantsWhole = false
+  /** Further reports of a damaged file are ignored until this time, so that each does not cause a rewrite. */
   private damageIgnoredUntil: Milliseconds = 0
 
   constructor(core: SnapshotHost, store: SnapshotStore, events: TakerEvents) {
@@ -78,7 +80,8 @@ export class SnapshotTaker {
     if (this.wantsWhole) return true
 
     if (this.core.machine.stored !== undefined && this.store.files.names.size > 0) {
-      // The file is a copy for peers. A newer snapshot would be offered in its place, and cannot shorten the log yet.
+      // The state machine keeps its own files, so the snapshot file is only a copy for peers. Wait until nobody fetches
+      // it: a newer snapshot would be offered in its place, and could not shorten the log yet.
       return entries > 0 && this.store.served.least(now) === Infinity
     }
 
@@ -98,7 +101,7 @@ export class SnapshotTaker {
     const { increments } = this.store.saved
     if (machine.stored !== undefined) {
       if (machine.stored.index < snapshot.index) machine.stored.save(snapshot.index)
-      // The save has failed, and has halted the member.
+      // If the index is still behind, the save has failed, and has halted the member.
       if (machine.stored.index < snapshot.index) return
       if (!this.wantsWhole) return this.syncStored(snapshot)
     }

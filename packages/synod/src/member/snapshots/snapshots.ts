@@ -21,7 +21,7 @@ interface Offer<Message> {
   readonly from: NodeId
 }
 
-/** A leader repeats its offer during the transfer, and the last message for each snapshot is enough. */
+/** Maximum number of offers that are held. A leader repeats its offer, and the last one for each snapshot is enough. */
 const offersMax = 4
 /**
  * A state machine with its own files saves the entries of this period in one transaction. After a crash, the journal
@@ -45,7 +45,9 @@ export class Snapshots<Message> {
   readonly compaction: LogCompaction
   private readonly core: MemberCore<unknown, Message>
   private offers: Offer<Message>[] = []
+  /** Whether `saveAfter` has passed, so that a state machine with its own files should save them. */
   private isSaveDue = false
+  /** Repeats a load that failed for lack of file descriptors or space. */
   private retryLoad: (() => void) | undefined
 
   constructor(

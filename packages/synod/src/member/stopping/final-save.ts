@@ -53,7 +53,10 @@ export class FinalSave {
   private isGraceOver = false
   /** The end of the log when the stop began. */
   private readonly lastIndex: Index
-  /** The number of read indexes that a follower had received when the stop began. A leader needs none. */
+  /**
+   * The number of read indexes that a follower had received when the stop began. It waits for one more, which tells it
+   * the leader's commit index. Undefined on a leader, which needs none.
+   */
   private readonly confirmationsBefore: number | undefined
   /** A summary of all progress counters at the last check. It is only compared. */
   private lastProgress = ''
@@ -152,7 +155,10 @@ export class FinalSave {
 
   // The snapshot
 
-  /** Byzantine members take snapshots only where all of them do. `GracefulStop` saves a machine's own files. */
+  /**
+   * Whether a command was applied since the last snapshot. It is false for a Byzantine member, which takes snapshots
+   * only where all members do, and for a state machine with its own files, which `GracefulStop` saves.
+   */
   private get needsSnapshot(): boolean {
     const { state, status, machine, hooks, faultModel } = this.core
     if (faultModel.isByzantine || machine.stored !== undefined) return false
@@ -173,6 +179,7 @@ export class FinalSave {
       this.skipSave('the disk is full')
       return
     }
+    // An earlier snapshot is still being written. The next tick tries again.
     if (taker.busy) return
 
     this.stage = 'writing'

@@ -14,7 +14,7 @@ interface Parts extends FinalSaveParts {
   readonly requests: Pick<Requests, 'areOutstanding'>
   readonly snapshots: Pick<Snapshots<never>, 'saveStored' | 'taker' | 'compaction'>
   readonly disk: Pick<DiskManager<unknown>, 'journal'>
-  /** They are created only when the directory has been read. */
+  /** Returns undefined until the directory has been read, or if watermarks are turned off. */
   watermarks(): Watermarks | undefined
 }
 
@@ -25,6 +25,7 @@ interface Parts extends FinalSaveParts {
 export class GracefulStop {
   private readonly core: Core
   private readonly parts: Parts
+  /** The callbacks of `wait`. While there are none, the member is not stopping. */
   private readonly callbacks: (() => void)[] = []
   private finalSave: FinalSave | undefined
 
@@ -55,7 +56,8 @@ export class GracefulStop {
     const { state } = this.core
     if (this.callbacks.length === 0) return
 
-    // The process must not end before the revert is recorded. The halt follows that.
+    // The data directory has proved to be an older copy. The process must not end before that is recorded. The member
+    // then halts, and `halted` calls the callbacks.
     if (state.lifecycle.type === 'reverted') return
 
     if (state.runsEngine) {
@@ -78,6 +80,7 @@ export class GracefulStop {
     return !leadership.needsSuccessor && !hasRequests && state.allows.stopping
   }
 
+  /** Saves the state machine's own files, the commit index and the watermarks, and then calls `done`. */
   private recordProgress(done: () => void): void {
     const { engine, effects } = this.core
     const { snapshots, disk } = this.parts

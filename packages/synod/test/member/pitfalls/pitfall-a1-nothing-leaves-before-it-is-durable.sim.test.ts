@@ -4,8 +4,12 @@ import { readPeerMessage } from '../../../src/member/index.ts'
 import { raftCodec } from '../../../src/protocols/raft/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
-// Goal: no member sends a vote or an acknowledgement before the record that backs it is on disk (Figure 2, "before
-// responding to RPCs"). Method: a follower with slow syncs receives entries, and then loses its leader.
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true.
+
+// Goal: no member sends a vote or an acknowledgement before the record that backs it is on disk (Figure 2 of the Raft
+// paper, "before responding to RPCs"). Method: a follower with slow syncs receives entries, and then loses its leader.
 test('no acknowledgement or vote is sent while its sync is in progress', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
@@ -43,6 +47,7 @@ test('no acknowledgement or vote is sent while its sync is in progress', () => {
   cluster.run(1_000)
   expect(promises).toEqual([])
 
+  // With a fast disk again, the follower does take part in the election.
   delete cluster.node(slow).disk.faults.syncTime
   expect(cluster.run(10_000, () => cluster.leader() !== undefined)).toBe(true)
   expect(promises.some((promise) => promise !== 'appended')).toBe(true)

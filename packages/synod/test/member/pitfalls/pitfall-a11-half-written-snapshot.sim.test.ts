@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `run(ms, until?)` advances the simulated time, and returns whether `until` became true.
+
 // Goal: a snapshot that a crash left half written does not prevent a restart (redisraft#654, #43). Method: a single
 // member, which no peer could repair, takes its first snapshot. Each run cuts the power after a different disk
-// operation, starting at the snapshot's first byte.
+// operation, starting at the snapshot's first byte. Until it is complete, a snapshot is in the file `snapshot-aside`.
 const puts = 60
 
 interface Outcome {
@@ -12,11 +15,12 @@ interface Outcome {
   readonly errors: readonly string[]
   /** The stored values, without duplicates from retries after a power cut. */
   readonly held: readonly number[]
+  /** The index of the member's snapshot at the end, or 0 if it has none. */
   readonly snapshot: number
 }
 
 /** Writes all values, with a power cut after this disk operation of the snapshot. With 0, the power never fails. */
-function play(cutAfter: number): Outcome {
+function writeWithPowerCut(cutAfter: number): Outcome {
   const cluster = new TallyCluster({ nodes: ['a'], seed: cutAfter })
   const leads = (): boolean => cluster.leader() === 'a'
   let operations = 0
@@ -33,6 +37,7 @@ function play(cutAfter: number): Outcome {
 
   cluster.start('a')
   for (let value = 1; value <= puts; value++) {
+    // The power cut may fail one attempt.
     for (let tries = 0; tries < 2; tries++) {
       if (cluster.run(1_000, leads) && typeof cluster.put('a', value, 200) === 'number') break
     }
@@ -48,13 +53,13 @@ function play(cutAfter: number): Outcome {
 }
 
 test('the power may fail at any point while a snapshot is taken', () => {
-  const uncut = play(0)
+  const uncut = writeWithPowerCut(0)
   const values = Array.from({ length: puts }, (_, i) => i + 1)
   expect(uncut).toMatchObject({ errors: [], held: values })
   expect(uncut.snapshot).toBeGreaterThan(0)
 
   for (let cutAfter = 1; cutAfter <= uncut.operations; cutAfter++) {
-    const { errors, held, snapshot } = play(cutAfter)
+    const { errors, held, snapshot } = writeWithPowerCut(cutAfter)
     expect({ cutAfter, errors, held }).toEqual({ cutAfter, errors: [], held: values })
     expect(snapshot, `cut after ${cutAfter}`).toBeGreaterThan(0)
   }

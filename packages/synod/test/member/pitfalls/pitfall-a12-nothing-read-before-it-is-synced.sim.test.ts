@@ -12,14 +12,18 @@ test('a read never returns less than was acknowledged, even after all machines l
 
     for (let value = 1; value <= 5; value++) {
       // The write and the two reads go to three different members.
-      const node = (offset: number): string => nodes[(value + offset) % 3] ?? 'a'
-      expect(cluster.put(node(0), value)).toBe(value)
-      const seen = cluster.read(node(1))
+      const inTurn = (offset: number): string => nodes[(value + offset) % nodes.length] ?? 'a'
+      const writer = inTurn(0)
+      const firstReader = inTurn(1)
+      const secondReader = inTurn(2)
+
+      expect(cluster.put(writer, value)).toBe(value)
+      const seen = cluster.read(firstReader)
 
       for (const id of nodes) cluster.powerCut(id)
       cluster.startAll()
 
-      expect(cluster.read(node(2)), `with seed ${seed}`).toEqual(seen)
+      expect(cluster.read(secondReader), `with seed ${seed}`).toEqual(seen)
     }
   }
 })

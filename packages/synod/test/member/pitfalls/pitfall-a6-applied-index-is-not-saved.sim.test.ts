@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
+
 // Goal: the stored applied index never gets ahead of the commit index (qdrant#1172, etcd#20426). It is not stored at
 // all: a member starts from its snapshot, and applies what is committed after that. Method: a leader applies entries
 // that are durable only on the other members, and then loses power.
@@ -11,6 +15,7 @@ test('a member that applied entries that were not on its disk restarts from its 
   const leader = cluster.leader() ?? 'a'
   cluster.run(500)
 
+  // The leader's sync hangs, so its followers alone commit three more writes.
   cluster.node(leader).disk.faults.syncTime = 60_000
   cluster.puts(101, 103, () => leader)
   expect(cluster.machines.get(leader)?.operations).toHaveLength(103)

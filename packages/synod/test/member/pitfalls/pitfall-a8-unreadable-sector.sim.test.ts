@@ -6,6 +6,10 @@ import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 // it does not vote, since it may have forgotten its promises (Alagappan et al., FAST'18). Method: one block fails to
 // read, in the middle of a follower's journal, at its end, or in its snapshot. The follower starts without a quorum,
 // then with one, and then once more.
+//
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
 
 const blockBytes = 4096
 
@@ -37,16 +41,16 @@ function newestFile({ cluster, id }: Setup, kind: string): { name: string; end: 
 /** Starts the member with one peer that needs its vote, and then with both. Returns the errors that it logged. */
 function startAndRepair({ cluster, id }: Setup): string[] {
   const firstLogLine = cluster.logs.length
-  const [voter, silent] = ['a', 'b', 'c'].filter((other) => other !== id)
+  const [firstPeer, secondPeer] = ['a', 'b', 'c'].filter((other) => other !== id)
   for (const other of ['a', 'b', 'c']) cluster.kill(other)
 
   cluster.start(id)
-  cluster.start(present(voter, 'there are three'))
+  cluster.start(present(firstPeer, 'there are three'))
   cluster.run(5_000)
   expect(cluster.present(id).phase).toBe('running')
   expect(cluster.leader()).toBeUndefined()
 
-  cluster.start(present(silent, 'there are three'))
+  cluster.start(present(secondPeer, 'there are three'))
   cluster.run(10_000, () => cluster.leader() !== undefined)
   cluster.puts(1000, 1010)
   expect(cluster.agree()).toBe(true)
@@ -73,12 +77,14 @@ function blocksAfterHead(end: number): number[] {
 
 const cannotRead = 'part of the journal is unreadable: replace the disk'
 
+// `at` returns the offsets to make unreadable, given where the journal's records end.
 test.each([
   { where: 'in the middle of its journal', at: (end: number) => [(blockBytes + end) / 2] },
   { where: 'at its last record', at: (end: number) => [end - 1] },
   // In the cases above, a lost record may have its header in a readable block.
   { where: 'under every record', at: blocksAfterHead },
 ])('a member with an unreadable sector $where does not vote until its peers have repaired it', ({ at }) => {
+  // These writes are too few for a snapshot, so the journal holds all the data.
   const setup = setUp(42)
   const { name, end } = newestFile(setup, 'journal-')
   for (const offset of at(end)) expect(setup.cluster.node(setup.id).disk.spoil(name, offset)).toBe(true)
@@ -109,14 +115,14 @@ test('a member with an unreadable sector in its snapshot fetches the snapshot fr
 
 test('a member that cannot read its identity stops, and says what to do', () => {
   const setup = setUp(5)
-  const { cluster: world, id } = setup
-  world.kill(id)
+  const { cluster, id } = setup
+  cluster.kill(id)
 
-  world.node(id).disk.spoil('identity', 0)
-  world.start(id)
-  world.run(1_000)
+  cluster.node(id).disk.spoil('identity', 0)
+  cluster.start(id)
+  cluster.run(1_000)
 
-  expect(world.node(id).halted).toMatchObject({
+  expect(cluster.node(id).halted).toMatchObject({
     code: 'corrupt',
     message: expect.stringMatching(/^the file identity is damaged \(read identity: .*\): restore it from a copy/),
   })

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { TallyCluster as Cluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `run(ms, until?)`
+// advances the simulated time, and returns whether `until` became true.
+
 // Goal: a member that has lost its disk cannot return under its old ID (openraft#903, etcd#21271). It has forgotten its
 // votes and entries, so a quorum that includes it could undo acknowledged writes. Method: wipe disks while the other
 // members are up, down, or partly down.

@@ -4,15 +4,21 @@ import { readPeerMessage } from '../../../src/member/index.ts'
 import { raftCodec } from '../../../src/protocols/raft/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `run(ms, until?)` advances the simulated time, and returns whether `until` became true. `agree()` runs
+// until all members have the same list.
+
 // Goal: an interrupted snapshot transfer resumes where it stopped (renegade#634, camunda#14671). Method: every third
 // chunk is lost on its first transmission, and the receiver is then partitioned for longer than its retry interval.
 test('a repeatedly interrupted transfer never restarts from the beginning', () => {
   const cluster = new TallyCluster()
   cluster.startAll()
   const [away = 'b', here = 'c'] = cluster.followers()
+  // One follower misses so many writes that it needs a snapshot of many chunks.
   cluster.kill(away)
   cluster.puts(1, 1500, () => here)
 
+  // `lost` has the offsets of the chunks that were dropped once. `onFrame` returns false to drop a frame.
   const lost = new Set<number>()
   const firstChunkTimes: number[] = []
   cluster.onFrame = (_from, to, frame) => {

@@ -5,6 +5,10 @@ import { raftCodec } from '../../../src/protocols/raft/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 import { tallyOperation } from '../../../src/testing/tally-machine.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `put(member, number, timeout?)` appends one, and returns
+// its position or the failure. `puts(from, to)` appends a range of them, by default at the leader. `present(id)`
+// returns a running member. `agree()` runs until all members have the same list.
+
 // Goal: "not applied" and "applied once" hold however often the link duplicates a forwarded command (openraft#2095).
 // Method: after all forwarded commands are applied, deliver each to the leader again, in both orders. By then the
 // leader has been told to forget the oldest one.
@@ -43,6 +47,7 @@ test('a lost refusal is resent, and the origin continues', () => {
   const leader = cluster.leader() ?? 'a'
   const [origin = 'b', third = 'c'] = cluster.followers()
 
+  // Drop the first four refusals. `onFrame` returns false to drop a frame.
   let lost = 0
   cluster.onFrame = (_from, to, frame) => {
     if (to !== origin || kindOf(frame) !== 'refused') return true
@@ -83,6 +88,7 @@ test('a forwarded request is resent only after the retry interval', () => {
     return false
   }
 
+  // In retry intervals: the command is sent at 0, 1 and 2, and the change at 0.5 and 1.5. The test ends at 2.4.
   const member = cluster.present(origin)
   const { retry } = member.options
   member.submit(tallyOperation(1), { applied: () => undefined, failed: () => undefined, readable: () => undefined })

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
+
 // Goal: a forwarded command is not proposed again by the members that apply it (redisraft#13, where one RPUSH
 // circulated forever). Method: submit operations on followers, and then move leadership around. The log must grow by
 // exactly one no-op per term.
@@ -8,7 +12,7 @@ test('an operation submitted on a follower is applied once, whichever member lea
   const cluster = new TallyCluster()
   cluster.startAll()
   cluster.puts(1, 12, () => cluster.followers()[0] ?? 'b')
-  // By then, the members' metadata is in the log too.
+  // Wait until the members have published their metadata, so that it adds no entries later.
   cluster.run(2_000)
   const { lastIndex, term } = cluster.present('a').status
 
@@ -22,6 +26,7 @@ test('an operation submitted on a follower is applied once, whichever member lea
 
   const { status } = cluster.present('a')
   expect(status.term).toBeGreaterThanOrEqual(term + 4)
+  // The log has grown by one entry for each term, which is the new leader's no-op.
   expect(status.lastIndex - lastIndex).toBe(status.term - term)
   expect(cluster.agree()).toBe(true)
   expect(cluster.machines.get('a')?.operations).toEqual(Array.from({ length: 12 }, (_, i) => i + 1))

@@ -2,6 +2,10 @@ import { expect, test } from 'vitest'
 import type { SnapshotId } from '../../../src/core/index.ts'
 import { TallyCluster } from '../../fixtures/member/tally-cluster.ts'
 
+// The members of a `TallyCluster` replicate a list of numbers. `puts(from, to)` appends a range of them, by default at
+// the leader. `present(id)` returns a running member. `run(ms, until?)` advances the simulated time, and returns
+// whether `until` became true. `agree()` runs until all members have the same list.
+
 // Goal: a snapshot file counts as present only after it is verified. Otherwise a member would match the leader's offer
 // to its own damaged file by name, and install that. Method: a follower and its leader have the same snapshot. The
 // follower's copy is damaged, and it restarts.
@@ -26,7 +30,8 @@ test('a damaged snapshot is fetched again when the leader offers one with the sa
   const intactBytes = cluster.node(leader).disk.files.get(name)?.bytes.slice()
 
   cluster.kill(victim)
-  cluster.node(victim).disk.corrupt(name, 60, 8)
+  const damaged = { offset: 60, bytes: 8 }
+  cluster.node(victim).disk.corrupt(name, damaged.offset, damaged.bytes)
   cluster.start(victim)
   cluster.run(20_000, () => cluster.logs.includes(`${victim} info installed a snapshot`))
 
