@@ -61,7 +61,7 @@ export const tooManyRequests: Status = { code: resourceExhausted, message: 'etcd
 export const serverStopped: Status = { code: unavailable, message: 'etcdserver: server stopped' }
 
 export const timedOut: Status = { code: unavailable, message: 'etcdserver: request timed out' }
-const notEnough: Status = {
+const notEnoughMembers: Status = {
   code: failedPrecondition,
   message: 'etcdserver: re-configuration failed due to not enough started members',
 }
@@ -85,8 +85,8 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
     code: failedPrecondition,
     message: 'etcdserver: can only promote a learner member which is in sync with leader',
   },
-  'loses-quorum': notEnough,
-  'no-voters': notEnough,
+  'loses-quorum': notEnoughMembers,
+  'no-voters': notEnoughMembers,
   'too-many-learners': { code: failedPrecondition, message: 'etcdserver: too many learner members in cluster' },
   'lost-disk': { code: failedPrecondition, message: 'etcdserver: another disk of this member takes part' },
   malformed: invalidUrls,
@@ -94,13 +94,13 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   'fixed-members': { code: failedPrecondition, message: 'etcdserver: the members of this cluster stay the same' },
 }
 
-/** A rejection that has no counterpart in etcd keeps its own status and message. */
+/** etcd's status for a rejection. One that has no counterpart in etcd keeps its own code and message. */
 function statusOf(rejection: Rejected): Status {
   return rejections[rejection.detail.code] ?? rejection
 }
 
 /** Codes whose message includes the reason, because etcd's text alone would not name the missing members. */
-const explained: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
+const codesWithReason: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
 
 /** The trailer that says whether a write may have been applied, which etcd's codes do not show. */
 const outcomeTrailer = 'synod-outcome'
@@ -183,7 +183,7 @@ export function failCall(call: Failing, failure: Failure, kind: 'read' | 'write'
     // their outcome. Here, a write without a leader was certainly not applied.
     const isLeaderlessRead = cause === 'no-leader' && kind === 'read'
     const { code, message } = isLeaderlessRead ? timedOut : statusOf(failure)
-    const text = explained.has(cause) ? `${message}: ${failure.message}` : message
+    const text = codesWithReason.has(cause) ? `${message}: ${failure.message}` : message
     return refuse(call, { code, message: text }, failure.message)
   }
 

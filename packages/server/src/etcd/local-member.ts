@@ -13,9 +13,7 @@ import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.t
 
 export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
-/**
- * Ignores the outcome of a proposal to raise the cluster level. It shows in the result of the operation that follows.
- */
+/** Ignores the outcome of a raise of the cluster level. If the raise fails, so does the operation that needs it. */
 const withoutResponse: StoreContext = { applied: () => {}, readable: () => {}, failed: () => {} }
 
 /**
@@ -55,7 +53,10 @@ export class LocalMember {
     return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
   }
 
-  /** Whether the store has every change to the permissions that this member has acknowledged, in any of its runs. */
+  /**
+   * Whether the store has every change to the permissions that this member has acknowledged, also before a restart. If
+   * not, it must not check permissions until it has caught up.
+   */
   get knowsPermissions(): boolean {
     return this.machine.hasCaughtUp || !(this.mayLackUsersChange || this.replica.status.repairing)
   }
@@ -83,16 +84,19 @@ export class LocalMember {
     const tooLarge = out.length > defaultOperationBytes ? this.refuseLarge() : undefined
     if (tooLarge !== undefined) return void setImmediate(() => context.failed(tooLarge))
 
+    // `control` is the writer's buffer.
     this.replica.submit(out.control.subarray(0, out.length), context)
   }
 
   /**
-   * Makes the checks that the operation's table row requires of its proposer, and raises the cluster level if needed.
+   * Checks an operation before it is proposed, and raises the cluster level if it needs that. Returns why the operation
+   * is refused, or undefined if it may be proposed. `rowOf` gives the requirements of each type of operation.
    */
   private prepare(operation: Operation): StoreError | undefined {
     const bare = withoutCaller(operation)
     const { level, budget } = rowOf(bare)
 
+    // What the storage quota does not count has a limit of its own.
     const overBudget = budget.isOutsideQuota === true ? new Budget().refuse(this.store, bare) : undefined
     if (overBudget !== undefined) return overBudget
 
@@ -105,9 +109,11 @@ export class LocalMember {
    */
   private raiseFor(operation: Operation, level: number): StoreError | undefined {
     const { store } = this
+    // `adds` names the level's feature. `raise` says how the level is reached: an `implicit` one needs no entry in the
+    // log, only the support of all members, and an `automatic` one is raised by the leader.
     const { adds, raise } = present(levels[level], 'every operation has a level from the table')
 
-    // Every release that has PBFT also has the implicit levels, and a Byzantine peer could claim otherwise.
+    // Every release that has PBFT supports the implicit levels. Do not ask the members, since a faulty one could lie.
     if (raise === 'implicit' && this.faultModel.isByzantine) return undefined
 
     const lacking = membersLacking(this, level)
@@ -126,7 +132,10 @@ export class LocalMember {
     return undefined
   }
 
-  /** A member of an earlier release could not receive the entry, nor any entry after it. */
+  /**
+   * Refuses a very large operation while any member lacks support for large frames. That member could not receive the
+   * entry, nor any entry after it.
+   */
   private refuseLarge(): Rejected | undefined {
     const older = membersWithout(this, features.largeFrames)
     if (older.length === 0) return undefined
@@ -160,6 +169,11 @@ export class LocalMember {
 }
 
 function unsupported(title: string, members: readonly string[]): StoreError {
+  const failedPrecondition = 9
   const reason = `${members.join(', ')} was not started yet, or runs an older release`
-  return { type: 'error', code: 9, message: `synod: ${title} needs the support of all members: ${reason}` }
+  return {
+    type: 'error',
+    code: failedPrecondition,
+    message: `synod: ${title} needs the support of all members: ${reason}`,
+  }
 }

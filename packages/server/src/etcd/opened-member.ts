@@ -10,7 +10,9 @@ export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self'>
   readonly replica: Replica<StoreContext> & {
     readonly health: { view(): ClusterHealth }
+    /** Sends questions about leases to the leader without the log. */
     readonly leaseQueries?: LeaseQueryLink
+    /** What a repair of this member's data is waiting for, as text for the operator. */
     readonly repairWaitsFor?: string | undefined
     readonly slowSyncTime?: number
     /** Calls `done` once a restart without peers would replay everything that is applied now. */
@@ -25,7 +27,7 @@ export interface OpenedMember {
   readonly peers: PeerWatch
   /** The state and the byte counts of each peer's connection. */
   readonly traffic: RunningMember['peers']
-  /** While this set is not empty, syncs stay off the main thread, so that its elements can act if the disk hangs. */
+  /** While this set is not empty, the disk is synced off the main thread. Whatever must run if it hangs adds itself. */
   readonly needResponsiveness: Set<object>
   /** Stops the member at once, as if it had halted by itself. */
   readonly halt: (reason: Halt) => void

@@ -29,14 +29,20 @@ export interface EtcdParts {
   readonly responses: Responses
   readonly access: Access
   readonly passwords: Passwords
+  /** Enforces the storage quota and the memory limit. */
   readonly space: SpaceKeeper
   readonly corruption: CorruptionCheck
   readonly compactor: AutoCompactor
+  /** Reports requests that delete many keys. */
   readonly deletions: LargeDeletions
+  /** Whether this member has a leader. */
   readonly leader: LeaderPresence
+  /** Ends waiting calls after a while without a leader. */
   readonly leaderLoss: LeaderLoss
+  /** Tracks when leases expire. */
   readonly lessor: Lessor
   readonly watches: MemberWatches
+  /** What lock and election calls share. */
   readonly queues: KeyQueues
   readonly load: MemberLoad
   /** Undefined if there are no peers. */
@@ -59,6 +65,7 @@ export function createEtcdParts(
   const member = new LocalMember(opened, config.engine)
   const leader = new LeaderPresence(member, electionTimeout)
 
+  // A new leader extends every lease by `graceMs`. In Byzantine mode, the other members also check the leader's timing.
   const graceMs = 2 * electionTimeout
   const lessor = member.faultModel.isByzantine
     ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)

@@ -9,9 +9,9 @@ import type { LocalMember } from './local-member.ts'
 // The ways in which a read waits until the store is recent enough. The call's message is gone by the time `run` is
 // called, so copy the bytes that it needs.
 
-/** Long enough for an election, and shorter than the timeouts of clients. */
+/** How long a restarted member waits for a leader: enough for an election, and less than the timeouts of clients. */
 const catchUpAfterStartMs = 2000
-/** Long enough for a healthy leader to confirm a read, and short enough for an operator during an outage. */
+/** How long `tryToCatchUp` waits: enough for a healthy leader to confirm a read, and bearable during an outage. */
 const catchUpMs = 1000
 
 /** A unary call or a stream. */
@@ -23,11 +23,12 @@ export function readLinearizable(member: LocalMember, call: Reading, run: () => 
 }
 
 /**
- * Calls `run` at once if this member can respond alone. It waits for the leader if it has no data yet, is deleting many
- * keys, or lacks the requested revision, which the client may have learned from another member.
+ * Calls `run` at once if this member can respond alone. It waits for the leader first if it has only just started, is
+ * in the middle of deleting many keys, or lacks `revision`, which the client may have learned from another member. A
+ * `revision` of 0 asks for no particular one.
  */
 export function readSerializable(member: LocalMember, call: Reading, revision: number, run: () => void): void {
-  if (hasLocalData(member) && hasRevision(member, revision)) answerNow(call, run)
+  if (mayServeLocalData(member) && hasRevision(member, revision)) answerNow(call, run)
   else awaitLocalData(member, revision, new ReadCall(call, run))
 }
 
@@ -38,9 +39,9 @@ export function readForRange(member: LocalMember, call: Reading, request: RangeR
   else readLinearizable(member, call, run)
 }
 
-/** Calls `run` as soon as this member has any data, however old. */
+/** Calls `run` as soon as this member may serve its own data, however old. */
 export function readLocal(member: LocalMember, call: Reading, run: () => void): void {
-  if (hasLocalData(member)) answerNow(call, run)
+  if (mayServeLocalData(member)) answerNow(call, run)
   else awaitLocalData(member, 0, new ReadCall(call, run))
 }
 
@@ -56,7 +57,7 @@ export function tryToCatchUp(member: Pick<LocalMember, 'replica' | 'read'>, then
 }
 
 /** Whether this member's own data may be served: it has caught up, or has restarted and found no leader in time. */
-function hasLocalData(member: LocalMember): boolean {
+function mayServeLocalData(member: LocalMember): boolean {
   return member.machine.hasCaughtUp || msUntilServingAlone(member) === 0
 }
 
@@ -65,8 +66,8 @@ function hasRevision({ store }: LocalMember, revision: number): boolean {
 }
 
 /**
- * Milliseconds until a restarted member serves its replayed data without a leader, or undefined if it has none. It tries
- * to catch up first, because a crash may have cost it the last commits.
+ * Milliseconds until a restarted member serves the data from its disk without a leader. It tries to catch up first,
+ * because a crash may have cost it the last commits. Returns undefined if it has restored no data, and so must wait.
  */
 function msUntilServingAlone({ replica, startedAt }: LocalMember): number | undefined {
   if (replica.replay?.hasRestoredData !== true) return undefined

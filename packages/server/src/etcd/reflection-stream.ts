@@ -9,6 +9,7 @@ type Parts = Needs<'responses'>
 type Request = Decoded<'grpc.reflection.v1.ServerReflectionRequest'>
 type Response = Encodable<'grpc.reflection.v1.ServerReflectionResponse'>
 
+// gRPC status codes.
 const notFound = 5
 const invalidArgument = 3
 
@@ -33,6 +34,7 @@ export class ReflectionStream implements StreamHandler {
       originalRequest: request,
       ...responseTo(request),
     })
+    // `send` returns false if the client is not reading. Accept no more requests until `writable`.
     if (!this.call.send(out.finish())) this.call.pause()
   }
 

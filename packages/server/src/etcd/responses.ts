@@ -4,8 +4,12 @@ import type { Encodable, MessageName } from '../proto/message-types.ts'
 import type { LocalMember } from './local-member.ts'
 import { StepQueue } from './step-queue.ts'
 
-/** A key-value pair takes about 500 bytes of heap, and a response may take half as much as the store. */
+/**
+ * `pairsMax` allows one pair for this many bytes of the store's heap limit. A pair takes about 500 bytes, so a response
+ * may take half as much heap as the store.
+ */
 const heapBytesPerPair = 1024
+/** The lowest `pairsMax`, however small the heap is. */
 const pairsInAnyHeap = 4096
 
 /** The protobuf field numbers of etcd's `ResponseHeader`. */

@@ -58,14 +58,17 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     const refusal = refusalOf(etcd, call, servedBy)
     if (refusal !== undefined) {
       refuse(call, refusal)
+      // The stream has ended, so its messages are ignored.
       return { message: () => {} }
     }
 
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // A handler that waits for a read of its own must learn of a failure first, so that it can end the stream.
+    // This comes after the constructor, which may start a read of its own. Without a quorum, that read then fails first
+    // and ends the stream, before this one resumes it.
     catchUpIfRefused(etcd, call, right)
+    // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
 
     return {
@@ -94,8 +97,8 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
 }
 
 /**
- * Returns why this member does not serve the call now. A removed member serves no calls, a learner serves few, and a
- * client that requires a leader does not have to wait for one.
+ * Returns why this member does not serve the call now, or undefined if it does. A removed member serves no calls, and a
+ * learner serves few. A call with the `hasleader` metadata is refused at once if there is no leader.
  */
 function refusalOf(
   { member, leader }: EtcdParts,

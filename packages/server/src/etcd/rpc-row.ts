@@ -19,11 +19,11 @@ interface Row<Request> {
   readonly summary: Summarizer<Request>
   /** Keeps health checks and reflection out of the audit log. */
   readonly skipsAudit?: true
-  /** A user who is over the limit still keeps its leases and watches, and can release what other users wait for. */
+  /** Exempts the call from rate limits, so that a user can keep its leases and watches, and release its locks. */
   readonly skipsRateLimit?: true
   /** The error for a request with too many elements, if it is not "request is too large". */
   readonly tooManyError?: Status
-  /** The `--console` mode from which the console's page may make the call, with its user's permissions. */
+  /** The lowest `--console` mode in which the web console may make this call. The user's permissions still apply. */
   readonly console?: 'read' | 'write'
 }
 
@@ -55,7 +55,7 @@ export interface UnaryRow<Request> extends Row<Request> {
    * only they are timed, because a single key is slow only if the whole member is.
    */
   readonly hasRange?: true
-  /** Such calls make up a member's load, so an overload refuses them. Others, such as a lease's grant, still pass. */
+  /** An overloaded member refuses this call. Set for the calls that cause most load, so that the others still pass. */
   readonly isSheddable?: true
   /** The call waits for other clients, so its duration counts neither as load nor as latency. */
   readonly waitsForClients?: true

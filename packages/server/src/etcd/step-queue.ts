@@ -1,12 +1,15 @@
 /** The most steps in one tick, however many tasks there are. */
 const stepsPerTick = 4
 
-/** Runs long tasks in turn. Each gets at most one step per tick, so that other calls are served in between. */
+/**
+ * Runs long tasks, such as large responses, in turn. Each gets at most one step per tick of the event loop, so that
+ * other calls are served in between.
+ */
 export class StepQueue {
   private readonly tasks: (() => boolean)[] = []
   private isScheduled = false
 
-  /** Calls `step` in later ticks until it returns false. */
+  /** Calls `step` in later ticks. It returns true if it has more to do, and false when the task is finished. */
   add(step: () => boolean): void {
     this.tasks.push(step)
     if (this.isScheduled) return

@@ -34,7 +34,7 @@ export interface Summary {
 const textMax = 1024
 const operationsMax = 256
 
-/** Summarizes a request that must not be decoded by the schema, or need not be. */
+/** Summarizes the encoded request, for transactions, which have their own decoder, and where no field is needed. */
 interface RawSummarizer {
   /** `succeeded` selects the branch of a transaction. Without it, and in nested transactions, both branches count. */
   readonly ofBytes: (config: TxnSettings, message: Uint8Array, succeeded?: boolean) => Summary
@@ -118,6 +118,7 @@ export function ofRevokedPermission(request: Decoded<'AuthRoleRevokePermissionRe
 
 /** The keys of a lock or an election begin with its name and a slash. */
 export function ofQueue({ name }: { name: Uint8Array }): Summary {
+  // '0' is the byte after '/'.
   return ofKeys({ key: Buffer.concat([name, Buffer.from('/')]), rangeEnd: Buffer.concat([name, Buffer.from('0')]) })
 }
 

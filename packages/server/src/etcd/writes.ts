@@ -50,10 +50,12 @@ export class WriteCall implements StoreContext {
     this.onResult = onResult
   }
 
+  /** Lets the member see whether the client is still waiting. */
   get caller(): Caller {
     return this.call
   }
 
+  /** The most key-value pairs that the store may put into the result. */
   get pairsMax(): number {
     return this.responses.pairsMax
   }
@@ -64,6 +66,7 @@ export class WriteCall implements StoreContext {
   }
 
   protected respond(result: OperationResult): void {
+    // This error means that the write was applied, but its result is unavailable. It must not be reported as rejected.
     if (result === errors.appliedWithoutAnswer) return leaveOpen(this.call, result)
     if (result.type === 'error') return refuse(this.call, result)
 
@@ -92,6 +95,7 @@ export class WriteCall implements StoreContext {
       case 'alarm':
         write(out, 'AlarmResponse', { alarms: result.alarm === undefined ? [] : [result.alarm] })
         break
+      // These responses have only a header.
       case 'compact':
       case 'leaseRevoke':
       case 'leaseExpire':

@@ -13,6 +13,8 @@ test('the gateway drops queued writes whose timeout has passed or whose connecti
       fetch(`${url}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key: btoa(key) }), ...options })
     await put('first')
 
+    // Pause the followers for 700 ms, and use up the leader's proposals in flight with writes whose clients keep
+    // waiting.
     for (const name of world.members) if (name !== leader) world.inject('pause', name, { duration: 700 })
     const served = []
     for (let i = 0; i < 40; i++) {
@@ -20,7 +22,7 @@ test('the gateway drops queued writes whose timeout has passed or whose connecti
       await sleep(5)
     }
 
-    // One client's timeout passes, and another client disconnects.
+    // One client's timeout passes (`100m` is 100 ms), and another client disconnects.
     const expired = put('expired', { headers: { 'grpc-timeout': '100m' } })
     await expect(put('closed', { signal: AbortSignal.timeout(100) })).rejects.toThrow('abort')
 

@@ -50,6 +50,7 @@ export function targetOf(url: string): Pick<Exchange, 'path' | 'query'> {
 
 const plainText = 'text/plain; charset=utf-8'
 
+/** Sends a complete response with this content type. */
 export function answer(
   exchange: Pick<Exchange, 'respond'>,
   status: number,

@@ -20,6 +20,7 @@ const metadataPrefix = 'grpc-metadata-'
 export class GatewayExchange {
   readonly path: string
   readonly peer: string
+  /** The gateway never ends a call at a deadline. See `GatewayCall.timeLeft`. */
   readonly deadline = undefined
   protected readonly exchange: Exchange
   protected readonly route: Method
@@ -100,20 +101,24 @@ export class GatewayCall extends GatewayExchange implements Unary {
     this.cancelListener?.()
   }
 
+  /** Returns true if memory for the response is reserved. Otherwise calls `granted` later, when it is. */
   reserve(bytes: number, granted: () => void): boolean {
     return this.exchange.memory.reserveResponse(bytes, () => {
       try {
         granted()
       } catch (error) {
         this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
-        this.fail(Code.internal, 'internal error', outcomeOf('write', true))
+        const reachedHandler = true
+        this.fail(Code.internal, 'internal error', outcomeOf('write', reachedHandler))
       }
     })
   }
 
+  /** Sends the protobuf response as JSON. The response is `message` followed by the parts in `tail`. */
   respond(message: Uint8Array, tail: readonly Uint8Array[] = []): void {
     const { exchange, route } = this
     const length = tail.reduce((sum, part) => sum + part.length, message.length)
+    // `holdResponse` returns false if the memory budget has aborted the request.
     if (exchange.isOver || !exchange.memory.holdResponse(length)) return
 
     this.counts.messagesSent++

@@ -42,6 +42,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     this.read()
   }
 
+  /** `exchange.isOver` can be true as soon as the response has begun, so it counts only before that. */
   get isOver(): boolean {
     return this.isEnded || (this.writer === undefined && this.exchange.isOver)
   }
@@ -74,6 +75,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
 
   private readOne(): void {
     try {
+      // `writeJson` returns false at the end of the body.
       this.hasReadAll = !writeJson(this.out.reset(), this.route.request, this.text)
       if (this.hasReadAll) return this.handler.halfClosed?.()
 
@@ -86,6 +88,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     }
   }
 
+  /** Sends `message` followed by `tail` as one line. Returns false if the handler should wait for `writable`. */
   send(message: Uint8Array, tail: Uint8Array | readonly Uint8Array[] = []): boolean {
     if (this.isOver) return false
 
@@ -95,6 +98,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     this.counts.messagesSent++
 
     this.writer ??= new JsonWriter(exchange, () => {
+      // Everything is written, so no message holds memory any more.
       exchange.memory.holdMessages(0)
       this.notifyWritable()
     })
@@ -104,6 +108,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
     return isWritable
   }
 
+  /** Whether the memory budget allows another message. If not, the handler's `writable` is called later. */
   maySend(): boolean {
     return this.exchange.memory.admitsMessage(() => this.notifyWritable())
   }
@@ -158,6 +163,7 @@ export class GatewayStream extends GatewayExchange implements Streaming {
   }
 }
 
+/** Wraps the pieces of a JSON text in a line. An undefined piece tells `JsonWriter` to continue in the next tick. */
 function* lineOf(json: Iterable<string | undefined>): Generator<string | undefined> {
   yield '{"result":'
   yield* json

@@ -17,7 +17,7 @@ import { statusOf } from './status.ts'
 /** gRPC status codes: those that the transport defines, and two more. */
 const code = { ...Code, notFound: 5, permissionDenied: 7 }
 
-/** The path prefixes. Patroni uses the older one with an older etcd. */
+/** The path prefixes. `/v3beta/` is that of older etcd versions, which Patroni may still use. */
 const prefixes = ['/v3/', '/v3beta/'] as const
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
@@ -105,6 +105,7 @@ export class Gateway {
     }
 
     const { out } = this
+    // The argument of `trailers` says whether the request has reached the handler, and so may have been applied.
     try {
       writeJson(out.reset(), route.request, json)
       const message = out.finish()
@@ -116,7 +117,6 @@ export class Gateway {
 
       handler.unary(call, message)
     } catch (error) {
-      // The argument of `trailers` says whether the request has reached the handler, and so may have been applied.
       if (error instanceof TooMany) return refuseTooMany(call, error, rpcAt(route.method).tooManyError)
       if (error instanceof JsonError) return call.fail(code.invalidArgument, error.message, handler.trailers?.(false))
       log.error('a handler failed', { path: route.method, peer: call.peer, error })

@@ -34,6 +34,9 @@ export abstract class GuardedExchange {
   private failed(error: unknown): void {
     this.log.error('a handler failed', { path: this.path, peer: this.peer, error })
     this.breakOff()
-    answerJson(this, 500, { code: Code.internal, message: 'internal error' }, outcomeOf('write', true))
+
+    // The handler may already have proposed a write, so the outcome is reported as unknown.
+    const reachedHandler = true
+    answerJson(this, 500, { code: Code.internal, message: 'internal error' }, outcomeOf('write', reachedHandler))
   }
 }

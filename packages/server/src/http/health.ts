@@ -26,13 +26,14 @@ export interface CheckCount {
   readonly name: CheckName
   success: number
   error: number
+  /** Whether the latest run passed. */
   healthy: boolean
 }
 
 /**
  * etcd's health endpoints. `/livez` reports that the process needs no restart, and `/readyz` that it can serve
- * requests. The older `/health` combines both. It also fails when an operator has to act, so it must not trigger a
- * restart.
+ * requests. The older `/health` combines both. It also fails on an alarm, which a restart does not clear, so it must
+ * not be used as a liveness probe.
  */
 export class Health {
   /** How often `/health` succeeded. */
@@ -88,6 +89,7 @@ export class Health {
     else answerText(exchange, 503, `${text}\n`)
   }
 
+  /** The check behind `/health`. With `serializable`, it needs no leader. `excluded` names the alarms to ignore. */
   private async findProblem(serializable: boolean, excluded: readonly string[]): Promise<Finding> {
     const alarm = this.etcd.member.alarms().find((name) => !excluded.includes(name))
     if (alarm !== undefined) return `ALARM ${alarm}`
@@ -125,6 +127,7 @@ export class Health {
     return finding
   }
 
+  /** Fails during a CORRUPT alarm, and while this member's data is being repaired. */
   private corruption(): Finding {
     if (this.etcd.member.alarms().includes('CORRUPT')) return 'alarm activated: CORRUPT'
 

@@ -116,6 +116,7 @@ export class HttpPort implements ExchangeKeeper {
   /** Runs only while there are connections. */
   private ticker: NodeJS.Timeout | undefined
   private draining = false
+  /** Set by `drain`, and called when the last connection has closed. */
   private whenEmpty: (() => void) | undefined
 
   constructor(
@@ -177,6 +178,9 @@ export class HttpPort implements ExchangeKeeper {
     if (this.clients.size === 0) this.whenEmpty?.()
   }
 
+  /**
+   * Runs `handle` when the connection's earlier requests have finished, or refuses the request if there are too many.
+   */
   private begin(client: Client, exchange: Http1Exchange, handle: () => void): void {
     const { request, response } = exchange
     this.counters.requestsTotal++
@@ -209,10 +213,12 @@ export class HttpPort implements ExchangeKeeper {
     if (position < 0) return
 
     client.waiting.splice(position, 1)
+    // Only the first request was being handled. If another has ended, the first is still running.
     if (position > 0) return
     if (!socket.destroyed) client.waiting[0]?.()
   }
 
+  /** Opens a response's claim on the memory budget. Its getters tell the budget whether the client is still reading. */
   claimResponse(socket: Socket): MemoryClaim {
     const account = this.clients.get(socket)?.account ?? this.budget.account()
     return account.claim({
@@ -254,6 +260,7 @@ export class HttpPort implements ExchangeKeeper {
     const client = this.clients.get(request.socket)
     if (client === undefined) return
 
+    // 0 if the client has announced no length.
     const announced = Number(request.headers['content-length'] ?? 0)
     if (announced > bodyBytesMax) return this.refuseTooLarge(exchange, announced)
     if (request.headers.expect !== undefined) exchange.response.writeContinue()

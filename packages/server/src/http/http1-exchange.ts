@@ -43,10 +43,12 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     this.port = port
   }
 
+  /** True as soon as a response has begun, also a streamed one. */
   get isOver(): boolean {
     return this.response.headersSent || this.response.destroyed
   }
 
+  /** The claim is opened on first use. */
   get memory(): MemoryClaim {
     if (this.claim !== undefined) return this.claim
 
@@ -71,6 +73,7 @@ export class Http1Exchange extends GuardedExchange implements Exchange {
     if (this.isOver) return
 
     const length = Buffer.byteLength(body)
+    // `holdResponse` returns false if the memory budget has closed the connection.
     if (!this.memory.holdResponse(length)) return
     this.response.writeHead(status, { ...this.addedHeaders, ...headers, 'content-length': length })
     this.response.end(this.method === 'HEAD' ? undefined : body)

@@ -63,7 +63,10 @@ export class Http2Exchange extends GuardedExchange implements Exchange {
     parts?.end()
   }
 
-  /** The last line keeps the client from taking the response for complete. */
+  /**
+   * Ends a streamed response with an error line (13 is gRPC's INTERNAL), so that the client cannot take it for
+   * complete.
+   */
   protected breakOff(): void {
     this.parts?.write(Buffer.from('\n{"error":{"code":13,"message":"internal error"}}\n'))
     this.end()

@@ -49,6 +49,7 @@ async function askHttp2(
   })
 }
 
+/** Puts "bar" under "foo". The gateway takes bytes in base64. */
 const put = '{"key":"Zm9v","value":"YmFy"}'
 const requests: readonly (readonly [
   method: string,
@@ -97,6 +98,7 @@ test('a metrics port serves its endpoints over HTTP/2 too, but no RPCs', async (
 
   expect(await askHttp2(client, 'GET', '/livez')).toMatchObject({ status: 200, text: 'ok\n' })
   expect(await askHttp2(client, 'POST', '/v3/kv/put', put)).toMatchObject({ status: 404 })
+  // The store is still empty.
   expect(node.etcd.member.store.revision).toBe(1)
 })
 

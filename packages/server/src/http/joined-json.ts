@@ -6,8 +6,10 @@ const joinedPerTick = 2 * 1024 * 1024
 
 /**
  * Returns the JSON text of a protobuf response, in pieces for a `JsonWriter`. The response is `message` followed by the
- * parts in `tail`. `message` is copied at once, because its buffer is reused. A large tail is appended to it over
- * several ticks: an undefined piece ends a tick.
+ * parts in `tail`. `message` is copied at once, because its buffer is reused.
+ *
+ * The parts are first joined into one buffer, which may take several ticks of the event loop. A piece that is undefined
+ * has no text, and tells the writer to continue in the next tick.
  */
 export function joinedJson(
   type: Message,

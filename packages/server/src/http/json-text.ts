@@ -44,6 +44,7 @@ export const prefix = 'proto:\u00a0'
 /** No API message nests deeper. Each level of a transaction takes three levels of JSON. */
 const depthMax = 1000
 
+/** The kind of each keyword. */
 const literals = { true: 'boolean', false: 'boolean', null: 'null' } as const
 const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 // Character codes.

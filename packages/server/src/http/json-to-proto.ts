@@ -74,6 +74,7 @@ class Converter {
 
     // Repeated numbers are packed into one field.
     const mark = this.out.begin()
+    // An unknown enum name in a list is written as 0.
     for (const element of elements) this.out.packed(this.parseNumber(field, element) ?? 0n)
     if (elements.length > 0) this.out.end(field.number, mark)
   }
@@ -92,6 +93,7 @@ class Converter {
       }
       case 'bool':
         if (value.kind !== 'boolean') throw this.invalid(field, value)
+        // The literal is `true` or `false`, so its first letter decides.
         return out.flag(number, this.source[value.at] === 't')
       case 'bytes':
       case 'string': {
@@ -189,12 +191,13 @@ function parseInteger(text: string): bigint | undefined {
   const digits = (units + decimals).replace(/0+$/, '')
   if (digits === '') return 0n
 
-  // How many zeros follow the digits.
+  // The value is `digits` followed by this many zeros. A negative count means that it has a fraction.
   const zeros = units.length + Number(exponent) - digits.length
   if (zeros < 0 || zeros > digitsMax) return undefined
   return BigInt(`${sign}${digits}${'0'.repeat(zeros)}`)
 }
 
+/** Whether the number fits the field's type. An enum has the range of an `int32`. */
 function isInRange(number: bigint, kind: Field['type']['kind']): boolean {
   const bits = kind.endsWith('64') ? 64 : 32
   const kept = kind.startsWith('u') ? BigInt.asUintN(bits, number) : BigInt.asIntN(bits, number)

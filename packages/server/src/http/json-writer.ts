@@ -31,7 +31,10 @@ export class JsonWriter {
     this.drained = drained
   }
 
-  /** An undefined piece ends the work for this tick. Returns false if the caller should wait for `drained`. */
+  /**
+   * Queues one JSON text. A piece that is undefined has no text, and ends the work for this tick. `bytes` is the size
+   * of the protobuf message behind the text. Returns false if the caller should wait for `drained`.
+   */
   write(pieces: Iterable<string | undefined>, bytes: number): boolean {
     this.queue.push({ pieces: pieces[Symbol.iterator](), bytes })
     this.queuedBytes += bytes
@@ -69,6 +72,7 @@ export class JsonWriter {
     if (isWritable) this.resume()
   }
 
+  /** Takes one tick's worth of text from the queue. It may be empty. */
   private nextText(): string {
     let text = ''
     while (text.length < lengthPerTick) {

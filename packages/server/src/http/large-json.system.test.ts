@@ -16,6 +16,7 @@ import { jsonPieces, readAsJson } from './proto-to-json.ts'
 // Goal: JSON responses of any size are streamed. Method: responses of many pieces, over both versions of HTTP.
 
 test('a large message is converted in short pieces to the same text', () => {
+  // Many small values of different lengths, and one that needs several pieces by itself.
   const kvs = Array.from({ length: 900 }, (_, i): KeyValue => {
     const value = Buffer.alloc(i === 5 ? 300_001 : i % 200, i)
     return { key: Buffer.from(`k${i}`), value, createRevision: 1, modRevision: i, version: 1, lease: BigInt(i % 2) }
@@ -31,6 +32,7 @@ test('a large message is converted in short pieces to the same text', () => {
 
   const pieces = [...jsonPieces(response, out.finish())]
 
+  // The texts are compared first, so that a failure does not print a huge difference.
   expect(pieces.join('') === JSON.stringify(readAsJson(response, out.finish()))).toBe(true)
   expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThanOrEqual(65_536)
 })
@@ -53,6 +55,7 @@ test.each([
   { version: 'HTTP/1.1', post: postHttp1 },
   { version: 'HTTP/2', post: postHttp2 },
 ])('ranges, transactions, deletions and watch events are streamed over $version', async ({ post }) => {
+  // The memory budget is smaller than one response.
   const node = await startedNode({}, {}, { totalBytesMax: 100_000 })
   const total = 1200
   for (let i = 0; i < total; i++) node.etcd.member.store.apply(putOf(Buffer.from(`k${i}`), Buffer.alloc(300, i)))
@@ -85,6 +88,7 @@ test.each([
 })
 
 test('a large tail is joined over several ticks, and the message may be reused at once', async () => {
+  // A response is given to the gateway as a message, whose buffer is reused, and a tail of further parts.
   const { response } = present(gatewayRoutes.get('/v3/kv/range'), 'the gateway has ranges')
 
   const kv = {
@@ -110,9 +114,11 @@ test('a large tail is joined over several ticks, and the message may be reused a
   })
 
   writer.write(joinedJson(response, count, tail), 0)
+  // Overwrite the message, as its next use would.
   count.fill(0)
   writer.end()
 
+  // The first tick was spent on joining the tail.
   expect(written).toEqual([])
   await ended.promise
   expect(written.join('') === expected).toBe(true)

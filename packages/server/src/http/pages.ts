@@ -102,7 +102,9 @@ function debugVariables(): string {
   return JSON.stringify({ cmdline: process.argv, memstats: { Alloc: heapUsed, HeapSys: heapTotal, Sys: rss } })
 }
 
-/** Whether the request comes from a web page of one of these origins. If so, the page may read the response. */
+/**
+ * Returns whether the request comes from a web page of one of these origins, and adds the CORS headers to the response.
+ */
 function allowOrigin(exchange: Exchange, origins: readonly string[]): boolean {
   if (origins.length === 0) return false
 

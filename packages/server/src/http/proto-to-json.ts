@@ -27,6 +27,7 @@ export function* jsonPieces(type: Message, bytes: Uint8Array): Generator<string>
   const input = new ProtoReader(bytes)
   let previous: Field | undefined
   yield '{'
+  // `next` returns the next field's number, or 0 at the end of the message.
   for (let number = input.next(); number !== 0; number = input.next()) {
     const field = type.byNumber.get(number)
     if (field === undefined) {
@@ -68,6 +69,7 @@ function valuePieces(field: Field, input: ProtoReader): Iterable<string> | undef
   return isDefault(field, value) && !showsDefault(field) ? undefined : [JSON.stringify(value)]
 }
 
+/** Whether a zero or empty value is written. It is in a list, and as the chosen field of a oneof. */
 function showsDefault({ repeated, oneof }: Field): boolean {
   return repeated || oneof !== undefined
 }
@@ -124,6 +126,7 @@ function readField({ type }: Field, input: ProtoReader): unknown {
     case 'string':
       return input.text()
     case 'int32':
+      // An enum is encoded as an `int32`, so the same method reads both.
       return input.enumeration()
     case 'uint32':
       return input.uint32()
@@ -136,5 +139,6 @@ function readField({ type }: Field, input: ProtoReader): unknown {
 
 function isDefault({ type }: Field, value: unknown): boolean {
   if (type.kind === 'enum') return value === type.byNumber.get(0)
+  // 64-bit integers are strings in JSON.
   return value === 0 || value === '0' || value === '' || value === false
 }

@@ -6,7 +6,8 @@ import { inSimulatedTime } from '../../test/fixtures/simulated-time.ts'
 import { httpLimitHits } from '../../test/fixtures/started-node.ts'
 
 // Goal: the client port closes slow and idle HTTP/1.1 connections, and no others. Method: short limits, in simulated
-// time.
+// time. `say` writes raw text to a new connection, and returns the text that came back and whether the server closed
+// the connection. The second argument of `OneNode` overrides the HTTP limits.
 
 test('a connection is reused, and pipelined requests get their responses in order', () =>
   inSimulatedTime(async () => {
@@ -16,6 +17,7 @@ test('a connection is reused, and pipelined requests get their responses in orde
     const { text, closed } = await say(node.port, ask('/readyz').repeat(20) + ask('/nope') + ask('/livez'))
 
     expect(closed).toBe(false)
+    // The 404 for /nope comes between the 20 responses for /readyz and the one for /livez.
     expect(text.match(/HTTP\/1\.1 200/g)).toHaveLength(21)
     expect(text.lastIndexOf('404')).toBeLessThan(text.lastIndexOf('200 OK'))
   }))

@@ -5,8 +5,9 @@ import { RealNode } from '../../test/fixtures/real-node.ts'
 import { Replay } from '../../test/conformance/replay.ts'
 import { scenarios } from '../../test/conformance/transcript.ts'
 
-// Goal: an HTTP client cannot distinguish this server from etcd. Method: requests and responses recorded from a real
-// etcd over HTTP/1.1, line by line. Texts must match exactly.
+// Goal: an HTTP client cannot distinguish this server from etcd. Method: each scenario is a recording of requests to a
+// real etcd over HTTP/1.1, with its responses. `Replay` sends the requests to a node, which `NodeHome` holds, and
+// returns a verdict for each recorded line. Texts must match exactly.
 
 for (const { what, Node } of [
   { what: 'the API alone', Node: OneNode },
@@ -20,6 +21,7 @@ for (const { what, Node } of [
 
         expect(verdicts).toHaveLength(scenario.lines.length)
         expect(verdicts.filter(({ outcome }) => outcome !== 'passed')).toEqual([])
+        // A line can pass although the response differs from etcd's. Its `unlike` is set then, and none may have that.
         const differing = verdicts.filter((verdict) => verdict.outcome === 'passed' && verdict.unlike !== undefined)
         expect(differing).toEqual([])
         expect(home.complaints).toEqual([])

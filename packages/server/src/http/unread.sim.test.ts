@@ -9,10 +9,17 @@ import { httpLimitHits } from '../../test/fixtures/started-node.ts'
 import { until } from '../../test/fixtures/until.ts'
 
 // Goal: unread responses stay within the memory budget and never crash the member. Method: simulated connections that
-// request megabytes and read nothing, and small limits.
+// request megabytes and read nothing, and small limits. The arguments of `OneNode` are the member's flags, the HTTP
+// limits, and the limits of the memory budget.
 
-/** Asks for three megabytes on each connection, `times` times, and reads nothing. */
-async function requestWithoutReading(node: OneNode, connections: number, times: number): Promise<Socket[]> {
+/**
+ * Stores a megabyte under each of "a", "b" and "c". Each connection asks for all three `times` times, and reads
+ * nothing.
+ */
+async function requestWithoutReading(
+  node: OneNode,
+  { connections, times }: { connections: number; times: number },
+): Promise<Socket[]> {
   const value = Buffer.alloc(1_000_000, 'v').toString('base64')
   for (const key of ['YQ==', 'Yg==', 'Yw==']) {
     await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key, value }))
@@ -32,8 +39,9 @@ test('pitfall W10: unread responses take bounded memory, and are dropped when a 
   inSimulatedTime(async () => {
     const node = await new OneNode({}, {}, { totalBytesMax: 5_000_000, stallTimeoutMs: 1200 }).start()
 
-    const sockets = await requestWithoutReading(node, 3, 50)
+    const sockets = await requestWithoutReading(node, { connections: 3, times: 50 })
     await until(() => 'http_answers_bytes' in httpLimitHits(node))
+    // At most the budget and one more response.
     expect(node.budget.usedBytes).toBeLessThan(8_100_000)
 
     const answer = await askHttp(node.port, 'POST', '/v3/kv/range', '{"key":"YQ==","range_end":"ZA=="}')
@@ -46,7 +54,8 @@ test('pitfall W10: unread responses take bounded memory, and are dropped when a 
 test('pitfall W10: pipelined requests are answered one at a time', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode().start()
-    const [socket] = await requestWithoutReading(node, 1, 50)
+    const [socket] = await requestWithoutReading(node, { connections: 1, times: 50 })
+    // The responses are counted by gRPC status code.
     const ok = 0
     const answered = (): number => node.web.gateway.called.find(({ path }) => path.endsWith('Range'))?.handled[ok] ?? 0
 
@@ -62,7 +71,7 @@ test('pitfall W10: pipelined requests are answered one at a time', () =>
 test('pitfall W10: a client that reads none of its response times out', () =>
   inSimulatedTime(async () => {
     const node = await new OneNode({}, { stallTimeoutMs: 300 }).start()
-    const [socket] = await requestWithoutReading(node, 1, 10)
+    const [socket] = await requestWithoutReading(node, { connections: 1, times: 10 })
 
     await sleep(1000)
 

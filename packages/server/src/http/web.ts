@@ -54,6 +54,7 @@ export class Web {
 
   constructor(options: WebOptions, metrics: Pages['metrics']) {
     const { etcd, routes, log, messageBytesMax } = options
+    // Base64 takes 4 bytes for every 3.
     const bodyBytesMax = Math.ceil((messageBytesMax * 4) / 3) + bodyAllowance
     const limits = { ...defaultHttpLimits, bodyBytesMax, ...options.limits }
 

@@ -86,6 +86,7 @@ test("Synod's own fields of a status keep their numbers, and etcd's clients skip
   const ownFields = { engine: 'r', phis: [{ id: 1n, phi: 0.005 }], synodVersion: 'v', windowLow: 2, windowHigh: 3 }
   const bytes = encode('StatusResponse', ownFields)
 
+  // Each group is one field: its tag, for the numbers 1000 to 1004, and its value.
   expect(bytes).toEqual(hex('c23e0172 ca3e0408011005 d23e0176 d83e02 e03e03'))
   expect(decode('StatusResponse', bytes)).toMatchObject(ownFields)
   expect(reference.decode('StatusResponse', bytes)).toEqual(reference.decode('StatusResponse', hex('')))
@@ -103,6 +104,7 @@ test.each([
 })
 
 test('nesting is limited', () => {
+  // Each level nests two messages, so 60 levels exceed the limit of 100.
   let txn = {}
   for (let level = 0; level < 60; level++) txn = { success: [{ requestTxn: txn }] }
 

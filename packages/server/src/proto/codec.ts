@@ -9,7 +9,7 @@ import type { Decoded, Encodable, MessageName, RequestOf, ResponseOf, UnaryPath 
 
 /** Byte fields of the result are views into `bytes`: copy them to keep them. Throws `WireError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
-  // `RequestReader` enforces the limits on a client's request.
+  // `RequestReader` enforces the limits on a client's request. Transactions have their own limits, in `decodeTxn`.
   const isLimited = name.endsWith('Request') && name !== 'TxnRequest'
   const input = isLimited ? new RequestReader(bytes) : new ProtoReader(bytes)
   return readMessage(input, message(name), 0) as Decoded<Name>
@@ -59,6 +59,7 @@ function readMessage(input: ProtoReader, { fields }: Message, depth: number): Pr
   const result: Properties = {}
   for (const field of fields) result[field.property] = defaultOf(field)
 
+  // `next` returns the next field's number, or 0 at the end of the message.
   for (let number = input.next(); number !== 0; number = input.next()) {
     const field = fields.find((candidate) => candidate.number === number)
     if (field === undefined) {
@@ -94,6 +95,9 @@ function readValue(input: ProtoReader, { type }: Field, depth: number): unknown 
   return value
 }
 
+/**
+ * The value of a field that is absent. A missing header is read as an empty one, and any other message as undefined.
+ */
 function defaultOf({ type, repeated, oneof }: Field): unknown {
   if (repeated) return []
   if (oneof !== undefined) return undefined
@@ -138,6 +142,7 @@ interface ScalarCodec {
 const writeNumber: ScalarCodec['write'] = (out, field, value) => out.number(field, value)
 const writeId: ScalarCodec['write'] = (out, field, value) => out.bigint(field, value)
 
+/** Besides protobuf's types, there are `id` and `leaseId` (64 bits, as a bigint) and `thousandths` (a fraction). */
 const scalarCodecs: Readonly<Record<Scalar['name'], ScalarCodec>> = {
   bool: { zero: false, read: (input) => input.flag(), write: (out, field, value) => out.flag(field, value) },
   bytes: { zero: noBytes, read: (input) => input.bytes(), write: (out, field, value) => out.bytes(field, value) },

@@ -129,7 +129,7 @@ function serviceOf(method: Method): string {
   return scopeOf(symbolOf(method))
 }
 
-/** Everything before the first name with a capital letter. */
+/** Everything before the first name with a capital letter: the package of `etcdserverpb.KV.Range` is `etcdserverpb`. */
 function packageOf(symbol: string): string {
   return symbol.replace(/\.[A-Z].*$/, '')
 }

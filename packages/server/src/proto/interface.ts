@@ -29,7 +29,9 @@ export interface Field {
 }
 
 export interface Scalar {
+  /** The protobuf type. */
   readonly kind: (typeof scalars)[keyof typeof scalars]
+  /** The type as schema.ts names it, such as `leaseId`, which also decides its type in TypeScript. */
   readonly name: keyof typeof scalars
 }
 
@@ -107,6 +109,7 @@ export function message(name: string): Message {
   return found
 }
 
+/** Adds the default package. A name that begins with a lower-case letter already has a package. */
 function fullName(name: string): string {
   return /^[a-z]/.test(name) ? name : `etcdserverpb.${name}`
 }
@@ -129,6 +132,7 @@ function resolve(name: string): Message {
     }
   })
 
+  // Synod's own fields are numbered from `firstOwnField`. JSON and reflection leave them out.
   const etcdFields = fields.filter(({ number }) => number < firstOwnField)
   return {
     name: fullName(name),

@@ -20,6 +20,9 @@ function written(write: (out: ProtoWriter) => void): Uint8Array {
 }
 
 const anyId = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
+/** The remaining seconds are -1 if the lease does not exist. */
+const anyRemainingTtl = fc.integer({ min: -1 })
+const anyGrantedTtl = fc.maxSafeNat()
 const anyKeys = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 3 })
 
 test('LeaseTimeToLive matches the reference', () => {
@@ -27,8 +30,8 @@ test('LeaseTimeToLive matches the reference', () => {
     fc.property(
       anyId,
       fc.boolean(),
-      fc.integer({ min: -1 }),
-      fc.maxSafeNat(),
+      anyRemainingTtl,
+      anyGrantedTtl,
       anyKeys,
       (id, wantsKeys, ttl, granted, attached) => {
         const request = encode('LeaseTimeToLiveRequest', { ID: String(id), keys: wantsKeys })

@@ -1,3 +1,6 @@
+// Texts that a member sends about its own state, and that the command line looks for in responses. A repair is the
+// recovery of a member's damaged log from its peers.
+
 /** An entry of `StatusResponse.errors`. Commands recognize it in the responses of every release, so do not reword it. */
 export const repairingError: string = 'being repaired from its peers: it has no vote, so stop no other member'
 

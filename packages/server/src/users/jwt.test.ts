@@ -3,6 +3,8 @@ import { expect, test } from 'vitest'
 import { Jwt } from './jwt.ts'
 
 // Goal: only tokens signed with this cluster's key are accepted. Method: tokens of each method, and forged ones.
+// `make(user, authRevision, now)` and `read(token, now)` take the time in milliseconds. In a token, `exp` (its expiry)
+// and `nbf` (not before) are in seconds. `read` returns undefined for a token that it refuses.
 
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const secret = createSecretKey(Buffer.from('secret'))
@@ -15,6 +17,7 @@ function keyPairFor(method: string): { publicKey: KeyObject; privateKey: KeyObje
   return method === 'EdDSA' ? generateKeyPairSync('ed25519') : rsa
 }
 
+/** Issues and verifies tokens that are valid for 5 seconds. */
 function jwt(method: string): Jwt {
   const pair = keyPairFor(method)
   return new Jwt({ method, verifyKey: pair.publicKey, signKey: pair.privateKey, ttlMs: 5000 })

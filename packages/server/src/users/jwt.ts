@@ -14,7 +14,7 @@ export interface Claims {
   readonly nbf?: number
 }
 
-/** Valid tokens are cached, because verifying a signature takes longer than serving a request. */
+/** The most verified tokens to cache. Verifying a signature takes longer than serving a request. */
 const cachedMax = 10_000
 
 /**
@@ -54,6 +54,7 @@ export class Jwt {
     return claims
   }
 
+  /** Returns the claims if the token is well-formed and has a valid signature. Does not check its times. */
   private verifyToken(token: string): Claims | undefined {
     const { method, verifyKey } = this.settings
     const [head = '', body = '', givenSignature = '', ...more] = token.split('.')
@@ -79,6 +80,7 @@ function encodePart(value: object): string {
   return Buffer.from(JSON.stringify(value)).toString('base64url')
 }
 
+/** Returns undefined if the part is not JSON. */
 function decodePart(text: string): unknown {
   try {
     return JSON.parse(Buffer.from(text, 'base64url').toString())
@@ -93,6 +95,7 @@ function hashOf(method: string): string | undefined {
   return method === 'EdDSA' ? undefined : `sha${method.slice(2)}`
 }
 
+/** The PS methods use RSA-PSS. For the ES methods, a JWT has the signature in IEEE P1363 form, not in DER. */
 function keyOptions(method: string, key: KeyObject): SignKeyObjectInput {
   if (method.startsWith('PS'))
     return { key, padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST }

@@ -3,7 +3,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Passwords, PasswordsClosed } from './passwords.ts'
 
 // Goal: a cancelled call uses neither memory nor CPU, and every other call gets its own result. Method: the real
-// thread, at the lowest cost.
+// thread, at bcrypt's lowest cost, 4. `isRight` takes a user's name, the password to check, the stored hash (undefined
+// for an unknown user), and the call that waits.
 
 function started(): Passwords {
   const passwords = new Passwords(4)
@@ -16,6 +17,7 @@ const activeCall = { cancelled: false }
 test('cancelled calls free space in a full queue', async () => {
   const passwords = started()
   const call = { cancelled: false }
+  // 32 such passwords, at two bytes per character, fill the queue's 64 MiB.
   const long = 'a'.repeat(1024 * 1024)
 
   const answers = Promise.allSettled(
@@ -40,7 +42,13 @@ test("the threads skip cancelled calls, and no call gets another's result", asyn
     passwords.isRight('u', 'right', hash, activeCall),
   ])
 
-  expect(answers).toMatchObject([{ status: 'rejected' }, ...[true, false, false, true].map((value) => ({ value }))])
+  expect(answers).toMatchObject([
+    { status: 'rejected' },
+    { value: true },
+    { value: false },
+    { value: false },
+    { value: true },
+  ])
 })
 
 test('thousands of logins may wait, and those with the same name and password share one check', async () => {
@@ -49,6 +57,7 @@ test('thousands of logins may wait, and those with the same name and password sh
   const checks = vi.spyOn(Worker.prototype, 'postMessage')
   onTestFinished(() => checks.mockRestore())
 
+  // 3,000 logins of three users. Each check is one message to a thread.
   const logins = Array.from({ length: 3000 }, async (_, i) => passwords.isRight(`u${i % 3}`, 'right', hash, activeCall))
 
   expect(passwords.isBusy).toBe(false)

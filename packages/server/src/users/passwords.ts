@@ -63,10 +63,11 @@ export class PasswordsClosed extends Error {}
  */
 export class Passwords {
   private readonly cost: number
-  /** Each thread with its current job. */
+  /** Each thread with its current job, or undefined if it is idle. */
   private readonly threads = new Map<Worker, Job | undefined>()
   /** Running and queued jobs by their key. */
   private readonly jobs = new Map<string, Job>()
+  /** The jobs that no thread has taken yet, oldest first. */
   private readonly queue = new Set<Job>()
   private waitingBytes = 0
   /** Counts the hashing jobs, to give each its own key. */
@@ -95,6 +96,8 @@ export class Passwords {
   }
 
   /**
+   * Whether the password matches `stored`, the user's hash, which is undefined for an unknown user.
+   *
    * Takes as long for an unknown user as for a wrong password, so that timing does not reveal which users exist. For
    * the same reason, logins with different names never share a check.
    */
@@ -131,6 +134,7 @@ export class Passwords {
         this.queue.add(job)
       }
 
+      // A character takes up to two bytes.
       const bytes = callBytes + 2 * characters
       job.waiters.add({ requester, bytes, resolve, reject })
       this.waitingBytes += bytes
@@ -156,6 +160,7 @@ export class Passwords {
       if (idle === undefined && this.threads.size >= threadsMax) return
 
       this.dropCancelled(job)
+      // If all its calls were cancelled, the job has just left the queue.
       if (!this.queue.delete(job)) continue
 
       try {

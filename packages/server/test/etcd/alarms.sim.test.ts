@@ -3,17 +3,20 @@ import { expect, test } from 'vitest'
 import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
-// Goal: an alarm restricts every member until it is cleared. Method: simulated members.
+// Goal: an alarm restricts every member until it is cleared. Method: simulated members, numbered from 1.
+// `cluster.ask(n, method, request)` calls member n, and returns the response or `{ error }`. Keys are in base64.
 
 test('one full member raises the alarm for all, and a compaction clears it automatically', () =>
   simulateMembers(3, { quotaBackendBytes: 200_000 }, async (cluster) => {
-    // Writes are rejected while less than a sixteenth of the quota is free. With more, the leader clears the alarm.
+    // A value is smaller than a sixteenth of the quota, so a full store has less than that free. With more free space,
+    // the alarm would be cleared at once.
     const request = { key: 'YQ==', value: Buffer.alloc(10_000, 'v').toString('base64') }
+    // Resolves to whether the put was accepted.
     const put = async (member: number): Promise<boolean> => !('error' in (await cluster.ask(member, 'KV/Put', request)))
     const alarms = async (member: number): Promise<unknown> =>
       (await cluster.ask(member, 'Maintenance/Alarm'))['alarms']
 
-    // Fill the store through member 2.
+    // Fill the store through member 2. The quota holds about 20 values.
     let written = 0
     while (await put(2)) {
       written++
@@ -30,6 +33,7 @@ test('one full member raises the alarm for all, and a compaction clears it autom
       })
     }
 
+    // Compact up to the current revision, which frees all values but the last.
     const { header } = await cluster.ask(3, 'KV/Range', { key: 'YQ==' })
     await cluster.ask(3, 'KV/Compact', { revision: Object(header).revision as string })
     await cluster.until(async () => (await alarms(1)) === undefined)
@@ -69,6 +73,7 @@ test('while CORRUPT is active, writes fail, reads work, and no lease expires', (
     expect(await client.call('KV/Compact', { revision: '2' })).toEqual(corrupt)
     expect(await client.call('Lease/LeaseRevoke', { ID: '1' })).toEqual(corrupt)
 
+    // Wait far longer than the lease's 2 seconds. Its key is still there.
     await sleep(10_000)
     expect(await client.call('KV/Range', { key })).toMatchObject({ count: '1' })
     expect(await client.call('KV/Txn', { success: [{ requestRange: { key } }] })).toMatchObject({ succeeded: true })

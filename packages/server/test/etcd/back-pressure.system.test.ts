@@ -8,7 +8,7 @@ import type { OneNode } from '../fixtures/one-node.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 
 // Goal: a client that asks for much more than the memory budget gets all of it, in bounded memory. Method: a small
-// budget, whose peak use is sampled in every tick.
+// budget, whose peak use is sampled in every tick. The third argument of `startedNode` sets it.
 
 const budget = { connectionBytesMax: 200_000 }
 const everything = rangeOf(Buffer.from('k'), { rangeEnd: Buffer.from('l') })
@@ -31,6 +31,7 @@ async function peakDuring(sample: () => number, work: Promise<unknown>): Promise
   let peak = 0
   for (;;) {
     peak = Math.max(peak, sample())
+    // The next tick resolves to false, and the finished work to true.
     const isDone = await Promise.race([settled, nextTick(false)])
     if (isDone) return peak
   }
@@ -51,6 +52,7 @@ test.each([
   { what: 'transactions that write', method: 'Txn', request: writingTxn, keys: 3 },
 ])('concurrent $what are built as the client reads, and a put overtakes them', async ({ method, request, keys }) => {
   const node = await startedNode({}, {}, budget)
+  // However many keys there are, a response has 1.5 MB: several times the budget.
   const value = Buffer.alloc(Math.ceil(1_500_000 / keys))
   for (let i = 0; i < keys; i++) node.etcd.member.store.apply(putOf(Buffer.from(`k${i}`), value))
   const channel = channelTo(node)
@@ -66,12 +68,17 @@ test.each([
 
   // Count the responses that the member has built, but whose calls have not ended yet.
   const counts = node.grpc.counters.methods.find(({ path }) => path.endsWith(`KV/${method}`))
-  const unread = (): number => (counts?.messagesSent ?? 0) - (counts?.handled[0] ?? 0)
+  const ok = 0
+  const unread = (): number => (counts?.messagesSent ?? 0) - (counts?.handled[ok] ?? 0)
   const peakUnread = await peakDuring(unread, Promise.all(all))
 
   expect(peakUnread).toBe(1)
   expect(await receivedBeforePut).toBeLessThan(4)
-  expect([node.budget.usedBytes, node.etcd.member.store.log.pinned, node.complaints]).toEqual([0, false, []])
+
+  // Afterwards, no memory is reserved, no read holds old revisions, and nothing was logged as a problem.
+  expect(node.budget.usedBytes).toBe(0)
+  expect(node.etcd.member.store.log.pinned).toBe(false)
+  expect(node.complaints).toEqual([])
 })
 
 test('a large event reaches every watch stream of a connection, a few at a time', async () => {
@@ -83,6 +90,7 @@ test('a large event reaches every watch stream of a connection, a few at a time'
     writeWatchCreate(out, { key, rangeEnd: Buffer.of(), startRevision: 0, watchId: 0n, filters: [], ...flags })
   })
 
+  // Each promise resolves when its stream has received the large event.
   const events = Array.from({ length: 10 }, async () => {
     return new Promise((resolve, ended) => {
       const message = ({ length }: Uint8Array): void => (length > 1_400_000 ? resolve(length) : undefined)
@@ -93,6 +101,7 @@ test('a large event reaches every watch stream of a connection, a few at a time'
 
   node.etcd.member.store.apply(putOf(key, Buffer.alloc(1_400_000)))
 
+  // The budget and one event, rather than ten events.
   expect(await peakDuring(() => node.budget.usedBytes, Promise.all(events))).toBeLessThan(1_700_000)
 })
 
@@ -100,13 +109,14 @@ test('snapshot downloads beyond the limit wait for their turn', async () => {
   const node = await startedNode()
   const channel = channelTo(node)
 
+  // A member serves four at a time.
   const all = Array.from({ length: 10 }, async () => {
     return new Promise((ended) => {
       channel.stream('/etcdserverpb.Maintenance/Snapshot', { message: () => {}, ended }).send(Buffer.of())
     })
   })
 
-  // Each call ends without an error.
+  // Each call ends without an error: `ended` receives undefined.
   expect(await Promise.all(all)).toEqual(Array.from({ length: 10 }))
   expect(node.etcd.member.store.log.pinned).toBe(false)
 })

@@ -2,8 +2,8 @@ import { Etcd3, EtcdLockFailedError } from 'etcd3'
 import { expect, onTestFinished, test } from 'vitest'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
-// Goal: third-party clients work unmodified on a PBFT backup. Method: npm's etcd3 on two backups of a four-member
-// cluster with real disks, sockets and signatures. Changes through one must be visible on the other.
+// Goal: third-party clients work unmodified on a PBFT backup (a follower). Method: npm's etcd3 on two backups of a
+// four-member cluster with real disks, sockets and signatures. Changes through one must be visible on the other.
 
 /** A busy machine must not cause a view change, which could make a backup the primary. */
 const timeouts = { electionTimeout: 10_000, heartbeatInterval: 100 }
@@ -12,6 +12,7 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
   const cluster = new RealCluster({ engine: 'pbft', ...timeouts })
   onTestFinished(() => cluster.stop())
   await cluster.start(4)
+  // Members are numbered from 1, so 0 means that there is no primary.
   const primary = await cluster.leader()
   expect(primary).not.toBe(0)
 
@@ -46,6 +47,7 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
   })
   expect(await other.get('watched/a').string()).toBe('2')
 
+  // A lease is renewed, and its revocation deletes its key.
   const lease = client.lease(600, { autoKeepAlive: false })
   await lease.put('watched/leased').value('x')
   expect(await lease.keepaliveOnce()).toMatchObject({ TTL: '600' })
@@ -53,10 +55,12 @@ test("npm's etcd3 uses a transaction, a watch, a lease and a lock on a backup", 
   await lease.revoke()
   expect(await other.get('watched/leased').string()).toBeNull()
 
+  // The watch has seen all of that.
   await cluster.until(async () => events.length >= 4)
   expect(events).toEqual(['watched/a 1', 'watched/a 2', 'watched/leased x', 'watched/leased deleted'])
   await watcher.cancel()
 
+  // A lock excludes the other client until it is released.
   const lock = await client.lock('lock').ttl(600).acquire()
   await expect(other.lock('lock').acquire()).rejects.toThrow(EtcdLockFailedError)
   await lock.release()

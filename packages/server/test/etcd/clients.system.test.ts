@@ -31,6 +31,7 @@ describe("npm's etcd3", () => {
 
     expect((await client.delete().key('a')).deleted).toBe('1')
 
+    // Revoking a lease deletes its key, and an unknown lease is refused. With the ID 0, the server chooses one.
     const { ID } = await client.leaseClient.leaseGrant({ TTL: 60, ID: 0 })
     await client.kv.put({ key: Buffer.from('leased'), value: Buffer.from('x'), lease: ID })
     await client.leaseClient.leaseRevoke({ ID })

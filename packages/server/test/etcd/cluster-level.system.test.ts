@@ -71,7 +71,7 @@ class Member {
     )
   }
 
-  /** The level that each member has published, as far as this member knows. */
+  /** The highest level that each member says it supports, as far as this member knows. They are sorted, as in '2 3'. */
   published(): string {
     const contacts = Object.values(this.local.replica.status.committedMembership.contacts)
     const levels = contacts.map((contact) => /"level:(\d+)"/.exec(contact)?.[1] ?? '-')
@@ -81,7 +81,8 @@ class Member {
   async stop(): Promise<void> {
     const { server } = this
     this.server = undefined
-    await server?.stop(0)
+    const graceMs = 0
+    await server?.stop(graceMs)
   }
 }
 
@@ -145,6 +146,7 @@ test('a request without permission does not raise the level', async () => {
 
   expect(await member.submit(touch)).toMatchObject({ type: 'error' })
 
+  // A raise would have been applied before this empty write.
   await member.submit({ type: 'nothing' })
   expect(member.local.store.level).toBe(2)
 })
@@ -184,7 +186,7 @@ test('under PBFT, a faulty member can neither halt a member of this release nor 
   await expect.poll(() => faulty.published()).toBe('2 3 3 3')
   const { revision } = faulty.local.store
 
-  // The faulty member skips the proposer's checks.
+  // The faulty member skips the proposer's checks: it proposes raises directly, and then a `touch` in its encoded form.
   expect(await faulty.submit({ type: 'raiseLevel', level: 3 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   expect(await faulty.submit({ type: 'raiseLevel', level: 99 })).toMatchObject({ code: grpcCodes.failedPrecondition })
   const encodedTouch = Uint8Array.of(0x1f, 200, key.length, 0, 0, 0, ...key)

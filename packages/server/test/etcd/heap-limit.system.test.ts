@@ -9,8 +9,16 @@ import { synod, temporaryFolder } from '../fixtures/processes.ts'
 // as objects, and is killed and restarted.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
+/** A key and a range end of one zero byte select all keys. */
+const all = { key: base64('\0'), rangeEnd: base64('\0') }
+/** The most operations that a transaction may have by default. */
+const putsPerTxn = 128
 
-async function start(folder: string, port: number, heapMebibytes: number): Promise<ReturnType<typeof synod>> {
+async function start(
+  folder: string,
+  port: number,
+  { heapMebibytes }: { heapMebibytes: number },
+): Promise<ReturnType<typeof synod>> {
   const urls = [
     `--listen-client-urls=http://127.0.0.1:${port}`,
     `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`,
@@ -24,8 +32,8 @@ async function start(folder: string, port: number, heapMebibytes: number): Promi
 }
 
 async function fill(client: EtcdClient, keys: number): Promise<void> {
-  for (let from = 0; from < keys; from += 128) {
-    const success = Array.from({ length: 128 }, (_, i) => ({ requestPut: { key: base64(`key ${from + i}`) } }))
+  for (let from = 0; from < keys; from += putsPerTxn) {
+    const success = Array.from({ length: putsPerTxn }, (_, i) => ({ requestPut: { key: base64(`key ${from + i}`) } }))
     expect(await client.call('KV/Txn', { success })).not.toHaveProperty('error')
   }
 }
@@ -33,19 +41,19 @@ async function fill(client: EtcdClient, keys: number): Promise<void> {
 test('many small keys fit into a small heap, also after a restart', { timeout: 120_000 }, async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
-  const member = await start(folder.path, port, 80)
+  const member = await start(folder.path, port, { heapMebibytes: 80 })
   await member.said(/capacity for \d\.\d GiB of data .*, and for [\d,]+ small keys in/)
 
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
 
-  const keys = 128 * 600
+  const keys = putsPerTxn * 600
   await fill(client, keys)
 
   await member.kill()
-  await start(folder.path, port, 80)
+  await start(folder.path, port, { heapMebibytes: 80 })
 
-  expect(await client.call('KV/Range', { key: 'AA==', rangeEnd: 'AA==', countOnly: true })).toMatchObject({
+  expect(await client.call('KV/Range', { ...all, countOnly: true })).toMatchObject({
     count: String(keys),
   })
 })
@@ -55,15 +63,14 @@ test('many small keys fit into a small heap, also after a restart', { timeout: 1
 test('a small heap is enough to sort, watch and delete all keys', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(2)
-  const member = await start(folder.path, port, 64)
+  const member = await start(folder.path, port, { heapMebibytes: 64 })
   const client = new EtcdClient(port)
   onTestFinished(() => client.close())
 
-  const keys = 128 * 1600
+  const keys = putsPerTxn * 1600
   await fill(client, keys)
 
   // A sort is served with a limit, and refused without one.
-  const all = { key: 'AA==', rangeEnd: 'AA==' }
   const sorted = { ...all, sortTarget: 'VALUE', sortOrder: 'DESCEND' }
   expect(await client.call('KV/Range', { ...sorted, limit: '1' })).toMatchObject({ count: String(keys), more: true })
   expect(await client.call('KV/Range', sorted)).toMatchObject({ error: { code: grpcCodes.resourceExhausted } })
@@ -77,12 +84,13 @@ test('a small heap is enough to sort, watch and delete all keys', async () => {
   const watch = client.stream('Watch/Watch')
   watch.send({ createRequest: { ...all, prevKv: true } })
   await watch.next()
-  // This process also decodes the watch's events meanwhile, which takes long on a busy machine.
+  // The timeouts are long, because this process also decodes the watch's events, which is slow on a busy machine.
   const deletion = Object(await client.call('KV/DeleteRange', { ...all, prevKv: true }, {}, 120_000))
   expect([deletion.error, deletion.prevKvs?.length]).toEqual([undefined, keys])
   expect(Object(await watch.next(60_000)).events).toHaveLength(keys)
 
   await member.kill()
-  await start(folder.path, port, 64)
+  await start(folder.path, port, { heapMebibytes: 64 })
+  // No key is left. The client omits a count of 0.
   expect(await client.call('KV/Range', { ...all, countOnly: true })).toEqual({ header: expect.anything() })
 })

@@ -11,6 +11,10 @@ import { publishedFeatures } from '../../src/etcd/cluster/features.ts'
 // Goal: leases expire despite leader changes, never early, and at little cost. For that, the leader writes checkpoints
 // to the log, which tell its successor how much of each lease's time has passed.
 // Method: each new leader is a new lessor that has only the replicated store. The test controls the clock.
+//
+// The lessor is the part of a member that tracks the leases' time. `lessor.remaining(id)` returns the seconds left.
+// `lessor.renewHere(id)` returns the TTL, or undefined if the renewal has to be written to the log first. Waits are in
+// milliseconds, and TTLs in seconds.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 let replica: ImmediateReplica
@@ -23,10 +27,12 @@ beforeEach(async () => {
   await changeLeader()
 })
 
+/** Lets pending proposals be applied, and those that they cause. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 6; i++) await new Promise(setImmediate)
 }
 
+/** Starts a new term, with a new lessor over the same store. */
 async function changeLeader(): Promise<void> {
   const config = configFor('m1')
   const identity = initialMemberIdentity(config)
@@ -43,7 +49,7 @@ async function upgrade(): Promise<void> {
 }
 
 /** Advances the clock, and ticks the lessor after every `step` milliseconds. */
-async function wait(milliseconds: number, step = 500): Promise<void> {
+async function wait(milliseconds: number, { step = 500 } = {}): Promise<void> {
   const end = now + milliseconds
   while (now < end) {
     now += step
@@ -53,7 +59,7 @@ async function wait(milliseconds: number, step = 500): Promise<void> {
 }
 
 /** Grants the leases with the IDs from 1 to `count`. */
-async function grant(ttlSeconds: number, count = 1): Promise<void> {
+async function grant(ttlSeconds: number, { count = 1 } = {}): Promise<void> {
   for (let id = 1; id <= count; id++) etcd.member.submit({ type: 'leaseGrant', id: BigInt(id), ttlSeconds }, ignored)
   await settle()
 }
@@ -69,13 +75,13 @@ async function renew(count = 1): Promise<number> {
   return acknowledged
 }
 
-test.each([1000, 4000])('a lease expires although the leader changes every %i ms', async (term) => {
+test.each([1000, 4000])('a lease expires although the leader changes every %i ms', async (termMs) => {
   await upgrade()
   await grant(8)
   await renew()
 
   while (etcd.member.store.leases.count > 0 && now < 30_000) {
-    await wait(term)
+    await wait(termMs)
     await changeLeader()
   }
 
@@ -124,11 +130,13 @@ test("a renewal is recorded once in each leader's term, also if it comes through
   await changeLeader()
   await wait(9000)
 
+  // A follower passes a renewal on through the log, as a numbered question. `told` receives the leader's response.
+  const question = 77n
   const told = vi.spyOn(etcd.lessor, 'told')
-  etcd.member.submit({ type: 'leaseRenew', id: 1n, question: 77n }, ignored)
+  etcd.member.submit({ type: 'leaseRenew', id: 1n, question }, ignored)
   await settle()
   await settle()
-  expect(told.mock.calls).toEqual([[77n, 10]])
+  expect(told.mock.calls).toEqual([[question, 10]])
 
   await changeLeader()
   expect(etcd.lessor.remaining(1n)).toBe(10)
@@ -148,8 +156,8 @@ test('a renewal that cannot be recorded is not acknowledged', async () => {
 
 test('the first renewals of new leases do not wait for the log', async () => {
   await upgrade()
-  await wait(60_000, 60_000)
-  await grant(600, 5)
+  await wait(60_000, { step: 60_000 })
+  await grant(600, { count: 5 })
 
   for (let id = 1n; id <= 5n; id++) {
     expect(etcd.lessor.renewHere(id)).toBe(600)
@@ -157,20 +165,20 @@ test('the first renewals of new leases do not wait for the log', async () => {
   }
 })
 
-/** Renews a lease 8 seconds after the only checkpoint since its grant. The next one is due 2 seconds later. */
+/** Grants leases, and renews them 8 seconds after the first checkpoint. The next checkpoint is due 2 seconds later. */
 async function renewBeforeRecord(count = 1): Promise<void> {
   await upgrade()
-  await wait(60_000, 60_000)
-  await grant(100, count)
+  await wait(60_000, { step: 60_000 })
+  await grant(100, { count })
   await wait(500)
-  await wait(8000, 8000)
+  await wait(8000, { step: 8000 })
   for (let id = 1n; id <= count; id++) expect(etcd.lessor.renewHere(id)).toBe(100)
 }
 
 test('a renewal that is acknowledged before its record is listed in the next checkpoint', async () => {
   await renewBeforeRecord()
 
-  await wait(2000, 2000)
+  await wait(2000, { step: 2000 })
   await changeLeader()
 
   expect(etcd.lessor.remaining(1n)).toBe(100)
@@ -182,13 +190,14 @@ test('an acknowledged renewal outlasts a checkpoint that fails', async () => {
   replica.failure = noLeader
   await wait(500)
   replica.failure = undefined
-  await wait(2000, 2000)
+  await wait(2000, { step: 2000 })
   await changeLeader()
 
   expect(etcd.lessor.remaining(1n)).toBe(100)
 })
 
 test('a checkpoint that cannot list every renewal does not advance the clock', async () => {
+  // One renewal more than a checkpoint can list.
   await renewBeforeRecord(10_001)
 
   // The leader is lost after the first of the two checkpoints.
@@ -206,7 +215,7 @@ test('the renewal of a new lease waits after two checkpoints that may still be a
   await grant(100)
 
   replica.failure = noLeader
-  await wait(20_000, 10_000)
+  await wait(20_000, { step: 10_000 })
 
   expect(etcd.lessor.renewHere(1n)).toBeUndefined()
 })
@@ -229,7 +238,7 @@ test('a leader change adds at most a minute to a long lease', async () => {
   await grant(3600)
   await renew()
   await wait(500)
-  await wait(1_800_000, 60_000)
+  await wait(1_800_000, { step: 60_000 })
 
   await changeLeader()
 
@@ -242,7 +251,7 @@ test('after a leader of an earlier release, every lease has its full TTL', async
   await grant(10)
   await wait(9000)
 
-  // It writes no checkpoints, and may have renewed the lease.
+  // Such a leader writes no checkpoints, and may have renewed the lease.
   replica.term++
   etcd.member.store.apply({ type: 'leaseLead', term: replica.term })
   await changeLeader()
@@ -254,27 +263,29 @@ test('an idle cluster writes nothing without leases, and little for a long one',
   await upgrade()
 
   const before = replica.index
-  await wait(600_000, 10_000)
+  await wait(600_000, { step: 10_000 })
   expect(replica.index).toBe(before)
 
   await grant(3600)
-  await wait(600_000, 10_000)
+  await wait(600_000, { step: 10_000 })
+  // The grant, and at most one checkpoint in each of the 10 minutes.
   expect(replica.index - before).toBeLessThanOrEqual(1 + 10)
 })
 
 test('leases that are renewed all the time cost two entries a minute, and no renewal waits', async () => {
   await upgrade()
-  await grant(30, 200)
+  await grant(30, { count: 200 })
   const before = replica.index
   const ask = vi.spyOn(etcd.lessor, 'ask')
 
   expect(await renew(200)).toBe(200)
   while (now < 180_000) {
-    await wait(10_000, 5000)
+    await wait(10_000, { step: 5000 })
     expect(await renew(200)).toBe(200)
   }
 
   expect(ask).not.toHaveBeenCalled()
+  // Two entries in each of the three minutes, and one to spare.
   expect(replica.index - before).toBeLessThanOrEqual(1 + 2 * 3)
 })
 
@@ -284,6 +295,7 @@ test('nothing new is written until every member supports it', async () => {
     replica.membership = { ...simpleMembership([replica.self, 'other']), contacts }
   }
 
+  // The other member runs an older release, so the level stays 0, and the grant is the only write.
   publish(['users'])
   const submit = vi.spyOn(replica, 'submit')
   await upgrade()

@@ -10,8 +10,11 @@ import { configFor, ImmediateReplica } from '../fixtures/one-node.ts'
 // A lease query is a peer message with which a follower asks the leader to renew a lease, or for its remaining time,
 // without a log entry.
 //
-// Goal: the leader responds to a query only if its promise holds, and a follower falls back to the log.
-// Method: one member, with the test at the other end of its link. The test controls the lessor's clock.
+// Goal: the leader responds to a query only if any later leader would honor the response, and a follower falls back to
+// the log. Method: one member, with the test at the other end of its link. The test controls the lessor's clock.
+//
+// The member installs two functions on the link. `responder` responds to a query at once, and `recorder` writes a
+// renewal to the log first. `followsRead` says that the sender has made a linearizable read before its query.
 
 let replica: ImmediateReplica
 let etcd: EtcdParts
@@ -58,7 +61,7 @@ async function tick(): Promise<void> {
 }
 
 /** Sends the member a query for lease 1. Returns the seconds, or undefined if it declines. */
-function query(renews: boolean, followsRead = true): number | undefined {
+function query({ renews, followsRead = true }: { renews: boolean; followsRead?: boolean }): number | undefined {
   return link.responder?.({ lease: 1n, renews, followsRead })
 }
 
@@ -69,18 +72,24 @@ function follow(features: string[]): void {
 }
 
 test('a leader declines queries until its takeover is applied', async () => {
-  expect([query(true), query(false)]).toEqual([undefined, undefined])
+  // The takeover is the log entry with which a new leader takes charge of the leases.
+  expect(query({ renews: true })).toBeUndefined()
+  expect(query({ renews: false })).toBeUndefined()
 
   await settle()
-  expect([query(true), query(false)]).toEqual([60, 60])
+  expect(query({ renews: true })).toBe(60)
+  expect(query({ renews: false })).toBe(60)
 })
 
 test('with authentication, a query must follow a read', async () => {
   await tick()
-  expect(query(true, false)).toBe(60)
+  expect(query({ renews: true, followsRead: false })).toBe(60)
 
   vi.spyOn(etcd.member.store.users, 'enabled', 'get').mockReturnValue(true)
-  expect([query(true, false), query(true, true)]).toEqual([undefined, 60])
+  expect(query({ renews: true, followsRead: false })).toBeUndefined()
+  expect(query({ renews: true, followsRead: true })).toBe(60)
+
+  // Without a read, the member neither records a renewal nor sends a query of its own. Both return false for that.
   expect(link.recorder?.({ lease: 1n, renews: true, followsRead: false }, () => {})).toBe(false)
   expect(etcd.lessor.renewWithoutRead([1n], () => {})).toBe(false)
 })
@@ -88,6 +97,7 @@ test('with authentication, a query must follow a read', async () => {
 test('renewals without a read succeed only together', () => {
   const outcomes: (readonly number[] | undefined)[] = []
 
+  // The leader renews lease 1 both times. It renews lease 2 the first time, and declines the second time.
   for (const last of [30, undefined]) {
     sent = []
     etcd.lessor.renewWithoutRead([1n, 2n], (seconds) => outcomes.push(seconds))
@@ -99,11 +109,12 @@ test('renewals without a read succeed only together', () => {
 })
 
 test('pitfall G5: a renewal that must be recorded gets its response once it is', async () => {
+  // From level 2 on, the leader logs how much time has passed. A renewal after such a checkpoint must be logged too.
   await apply({ type: 'upgrade' })
   for (now = 0; now <= 10_000; now += 5000) await tick()
   const responses: number[] = []
 
-  expect(query(true)).toBeUndefined()
+  expect(query({ renews: true })).toBeUndefined()
   link.recorder?.({ lease: 1n, renews: true, followsRead: false }, (seconds) => responses.push(seconds))
   expect(responses).toEqual([])
 
@@ -118,6 +129,7 @@ test('a query that fails is repeated through the log', () => {
   const cancel = askForTime(etcd, 'leaseRenew', 1n, () => {})
   expect(submit).not.toHaveBeenCalled()
 
+  // The query ends without a result.
   sent[0]?.(undefined)
   expect(submit.mock.calls[0]?.[0]).toMatchObject({ type: 'leaseRenew', id: 1n })
   cancel()

@@ -4,8 +4,8 @@ import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { synod, temporaryFolder, type Running } from '../fixtures/processes.ts'
 
-// Goal: expiring leases delete exactly their keys, also after restarts (etcd#6102). Method: a third-party client, and
-// members in processes of their own.
+// Goal: a lease deletes exactly the keys that are attached to it when it ends, also after restarts (etcd#6102). Method:
+// a third-party client, and members in processes of their own. The leases are revoked, so that the test need not wait.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const prefix = (text: string): { key: string; rangeEnd: string } => ({
@@ -13,7 +13,7 @@ const prefix = (text: string): { key: string; rangeEnd: string } => ({
   rangeEnd: base64(`${text}0`),
 })
 
-/** Members in processes of their own. */
+/** Starts `size` members. Each takes two consecutive ports from `port` on: one for clients, and one for peers. */
 async function startAll(folder: string, port: number, size: number): Promise<Running[]> {
   const numbers = Array.from({ length: size }, (_, i) => i)
   const cluster = numbers.map((i) => `m${i}=http://127.0.0.1:${port + 2 * i + 1}`).join(',')
@@ -56,6 +56,7 @@ test.each([
       return Number(Object(answer).header.revision)
     }
 
+    // Lease 0 detaches the key.
     const attach = async (key: string, lease: number): Promise<number> =>
       revisionAfter('KV/Put', { key: base64(`k/${key}`), lease })
     const keys = async (): Promise<string[]> => {

@@ -7,6 +7,9 @@ import { configFor, ImmediateReplica, noLeader } from '../fixtures/one-node.ts'
 
 // Goal: the lessor, which tracks the leases' time on the leader, expires each lease on time and never early. A new
 // leader first "takes over" the leases with a log entry. Method: one member, whose lessor's clock the test controls.
+//
+// The first `tickAt` of a test makes the member take over. Times are in milliseconds. `grant(1n, 5)` grants lease 1 for
+// 5 seconds. `renew` and `remaining` return seconds, or undefined if this lessor cannot respond for the lease.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 
@@ -35,10 +38,12 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
+/** Lets pending proposals be applied. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise(setImmediate)
 }
 
+/** Sets the clock, runs the lessor's periodic work once, and waits for what it proposes. */
 async function tickAt(time: number): Promise<void> {
   now = time
   lessor.tick()
@@ -169,6 +174,7 @@ test("pitfall G5: a new leader renews nothing while its predecessor's expiry can
   await tickAt(0)
   await grant(1n, 5)
 
+  // The old leader's expiry is submitted, but not applied yet, when the term changes.
   const grantedAt = etcd.member.store.leases.lastGrantedAt
   etcd.member.submit({ type: 'leaseExpire', id: 1n, grantedAt, term: replica.term }, ignored)
   replica.term = 7
@@ -184,6 +190,7 @@ test('a leader that learns late that its takeover failed does not restart the ti
   const submit = vi.spyOn(etcd.member, 'submit')
   await tickAt(0)
 
+  // The lease is overdue when the first proposal, the takeover, is reported as failed.
   now = 5000
   lessor.tick()
   submit.mock.calls[0]?.[1].failed(noLeader)
@@ -283,6 +290,7 @@ test('many leases expire over several ticks, so that writes can run in between',
   for (let id = 1n; id <= 2400n; id++) await grant(id, 5)
 
   await tickAt(5000)
+  // One tick expires 1,000 leases.
   expect(activeLeases()).toHaveLength(1400)
 
   await tickAt(5500)

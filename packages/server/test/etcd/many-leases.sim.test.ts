@@ -14,6 +14,7 @@ interface Leases {
   readonly ttl: number
 }
 
+// The test renews the `kept` leases, and lets the others expire. TTLs are in seconds.
 const kept: Leases = { name: 'kept', firstId: 1, count: 1000, ttl: 10 }
 const expiring: Leases = { name: 'expiring', firstId: 1001, count: 20_000, ttl: 5 }
 
@@ -21,27 +22,28 @@ function idsFrom(firstId: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => firstId + i)
 }
 
-async function grant(cluster: SimulatedCluster, at: number, { name, firstId, count, ttl }: Leases): Promise<void> {
+/** Grants the leases and puts their keys. Here and below, `member` is the number of the member to ask, from 1 to 3. */
+async function grant(cluster: SimulatedCluster, member: number, { name, firstId, count, ttl }: Leases): Promise<void> {
   const batch = 100
   for (let from = firstId; from < firstId + count; from += batch) {
     const ids = idsFrom(from, batch)
-    await Promise.all(ids.map(async (ID) => cluster.ask(at, 'Lease/LeaseGrant', { ID, TTL: ttl })))
+    await Promise.all(ids.map(async (ID) => cluster.ask(member, 'Lease/LeaseGrant', { ID, TTL: ttl })))
 
     const success = ids.map((lease) => ({ requestPut: { key: btoa(`${name}/${lease}`), lease } }))
-    expect(await cluster.ask(at, 'KV/Txn', { success })).toHaveProperty('header')
+    expect(await cluster.ask(member, 'KV/Txn', { success })).toHaveProperty('header')
   }
 }
 
-async function keysLeft(cluster: SimulatedCluster, at: number, { name }: Leases): Promise<number> {
+async function keysLeft(cluster: SimulatedCluster, member: number, { name }: Leases): Promise<number> {
   const range = { key: btoa(`${name}/`), rangeEnd: btoa(`${name}0`), countOnly: true }
-  const response = await cluster.ask(at, 'KV/Range', range)
+  const response = await cluster.ask(member, 'KV/Range', range)
   expect(response).toHaveProperty('header')
   return Number(response['count'] ?? 0)
 }
 
 /** Renews the kept leases about once a second, until the signal is aborted. */
-async function renewKept(cluster: SimulatedCluster, at: number, signal: AbortSignal): Promise<void> {
-  const stream = cluster.member(at).client.stream('Lease/LeaseKeepAlive')
+async function renewKept(cluster: SimulatedCluster, member: number, signal: AbortSignal): Promise<void> {
+  const stream = cluster.member(member).client.stream('Lease/LeaseKeepAlive')
   const ids = idsFrom(kept.firstId, kept.count)
   while (!signal.aborted) {
     for (const ID of ids) stream.send({ ID })
@@ -59,18 +61,19 @@ async function renewKept(cluster: SimulatedCluster, at: number, signal: AbortSig
 test('20,000 leases expire, even if the leader changes midway, while puts and renewals continue', () =>
   simulateMembers(3, {}, async (cluster) => {
     const leader = await cluster.leader()
-    const next = (leader % 3) + 1
+    const successor = (leader % 3) + 1
     await grant(cluster, leader, kept)
     const done = new AbortController()
-    const renewing = renewKept(cluster, next, done.signal)
+    const renewing = renewKept(cluster, successor, done.signal)
     await grant(cluster, leader, expiring)
 
     const lastId = expiring.firstId + expiring.count - 1
     // Keeps writing and querying until fewer than this many of the expiring keys are left.
     const useUntilFewerThan = async (keys: number): Promise<void> => {
-      while ((await keysLeft(cluster, next, expiring)) >= keys) {
-        expect(await cluster.ask(next, 'KV/Put', { key: btoa('other') })).toHaveProperty('header')
-        const { TTL = 0 } = await cluster.ask(next, 'Lease/LeaseTimeToLive', { ID: lastId })
+      while ((await keysLeft(cluster, successor, expiring)) >= keys) {
+        expect(await cluster.ask(successor, 'KV/Put', { key: btoa('other') })).toHaveProperty('header')
+        const { TTL = 0 } = await cluster.ask(successor, 'Lease/LeaseTimeToLive', { ID: lastId })
+        // The TTL is -1 once the lease has expired. An absent one means 0.
         expect(Number(TTL)).toBeGreaterThanOrEqual(-1)
         await sleep(50)
       }
@@ -78,13 +81,14 @@ test('20,000 leases expire, even if the leader changes midway, while puts and re
 
     await useUntilFewerThan(expiring.count / 2)
 
-    const targetID = String(cluster.member(next).id)
+    // About half have expired. Change the leader, and check that some are left for the new one to expire.
+    const targetID = String(cluster.member(successor).id)
     expect(await cluster.ask(leader, 'Maintenance/MoveLeader', { targetID })).not.toHaveProperty('error')
-    expect(await keysLeft(cluster, next, expiring)).toBeGreaterThan(0)
+    expect(await keysLeft(cluster, successor, expiring)).toBeGreaterThan(0)
 
     await useUntilFewerThan(1)
 
     done.abort()
     await renewing
-    expect(await keysLeft(cluster, next, kept)).toBe(kept.count)
+    expect(await keysLeft(cluster, successor, kept)).toBe(kept.count)
   }))

@@ -54,10 +54,12 @@ test('a revision that no member has is refused, and any other is read without th
   const { client, node } = await startLaggingMember()
   const request = { key, serializable: true }
 
+  // Without a revision, the member does not ask the leader, and so still has the old value.
   expect(await client.call('KV/Range', request)).toMatchObject({
     kvs: [{ value: Buffer.from('old').toString('base64') }],
   })
 
+  // Asking the leader brings only one more revision.
   const future = await client.call('KV/Range', { ...request, revision: String(node.etcd.member.store.revision + 9) })
   expect(future).toMatchObject({
     error: { code: grpcCodes.outOfRange, message: 'etcdserver: mvcc: required revision is a future revision' },

@@ -3,6 +3,7 @@ import { runHere } from '../fixtures/processes.ts'
 import { RealCluster } from '../fixtures/real-cluster.ts'
 
 // Goal: a member that restarts claims no more of the membership than its disk supports. Method: members on real disks.
+// They are numbered from 1. `cluster.plan()` prepares a further member, and `cluster.join` starts it.
 
 async function startCluster(count: number): Promise<RealCluster> {
   const cluster = await new RealCluster().start(count)
@@ -35,6 +36,7 @@ test('a member that starts alone lists the newest membership in its log, but not
   const third = cluster.member(3)
   const removed = String(third.id)
 
+  // Remove the third member, stop the others, and start only the first.
   await third.stop()
   await cluster.until(async () => 'members' in (await cluster.ask(1, 'Cluster/MemberRemove', { ID: removed })))
 
@@ -53,6 +55,7 @@ test('a member that starts alone lists the newest membership in its log, but not
   const serializable = await runHere(['member', 'list', '--serializable', ...endpoints])
   expect(serializable).toMatchObject({ code: 0, stdout: expect.stringMatching(/m2 +voter/) as string })
 
+  // With a quorum again, the linearizable list agrees.
   await second.start()
   await cluster.until(async () => (await membersOf(cluster)).length === 2)
 })

@@ -9,6 +9,8 @@ import { startedNode } from '../fixtures/started-node.ts'
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const name = (i: number): string => `key${String(i).padStart(5, '0')}`
+/** The end of the range of all keys that begin with "key". */
+const afterAllKeys = base64('kez')
 
 interface Page {
   readonly kvs?: readonly { readonly key: string }[]
@@ -24,10 +26,11 @@ test('with a limit, the count covers the whole range, and no key is repeated or 
 
   const put = async (key: string): Promise<unknown> => client.call('KV/Put', { key: base64(key), value: 'dg==' })
   const page = async (request: object): Promise<Page> => {
-    const range = { rangeEnd: base64('kez'), ...request }
+    const range = { rangeEnd: afterAllKeys, ...request }
     return Object(await client.call('KV/Range', range)) as Page
   }
 
+  // Put 2,000 keys, 100 at a time, and note the revision at which all pages are read.
   for (let i = 0; i < 2000; i += 100) await Promise.all(Array.from({ length: 100 }, async (_, j) => put(name(i + j))))
   const { header } = Object(await client.call('KV/Range', { key: base64('key') })) as { header: { revision: string } }
   const { revision } = header
@@ -40,6 +43,7 @@ test('with a limit, the count covers the whole range, and no key is repeated or 
     const { kvs = [], count, more } = await page({ key: base64(from), limit: '500', revision, keysOnly: true })
     expect(count).toBe(String(2000 - seen.length))
     seen.push(...kvs.map(({ key }) => Buffer.from(key, 'base64').toString()))
+    // The next page begins at the smallest key after the last one seen.
     from = more === true ? `${seen.at(-1)}\0` : undefined
 
     // Change keys before and after the current page. The pages must not show that.
@@ -57,6 +61,6 @@ test('a one-key page among a million keys has the total count', async () => {
   const client = new EtcdClient(node.port)
   onTestFinished(() => client.close())
 
-  const page = await client.call('KV/Range', { key: base64('key'), rangeEnd: base64('kez'), limit: '1' })
+  const page = await client.call('KV/Range', { key: base64('key'), rangeEnd: afterAllKeys, limit: '1' })
   expect(page).toMatchObject({ count: '1000000', more: true, kvs: [{ key: base64('key1000000') }] })
 })

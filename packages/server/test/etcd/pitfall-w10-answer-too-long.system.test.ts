@@ -17,8 +17,9 @@ afterAll(async () => {
 /** The most bytes that a response may have. */
 const responseBytesMax = 260_046_848
 
-const range = { key: 'YQ==', rangeEnd: 'Yw==' }
-const manyRanges = (serializable: boolean): Json[] =>
+/** The range from "a" up to "c". It has two values of 1.4 MB, so 120 reads of it exceed the limit. */
+const range = { key: btoa('a'), rangeEnd: btoa('c') }
+const manyRanges = ({ serializable }: { serializable: boolean }): Json[] =>
   Array.from({ length: 120 }, () => ({ requestRange: { ...range, serializable } }))
 const tooLong = (code: number): object => ({
   code,
@@ -29,20 +30,20 @@ beforeAll(async () => {
   node = await new OneNode().start()
   client = new EtcdClient(node.port)
   const value = Buffer.alloc(1_400_000).toString('base64')
-  for (const key of ['YQ==', 'Yg==']) await client.call('KV/Put', { key, value })
+  for (const key of [btoa('a'), btoa('b')]) await client.call('KV/Put', { key, value })
 })
 
 test('pitfall W10: a read whose response is too large is refused', async () => {
-  const response = await client.call('KV/Txn', { success: manyRanges(true) })
+  const response = await client.call('KV/Txn', { success: manyRanges({ serializable: true }) })
 
   expect(response).toEqual({ error: tooLong(grpcCodes.resourceExhausted) })
 })
 
 test('pitfall W10: a write whose response is too large is applied, and fails with a code that does not imply rejection', async () => {
-  const put = { requestPut: { key: 'eg==', value: 'eg==' } }
+  const put = { requestPut: { key: btoa('z'), value: btoa('z') } }
 
-  const response = await client.call('KV/Txn', { success: [put, ...manyRanges(false)] })
+  const response = await client.call('KV/Txn', { success: [put, ...manyRanges({ serializable: false })] })
 
   expect(response).toEqual({ error: tooLong(grpcCodes.internal) })
-  expect(await client.call('KV/Range', { key: 'eg==' })).toMatchObject({ count: '1' })
+  expect(await client.call('KV/Range', { key: btoa('z') })).toMatchObject({ count: '1' })
 })

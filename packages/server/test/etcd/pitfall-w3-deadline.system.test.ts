@@ -4,8 +4,9 @@ import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import { encode } from '../fixtures/reference.ts'
 import { startedNode } from '../fixtures/started-node.ts'
 
-// Goal: statuses that the transport sets also distinguish "rejected" from "unknown". Method: calls whose deadline only
-// the server knows, on a replica that never responds.
+// Goal: when a deadline passes, the `synod-outcome` trailer says whether the request may have been applied: "unknown"
+// for a write, and "rejected" for a read. Method: a replica that never responds. The deadline is sent as plain metadata
+// (`50m` is 50 milliseconds), so that the server ends the call and not the client.
 
 test.each([
   { path: '/etcdserverpb.KV/Put', message: encode('PutRequest', { key: 'YQ==' }), outcome: 'unknown' },

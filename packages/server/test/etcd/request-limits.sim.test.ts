@@ -11,6 +11,8 @@ import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 // Goal: members with different request limits, or of different releases, can all apply whatever one of them accepts.
 
 const mebibyte = 1024 * 1024
+/** How long a member may take to stop. */
+const graceMs = 5000
 
 test('a write of more than 14 MiB is rejected until every member can receive it', async () => {
   const replica = new ImmediateReplica('01')
@@ -29,6 +31,7 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
     )
   }
 
+  // A member that publishes only the feature `users` runs a release without large frames.
   expect(await put(14 * mebibyte, ['users'])).toMatchObject({
     message: expect.stringContaining('upgrade or start 02'),
     detail: { code: 'too-large' },
@@ -39,11 +42,13 @@ test('a write of more than 14 MiB is rejected until every member can receive it'
 
 test('members with the default limits apply and keep what a member with the highest ones accepts', () =>
   simulateMembers(3, {}, async (cluster) => {
-    await cluster.member(1).stop(5000)
+    // Restart member 1 with the highest limits.
+    await cluster.member(1).stop(graceMs)
     await cluster.member(1).start({ ...cluster.member(1).flags, maxRequestBytes: 32 * mebibyte, maxTxnOps: 5000 })
 
     const long = { success: Array.from({ length: 5000 }, (_, i): Json => ({ requestPut: { key: btoa(`k${i}`) } })) }
     const large = { key: btoa('large'), value: Buffer.alloc(32 * mebibyte - 100, 7).toString('base64') }
+    // Member 2 refuses the long transaction, but member 1 accepts both requests.
     expect(await cluster.ask(2, 'KV/Txn', long)).toMatchObject({
       error: { message: expect.stringContaining('too many') },
     })
@@ -51,7 +56,8 @@ test('members with the default limits apply and keep what a member with the high
     expect(await cluster.ask(1, 'KV/Txn', long)).toHaveProperty('header')
     expect(await cluster.ask(1, 'KV/Put', large)).toHaveProperty('header')
 
-    await cluster.member(3).stop(5000)
+    // Member 3 has to read both from its disk again. Then all members must have the same data.
+    await cluster.member(3).stop(graceMs)
     await cluster.member(3).start()
 
     await cluster.until(async () => {

@@ -15,13 +15,16 @@ beforeEach(async () => {
   node = await new OneNode({ quotaBackendBytes: 100_000 }).start()
   client = new EtcdClient(node.port)
 
+  // The tests run the space check by hand. With a heap limit of one byte, it always finds a shortage.
   node.etcd.space.stop()
   Object.assign(node.config, { storeHeapBytes: 1 })
   Object.assign(node.etcd.member, { faultModel: faultModels.pbft })
 
+  // The old state: one value as large as the quota.
   const { replica } = node
-  node.etcd.member.store.apply(putOf(Uint8Array.of(107), new Uint8Array(100_000)))
+  node.etcd.member.store.apply(putOf(Buffer.from('k'), new Uint8Array(100_000)))
 
+  // The repair is in progress, and the member cannot catch up.
   vi.spyOn(replica, 'status', 'get').mockReturnValue({ ...replica.status, repairing: true })
   replica.machine.hasCaughtUp = false
   replica.failure = new Unknown('no answer in time', { code: 'timeout' })

@@ -41,6 +41,7 @@ const allowedCodes = new Set<number>([
   grpcCodes.internal,
 ])
 
+/** Writes a key, and checks that every member is still running and has the same hash at that revision. */
 async function expectSameHashes(): Promise<void> {
   const put = await cluster.ask(1, 'KV/Put', { key: 'c3RpbGw=', value: 'aGVyZQ==' })
   const { revision } = Object(put['header']) as { revision: string }
@@ -73,7 +74,8 @@ test('every enum in a transaction, and transactions 200 and 20,000 deep', async 
   for (const message of extremeTransactions())
     expect(allowedCodes).toContain(await codeOf('/etcdserverpb.KV/Txn', message))
 
-  for (let member = 0; member < 3; member++) {
+  // Three rounds, so that each member receives both depths in its turn.
+  for (let round = 0; round < 3; round++) {
     for (const levels of [200, 20_000]) {
       expect(await codeOf('/etcdserverpb.KV/Txn', nested(levels))).toBe(grpcCodes.invalidArgument)
     }

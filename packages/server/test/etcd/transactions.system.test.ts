@@ -4,8 +4,9 @@ import { grpcCodes } from '../fixtures/grpc-codes.ts'
 import type { Json } from '../conformance/transcript.ts'
 import { RealNode } from '../fixtures/real-node.ts'
 
-// Goal: edge cases of transactions and compactions that the transcripts do not cover behave as in etcd. Method: the
-// rules in etcd's sources (v3rpc/key.go, txn/txn.go, mvcc/kvstore.go), tested on a member.
+// Goal: edge cases of transactions and compactions behave as in etcd. The recordings of a real etcd in ../conformance
+// do not cover them. Method: the rules in etcd's sources (v3rpc/key.go, txn/txn.go, mvcc/kvstore.go), tested on a
+// member. An empty store has revision 1, and each transaction that writes adds one.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const put = (key: string): Json => ({ requestPut: { key: base64(key), value: base64('v') } })
@@ -29,14 +30,14 @@ test('the same transactions are accepted and refused as in etcd', async () => {
   expect(await txn(put('k'), readAtNegativeRevision)).toMatchObject({ succeeded: true })
   expect(await client.call('KV/Compact', { revision: '0' })).toMatchObject({ header: { revision: '2' } })
 
-  // A put may overlap an open-ended deletion, or a deletion in another nested transaction.
+  // A put may overlap an open-ended deletion (its end is '\0'), or a deletion in another nested transaction.
   expect(await txn(remove('a', '\0'), put('k'))).toMatchObject({ succeeded: true, header: { revision: '3' } })
   expect(await getKey()).toMatchObject({ kvs: [{ createRevision: '3', version: '1' }] })
 
   expect(await txn(nested(put('k')), nested(remove('k')))).toMatchObject({ succeeded: true, header: { revision: '4' } })
   expect(await getKey()).not.toHaveProperty('kvs')
 
-  // After a compaction, both are refused, and the refused transaction writes nothing.
+  // After a compaction, revision 0 and the negative revision are refused, and the refused transaction writes nothing.
   expect(await client.call('KV/Compact', { revision: '2' })).toMatchObject({ header: { revision: '4' } })
   expect(await client.call('KV/Compact', { revision: '0' })).toMatchObject(compacted)
   expect(await txn(put('k'), readAtNegativeRevision)).toMatchObject(compacted)

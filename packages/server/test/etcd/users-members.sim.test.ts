@@ -20,6 +20,7 @@ test('a change to users through one member takes effect on all others at once', 
       return String(Object(answer).token)
     }
 
+    // Each user has a password and a role that equal its name.
     for (const name of ['root', 'alice']) {
       expect(await ask(1, 'Auth/UserAdd', { name, password: name })).toMatchObject(succeeded)
       expect(await ask(2, 'Auth/RoleAdd', { name })).toMatchObject(succeeded)
@@ -27,6 +28,7 @@ test('a change to users through one member takes effect on all others at once', 
     }
 
     expect(await ask(1, 'Auth/AuthEnable', {})).toMatchObject(succeeded)
+    // A call without a token is now refused.
     expect(await ask(2, 'KV/Range', { key: base64('k') })).toMatchObject({ error: { code: grpcCodes.invalidArgument } })
 
     const root = await logIn(2, 'root', 'root')
@@ -85,6 +87,7 @@ test('an expired token is refused as invalid by every member, so its client logs
     const { token } = Object(await cluster.ask(1, 'Auth/Authenticate', { name: 'root', password: 'root' }))
     expect(await cluster.member(1).client.call('KV/Range', { key: base64('k') }, { token })).toMatchObject(succeeded)
 
+    // Twice the token's TTL of 2 seconds.
     await sleep(4000)
 
     for (const { client } of cluster.members)

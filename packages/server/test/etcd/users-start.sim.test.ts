@@ -8,17 +8,21 @@ import { simulateMembers } from '../fixtures/simulated-cluster.ts'
 
 /** The election must end within the two seconds after which a restarted member serves its own data. */
 const flags = { bcryptCost: 4, electionTimeout: 500 }
+const stopGraceMs = 5000
 
+// `first` is the number of the member that restarts alone.
 test.each([
   { first: 1, history: 'enabled authentication' },
   { first: 3, history: 'was down when authentication was enabled' },
 ])('a member that $history refuses the calls without a token that waited for a leader', ({ first }) =>
   simulateMembers(3, flags, async (cluster) => {
     const { id } = cluster.member(3)
+    // Two puts reach revision 3, so that the compaction below would be valid.
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
     await cluster.ask(1, 'KV/Put', { key: 'aw==', value: 'dg==' })
 
-    await cluster.member(3).stop(5000)
+    // Enable authentication while member 3 is down, and then stop the others.
+    await cluster.member(3).stop(stopGraceMs)
     await cluster.ask(1, 'Auth/UserAdd', { name: 'root', password: 'root' })
     await cluster.ask(1, 'Auth/UserGrantRole', { user: 'root', role: 'root' })
     expect(await cluster.ask(1, 'Auth/AuthEnable')).toHaveProperty('header')

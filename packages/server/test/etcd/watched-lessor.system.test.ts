@@ -9,7 +9,9 @@ import { lessorPorts } from '../../src/etcd/lease/lessor-ports.ts'
 // In Byzantine mode, every member watches the leases with a `WatchedLessor`, and expires one that the leader does not.
 //
 // Goal: a Byzantine leader cannot keep a lease from expiring, and neither an outage nor a new leader expires one early.
-// Method: one follower with a silent leader, and a fake clock.
+// Method: one follower (a backup) whose leader (the primary) does nothing, and a fake clock in milliseconds. So a lease
+// of 5 seconds expires at 6000: after its TTL and `extraWaitMs`. In this mode, a renewal is a `leaseRegrant` in the
+// log.
 
 const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
 let replica: ImmediateReplica
@@ -46,6 +48,7 @@ async function tickAt(time: number): Promise<void> {
   } while (now < time)
 }
 
+/** Grants lease 1. */
 async function grant(ttlSeconds: number): Promise<void> {
   etcd.member.submit({ type: 'leaseGrant', id: 1n, ttlSeconds }, ignored)
   await tickAt(now)
@@ -73,6 +76,7 @@ test('leases that are overdue together expire in batches, so that clients are se
   await tickAt(0)
 
   await tickAt(6000)
+  // A batch has 1,000 leases.
   expect(leaseCount()).toBe(200)
 
   await tickAt(6500)
@@ -107,6 +111,7 @@ test('leases are renewed although a faulty member has claimed them for a far lat
   lessor.ask('leaseAsk', 1n, (seconds) => responses.push(seconds))
   await tickAt(5000)
 
+  // The renewal returns the full TTL, and a second later 4 seconds remain.
   expect(responses).toEqual([5, 4])
 })
 
@@ -167,7 +172,7 @@ test.each(['leader', 'backup'])('frequent view changes do not keep a lease alive
   expect(leaseCount()).toBe(0)
 })
 
-/** The primary reports that the lease has gone without a renewal for this long. */
+/** Applies two checkpoints, by which the primary reports that lease 1 has had no renewal for `time` milliseconds. */
 function reportIdleTime(time: number): void {
   const checkpoint = { type: 'leaseCheckpoint', term: 0, grantedThrough: 1, renewed: [], renewableUntil: 0 } as const
   etcd.member.store.apply({ type: 'upgrade' })
@@ -178,6 +183,7 @@ test('a member that has just started continues from the checkpoints', async () =
   etcd.member.store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 10 })
   reportIdleTime(8000)
 
+  // 2 seconds remain. With the grace period of 2 seconds and the extra wait, the lease expires at 5000.
   await tickAt(0)
   await tickAt(4500)
   expect(leaseCount()).toBe(1)
@@ -206,6 +212,7 @@ test.each<[string, Operation]>([
 ])('%s just before the expiry commits saves the lease', async (_, other) => {
   await grant(5)
 
+  // Slip the other operation into the log just before the expiry.
   const submit = etcd.member.submit.bind(etcd.member)
   const spy = vi.spyOn(etcd.member, 'submit').mockImplementation((operation, context) => {
     if (operation.type === 'leaseExpire') submit(other, ignored)
@@ -225,5 +232,6 @@ test('a renewal that commits after the expiry reports the lease as lost', async 
   lessor.ask('leaseRenew', 1n, (seconds) => responses.push(seconds))
   await tickAt(500)
 
-  expect(responses).toEqual([-1])
+  const lostLease = -1
+  expect(responses).toEqual([lostLease])
 })

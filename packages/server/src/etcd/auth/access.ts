@@ -59,7 +59,9 @@ export class Access {
   private readonly member: Member
   private readonly jwt: Jwt | undefined
   private readonly sessions: SessionTokens
+  /** The tokens of logins without a quorum. */
   readonly localTokens: LocalTokens
+  /** Whether a call without a token is identified by the name in its TLS certificate. */
   private readonly byCertificate: boolean
   /** The wall clock, in milliseconds. */
   private readonly now: () => number
@@ -92,6 +94,7 @@ export class Access {
     return this.byCertificate && user !== undefined ? { user, revision: users.revision } : undefined
   }
 
+  /** Returns undefined if the token is unknown, forged or expired. */
   private callerOfToken(token: string): Caller | undefined {
     if (isLocalToken(token)) return this.localTokens.callerOf(token)
     if (this.jwt === undefined) return this.sessions.callerOf(token)
@@ -117,6 +120,7 @@ export class Access {
   submitFor(call: Asking, operation: BareOperation, context: StoreContext): void {
     const caller = this.callerOf(call)
 
+    // A `type` marks the error for an invalid token. Like any other result, it is delivered in a later tick.
     if (caller === undefined) this.member.submit(operation, context)
     else if ('type' in caller) setImmediate(() => context.applied(caller))
     else this.member.submit({ type: 'caller', ...caller, operation }, context)
@@ -127,7 +131,7 @@ export class Access {
     return this.refusal(call, (store, caller) => refuseRequest(store, caller, request))
   }
 
-  /** Checks the caller against a rule, in the store's current state. */
+  /** Returns why `rule` refuses the caller in the store's current state, or undefined if the caller is allowed. */
   refusal(call: Asking, rule: Rule): StoreError | undefined {
     if (!this.member.knowsPermissions) return this.unknownPermissions()
 
@@ -136,7 +140,7 @@ export class Access {
     return rule(this.member.store, caller)
   }
 
-  /** Returns the reason if this member would refuse the call, based on its possibly stale state. */
+  /** Returns why the caller lacks `right` in this member's possibly stale state, or undefined if the caller has it. */
   refusalOf(call: Asking, right: Right): StoreError | undefined {
     const { users } = this.member.store
     if (right === 'anybody' || (!users.enabled && this.member.knowsPermissions)) return undefined
@@ -147,7 +151,8 @@ export class Access {
       const refused = refuseCaller(store, caller)
       if (refused !== undefined || caller === undefined) return refused
 
-      // etcd's rule for JWTs. Clients log in again when they get this error.
+      // As in etcd, a JWT from before the last change to users or roles gives no access to keys. Clients log in again
+      // when they get this error.
       const hasOutdatedToken = right === 'keys' && caller.revision < users.revision
       return hasOutdatedToken ? errors.oldUsers : undefined
     })
@@ -160,8 +165,9 @@ export class Access {
   }
 
   /**
-   * Whether anybody may see this member's status during a repair, although it cannot tell who may. Operators need it to
-   * follow the repair, and `/metrics` gives the same figures without a login. Any trace of users on the disk forbids it.
+   * Whether this member shows its status without a login. During a repair of its data, it cannot check permissions, but
+   * operators need the status to follow the repair, and `/metrics` gives the same figures without a login. The status
+   * stays hidden if the store shows any sign that users were ever configured.
    */
   get showsRepairToAnybody(): boolean {
     return this.member.replica.status.repairing && this.member.store.users.isUntouched
@@ -188,7 +194,7 @@ export class Access {
 
     // The message is only valid until this function returns.
     const kept = message.slice()
-    const judge = (): void => {
+    const admitOrRefuse = (): void => {
       if (call.cancelled) return
 
       const refused = this.refusalOf(call, right)
@@ -196,10 +202,10 @@ export class Access {
       else refuse(call, refused, refused === errors.noUser ? needsUser : undefined)
     }
 
-    if (kind === 'read' && acceptsStale(call)) return tryToCatchUp(member, judge)
+    if (kind === 'read' && acceptsStale(call)) return tryToCatchUp(member, admitOrRefuse)
 
     // Without a leader, reads are checked against local state, so that the member can still report its status.
-    member.read(judge, (failure) => (kind === 'read' ? judge() : failCall(call, failure, 'write')))
+    member.read(admitOrRefuse, (failure) => (kind === 'read' ? admitOrRefuse() : failCall(call, failure, 'write')))
   }
 
   /**

@@ -33,7 +33,10 @@ const hashingFailed = (cause: Error): Status => ({
 
 // Logging in
 
-/** A wrong password and an unknown user get the same response. */
+/**
+ * Checks a password and responds with a token. A wrong password and an unknown user get the same response. A client
+ * that accepts stale data gets a read-only token that only this member knows, so it can log in without a quorum.
+ */
 export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { name, password } = decode('AuthenticateRequest', message)
 
@@ -77,7 +80,7 @@ async function awaitHashing<Result>(
   else then(value)
 }
 
-/** As in etcd 3.7, it needs no token, but an invalid one is refused. */
+/** Reports whether authentication is enabled. As in etcd 3.7, it needs no token, but an invalid one is refused. */
 export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('AuthStatusRequest', message)
 
@@ -133,6 +136,7 @@ function resolveHash(
 ): void {
   if (password !== '') return hashPassword(etcd, call, password, then)
 
+  // With neither a password nor a hash, the stored hash is empty, and no login succeeds.
   const given = Buffer.from(hashedPassword, 'base64')
   if (given.length === 0 || isPasswordHash(given)) then(given)
   else refuse(call, notAHash)
@@ -239,7 +243,10 @@ export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
 
 // Shared by users and roles
 
-/** Responds only once this member would replay the change after a crash, even if it then finds no quorum. */
+/**
+ * Proposes a change to users or roles. The response waits until this member has recorded on disk that the change is
+ * committed. After a crash, the member then enforces the change even if it finds no quorum.
+ */
 function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
   const write = new WriteCall(etcd.responses, call)
 

@@ -5,8 +5,10 @@ import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
-// Goal: a login without a quorum gives no more access than the password does. Method: members whose reads fail.
+// Goal: a login without a quorum gives no more access than the password does. Such a login returns a "local token",
+// which is not replicated. Method: single members whose reads and writes fail as they would without a quorum.
 
+/** The metadata with which a client accepts a login from the member's own, possibly stale, state. */
 const stale = { 'synod-serializable': 'true' }
 const invalidToken = { error: { message: 'etcdserver: invalid auth token' } }
 
@@ -42,6 +44,7 @@ test('a local token is refused if it was edited, has expired, or the password ha
   const { node, client, token } = await withoutQuorum()
   const status = async (given: string): Promise<unknown> => client.call('Maintenance/Status', {}, { token: given })
 
+  // The expiry is the part with 13 digits. Put a 9 in front of it.
   const withLaterExpiry = token.replace(/\.(\d{13})\./, '.9$1.')
   for (const edited of ['local.', token.slice(0, -1), withLaterExpiry])
     expect(await status(edited)).toMatchObject(invalidToken)

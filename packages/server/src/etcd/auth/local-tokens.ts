@@ -12,7 +12,8 @@ const prefix = 'local.'
  * to the same state, and stops working as soon as the member applies a change to the user.
  *
  * A token is `local.NAME.SINCE.EXPIRY.SIGNATURE`: the user's name in base64url, the user's `since` at the login, the
- * expiry in Unix milliseconds, and an HMAC of those three.
+ * expiry in Unix milliseconds, and an HMAC of those three. `since` is the version of the user's password: it differs
+ * once the password has changed or the user has been created again.
  */
 export class LocalTokens {
   private readonly member: Pick<LocalMember, 'store'>
@@ -47,6 +48,7 @@ export class LocalTokens {
     return { user: user.name, revision: users.revision }
   }
 
+  /** Returns the whole token for `NAME.SINCE.EXPIRY`. */
   private sign(claims: string): string {
     const signature = createHmac('sha256', this.secret).update(claims).digest('base64url')
     return `${prefix}${claims}.${signature}`

@@ -13,11 +13,14 @@ import { mayLackUsersChange } from './restored-permissions.ts'
 
 // Goal: a member serves no call under permissions that may be older than a change which it has acknowledged.
 // Method: the API over a store without authentication, on a member that has restarted and finds no quorum.
+// An "undecided" command is in the member's log, but is not known to be committed.
 
+/** gRPC's status code. */
 const unavailable = 14
 const acceptsStale = { 'synod-serializable': 'true' }
-const put = putOf(Uint8Array.of(107), Uint8Array.of(118))
+const put = putOf(Buffer.from('k'), Buffer.from('v'))
 
+/** A log command with these operations. A writer's `control` is its buffer. */
 function commandOf(...operations: Operation[]): Command {
   const command = new Writer()
   for (const operation of operations) {
@@ -28,6 +31,7 @@ function commandOf(...operations: Operation[]): Command {
   return { origin: 'a', sequence: 1, checksum: 0, bytes: command.control.subarray(0, command.length) }
 }
 
+/** A member in the state after a restart: it has not caught up, has no leader, and may lack a change for this cause. */
 async function restarted(cause: 'repair' | 'undecided change'): Promise<{ node: OneNode; client: EtcdClient }> {
   const node = await startedNode()
   const client = new EtcdClient(node.port)
@@ -41,20 +45,23 @@ async function restarted(cause: 'repair' | 'undecided change'): Promise<{ node: 
 }
 
 describe('the restored permissions', () => {
+  const isRepairing = false
+
   test('are trusted if the undecided commands only change keys', () => {
-    expect(mayLackUsersChange(false, [commandOf(put, put)])).toBe(false)
+    expect(mayLackUsersChange(isRepairing, [commandOf(put, put)])).toBe(false)
   })
 
   test('are not trusted if an undecided command changes the users', () => {
     const operation = { type: 'users', change: { type: 'userDelete', name: 'alice' } } as const
     const asRoot = { type: 'caller', user: 'root', revision: 1, operation } as const
 
-    expect(mayLackUsersChange(false, [commandOf(put), commandOf(put, operation)])).toBe(true)
-    expect(mayLackUsersChange(false, [commandOf(asRoot)])).toBe(true)
+    expect(mayLackUsersChange(isRepairing, [commandOf(put), commandOf(put, operation)])).toBe(true)
+    expect(mayLackUsersChange(isRepairing, [commandOf(asRoot)])).toBe(true)
   })
 
   test('are not trusted after a loss of records', () => {
-    expect(mayLackUsersChange(true, [])).toBe(true)
+    const hasLostRecords = true
+    expect(mayLackUsersChange(hasLostRecords, [])).toBe(true)
   })
 })
 

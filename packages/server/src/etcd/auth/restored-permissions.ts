@@ -3,12 +3,15 @@ import { Malformed } from 'synod/internal/core'
 import { Operations, withoutCaller } from 'synod/internal/store'
 
 /**
- * Whether the permissions that a member restores at startup may be older than a change that it has acknowledged.
+ * Whether the permissions that a member restores at startup may lack a change to users or roles that it has confirmed
+ * to a client. If so, the member must catch up with the leader before it checks permissions.
  *
- * A member acknowledges such a change only once it is sure to replay it. That leaves two cases: the disk has lost
- * records since, or an earlier release acknowledged the change without recording that it was committed.
+ * A member confirms such a change only after it has recorded on disk that the change is committed. So the change can be
+ * missing in only two cases:
  *
- * `undecided` has the commands in the member's log that are not known to be committed.
+ * - The disk has lost records, and the member is being repaired (`isRepairing`).
+ * - A release that did not yet make this record confirmed the change. The change is then among `undecided`, the
+ *   commands in the member's log that are not known to be committed.
  */
 export function mayLackUsersChange(isRepairing: boolean, undecided: readonly Command[]): boolean {
   return isRepairing || undecided.some((command) => changesUsers(command))

@@ -5,9 +5,9 @@ import type { LocalMember } from '../local-member.ts'
 const ignore = (): void => {}
 
 /**
- * The logged expiry has a slack of a tenth of the TTL, up to this many milliseconds, so that not every use needs a
- * renewal. With too many sessions, the store evicts the least recently renewed. This cap keeps active tokens from
- * becoming those.
+ * A session's expiry in the log is later than the TTL requires, so that not every use needs a renewal. This slack is a
+ * tenth of the TTL, but at most this many milliseconds. The limit makes active tokens renew often, which matters
+ * because a store with too many sessions evicts those that were renewed longest ago.
  */
 const slackMaxMs = 30_000
 /** The longest interval at which open streams renew their tokens and failed renewals are retried. */
@@ -56,13 +56,13 @@ export class SessionTokens {
     return { token, operation: this.sessionOperation(idOf(token), name, since) }
   }
 
-  /** The operation that creates or renews a session. */
+  /** The operation that creates or renews a session. `since` is the version of the user's password. */
   private sessionOperation(id: string, user: string, since: number) {
     const now = this.now()
     return { type: 'session', id, user, since, until: now + this.ttlMs + this.slackMs, now } as const
   }
 
-  /** Returns the token's user, and renews the token. */
+  /** Returns the token's user, and renews the token. Returns undefined if the token is unknown or has expired. */
   callerOf(token: string): Caller | undefined {
     const user = this.use(idOf(token))
     return user === undefined ? undefined : { user: user.name, revision: this.member.store.users.revision }
@@ -129,7 +129,8 @@ export class SessionTokens {
     // Retry the renewals that have not reached the log.
     for (const [id, until] of this.extended) {
       const session = this.member.store.users.sessions.get(id)
-      if (session === undefined || session.until >= until || until <= this.now()) this.extended.delete(id)
+      const needsNoRetry = session === undefined || session.until >= until || until <= this.now()
+      if (needsNoRetry) this.extended.delete(id)
       else this.renew(session)
     }
 

@@ -10,12 +10,14 @@ const tickMs = 100
  * The cluster level says which operations the members may put in the log (see the store's README). Some levels are
  * raised when a request needs them, and the automatic ones are raised by this timer.
  *
- * It raises the cluster to each automatic level once every member supports it. Only the leader may do so: from level 2
- * on it must record its lease renewals, and it knows the level only from its own store.
+ * It raises the cluster to each automatic level once every member supports it. Only the leader may do so. From level 2
+ * on, the leader must record lease renewals in the log, so it has to know of the raise at once. If another member
+ * proposed it, the leader would learn of it only when its own store applied it.
  */
 export class AutomaticRaise {
   private readonly member: LocalMember
   private timer: NodeJS.Timeout | undefined
+  /** Whether a raise has been proposed and has no outcome yet. */
   private isInFlight = false
 
   constructor(member: LocalMember) {

@@ -6,8 +6,9 @@ import { synodVersion } from '../../base/version.ts'
 import type { OpenedMember } from '../opened-member.ts'
 
 /**
- * What this release supports on its peer connections, and earlier ones do not. Each member publishes these names in its
- * metadata. A change to the replicated state needs a cluster level instead.
+ * Optional capabilities of the peer connections. Each member publishes the names of those that it has in its metadata
+ * (its `contact`), so that members of different releases can run side by side during an upgrade. A change to the
+ * replicated state needs a cluster level instead: see the store's README.
  */
 export const features = {
   /** The peer messages that renew a lease, or ask for its remaining time, without the log. */
@@ -22,12 +23,13 @@ const releasePrefix = 'release:'
 
 /** The list that this member publishes. Its last entry names the release, which is used only for display. */
 export function publishedFeatures(): string[] {
+  // Some cluster levels also have a feature name, which older releases look for instead of the level.
   const forEarlierReleases = levels.flatMap(({ feature }) => feature ?? [])
   const release = `${releasePrefix}${synodVersion()}`
   return [...forEarlierReleases, ...Object.values(features), levelSupport.feature, release]
 }
 
-/** The Synod version in a member's metadata. Earlier builds publish none. */
+/** The Synod version in a member's metadata, or undefined if the member has published none. */
 export function releaseIn(contact: string | undefined): string | undefined {
   const published = readContact(contact).features
   const release = published.find((feature) => feature.startsWith(releasePrefix))

@@ -17,6 +17,7 @@ test('Watch reports each change once and ends when the member stops, and List ha
 
   expect(await client.call('Health/List', {})).toMatchObject({ statuses: [{ value: { status: 'SERVING' } }] })
 
+  // A malformed request is refused: field 1 announces 5 bytes, and has none.
   const truncatedRequest = Uint8Array.of(0x0a, 5)
   expect(await client.codeOf('/grpc.health.v1.Health/Watch', truncatedRequest)).toBe(grpcCodes.internal)
 
@@ -28,6 +29,7 @@ test('Watch reports each change once and ends when the member stops, and List ha
   other.send({ service: 'other' })
   expect([await whole.next(), await other.next()]).toEqual([{ status: 'SERVING' }, { status: 'SERVICE_UNKNOWN' }])
 
+  // A cancelled stream is forgotten.
   other.cancel()
   await expect.poll(() => leader.watchers.size, { timeout: 20_000 }).toBe(1)
 

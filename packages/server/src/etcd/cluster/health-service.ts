@@ -38,6 +38,7 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
   /** Undefined until the request has arrived. */
   private service: string | undefined
   private lastSentStatus: number | undefined
+  /** False while the client is not reading. The next `poll` after `writable` then sends the current status. */
   private mayWrite = true
 
   constructor(etcd: Parts, call: Streaming) {
@@ -51,10 +52,12 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
     this.poll()
   }
 
+  /** The client has finished sending. If it sent no request, there is nothing to watch. */
   halfClosed(): void {
     if (this.service === undefined) this.call.end()
   }
 
+  /** Sends the status if it has changed. `LeaderPresence` calls this periodically. */
   poll(): void {
     const status = this.service === '' ? statusOf(this.etcd) : SERVICE_UNKNOWN
     if (status === this.lastSentStatus || !this.mayWrite) return

@@ -5,8 +5,9 @@ import type { OneNode } from '../../../test/fixtures/one-node.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 import { until } from '../../../test/fixtures/until.ts'
 
-// Goal: clients leave a member that cannot apply new entries, although it knows a leader. Method: a member whose health
-// check reports what the test decides.
+// Goal: clients leave a member that cannot apply new entries, although it knows a leader. Method: the test sets
+// `replica.problem`, the reason why entries are not applied. With the `hasleader` metadata, a client asks that its call
+// fail when the member has no leader.
 
 const problem = 'the disk does not respond'
 const noLeader = { code: grpcCodes.unavailable, message: 'etcdserver: no leader' }
@@ -20,19 +21,21 @@ async function started(): Promise<{ node: OneNode; client: EtcdClient }> {
 
 test('readiness checks fail with the cause, liveness checks pass, and all pass again when the cause is gone', async () => {
   const { node, client } = await started()
-  const pages = ['readyz', 'health', 'livez', 'health?serializable=true']
-  const statuses = async (): Promise<number[]> =>
-    Promise.all(pages.map(async (page) => (await fetch(`${node.url}/${page}`)).status))
+  const statusOf = async (page: string): Promise<number> => (await fetch(`${node.url}/${page}`)).status
+  const statuses = async (): Promise<object> => ({
+    readiness: await Promise.all(['readyz', 'health'].map(statusOf)),
+    liveness: await Promise.all(['livez', 'health?serializable=true'].map(statusOf)),
+  })
 
   node.replica.problem = problem
-  expect(await statuses()).toEqual([503, 503, 200, 200])
+  expect(await statuses()).toEqual({ readiness: [503, 503], liveness: [200, 200] })
   for (const page of ['readyz', 'health']) expect(await (await fetch(`${node.url}/${page}`)).text()).toContain(problem)
   expect(await client.call('Health/Check', {})).toEqual({ status: 'NOT_SERVING' })
   expect(await client.call('Maintenance/Status', {})).toMatchObject({ errors: [expect.stringContaining(problem)] })
   expect(await client.call('KV/Range', { key: 'aw==' }, { hasleader: 'true' })).toMatchObject({ error: noLeader })
 
   node.replica.problem = undefined
-  expect(await statuses()).toEqual([200, 200, 200, 200])
+  expect(await statuses()).toEqual({ readiness: [200, 200], liveness: [200, 200] })
   expect(await client.call('Health/Check', {})).toEqual({ status: 'SERVING' })
 })
 
@@ -44,6 +47,7 @@ test.each([
   const stream = client.stream(path, { hasleader: 'true' })
   stream.send(request)
   await stream.next()
+  // While such a stream is open, the member keeps disk syncs off its main thread, so that it notices a hanging disk.
   expect(node.etcd.leaderLoss.needResponsiveness.size).toBe(1)
 
   node.replica.problem = problem
@@ -53,6 +57,7 @@ test.each([
 
 test('a waiting lock ends without a leader if it requires one, and always if the member cannot apply entries', async () => {
   const { node, client } = await started()
+  // Lease 1 holds the lock, and leases 2 and 3 wait for it.
   for (const ID of ['1', '2', '3']) await client.call('Lease/LeaseGrant', { ID, TTL: '100' })
   await client.call('Lock/Lock', { name: 'TA==', lease: '1' })
 

@@ -9,13 +9,16 @@ const checksMax = 3
 /** A call that stays open while it waits for new entries. */
 export interface WaitingCall {
   readonly isOver: boolean
-  /** Whether the client sent `hasleader`. Other calls outlast an election, and end only if this member is at fault. */
+  /**
+   * Whether the client sent the `hasleader` metadata, which asks that the call end when there is no leader. Other calls
+   * keep waiting without a leader, and end only if this member cannot apply entries.
+   */
   readonly requiresLeader: boolean
   /** Ends the call with "no leader", so that the client tries another member. */
   abort(reason: string | undefined): void
 }
 
-/** A stream whose client has sent `hasleader`. */
+/** Presents a stream whose client has sent `hasleader` as a `WaitingCall`. */
 export function waitingStream(call: Streaming, handler: StreamHandler): WaitingCall {
   return {
     get isOver() {
@@ -34,7 +37,10 @@ export function waitingStream(call: Streaming, handler: StreamHandler): WaitingC
  * while. Their clients can then move to another member. The timer runs only while there are such calls.
  */
 export class LeaderLoss {
-  /** While this set is not empty, the member syncs off the main thread, so that the checks run even if its disk hangs. */
+  /**
+   * A set that is shared with the member's storage. While it is not empty, the disk is synced off the main thread. This
+   * object adds itself while it has calls, so that its checks run even if the disk hangs.
+   */
   readonly needResponsiveness: Set<object>
   private readonly leader: LeaderPresence
   private readonly intervalMs: number
@@ -55,6 +61,7 @@ export class LeaderLoss {
   }
 
   private check(): void {
+    // `problem` says why this member cannot apply entries. It is undefined if only the leader is missing.
     const { isServing, problem } = this.leader
     this.failedChecks = isServing ? 0 : this.failedChecks + 1
 

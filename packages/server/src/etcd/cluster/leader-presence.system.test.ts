@@ -3,8 +3,9 @@ import { Unknown } from 'synod/internal/core'
 import { EtcdClient } from '../../../test/fixtures/etcd-client.ts'
 import { OneNode } from '../../../test/fixtures/one-node.ts'
 
-// Goal: a PBFT replica that requested the next view alone serves its clients as long as the others serve it. Method:
-// one member without a leader, whose writes commit or fail as the test decides.
+// Goal: a PBFT replica that alone has asked for a new primary knows no leader, but serves its clients as long as the
+// others commit its writes. It finds that out with probes, which are empty writes, one per tick. Method: one member
+// without a leader, whose writes commit or fail as the test decides.
 
 let node: OneNode
 let client: EtcdClient
@@ -33,6 +34,7 @@ const alone = { errors: [noLeader], refused: true, ready: false }
 
 test('a member has a leader while its probes commit, and none once they fail', async () => {
   expect(node.etcd.leader.isPresent).toBe(false)
+  // More ticks than a single probe counts for.
   for (let i = 0; i < 5; i++) expect(await afterTick()).toEqual(served)
 
   node.replica.failure = new Unknown('no answer in time', { code: 'timeout' })
@@ -55,6 +57,7 @@ test('a member reports that it is being repaired, and has a leader as soon as th
   Object.assign(node.replica, { leader: node.replica.self, repairing: true })
   expect(await afterTick()).toMatchObject({ errors: [expect.stringContaining('being repaired')], ready: false })
 
+  // The probe that was sent during the repair still counts.
   Object.assign(node.replica, { leader: undefined, repairing: false })
   expect(node.etcd.leader.isPresent).toBe(true)
 })

@@ -3,7 +3,7 @@ import { startInterval } from 'synod/internal/runtime'
 import type { LocalMember } from '../local-member.ts'
 import { cannotApplyError } from '../../proto/status-errors.ts'
 
-/** How many ticks a committed probe stays valid. */
+/** After a probe has committed, the member counts as having a leader for this many ticks. */
 const ticksTrusted = 3
 
 /** A call that reports changes of `isServing` to its client. */
@@ -17,9 +17,10 @@ export interface PresenceWatcher {
  * Tracks whether this member has a leader and applies its entries, for health checks and for clients that require a
  * leader.
  *
- * A PBFT replica that has requested the next view has no primary until f others join it, which may never happen.
- * Meanwhile the others still order its requests, and it learns their decisions. So it sends probes, and counts as
- * having a leader while they commit. If it was the primary, the probe makes the others join the view change.
+ * With Raft and Paxos, that follows from the replica's status. PBFT needs more. A replica that has asked to replace the
+ * primary (a view change) names no leader until f other replicas ask too, which may never happen. Meanwhile the others
+ * still order its requests, and it learns their decisions. So it proposes empty operations, called probes, and counts
+ * as having a leader while they commit. If it was the primary itself, a probe makes the others join the view change.
  */
 export class LeaderPresence {
   readonly watchers: Set<PresenceWatcher> = new Set()
@@ -63,12 +64,12 @@ export class LeaderPresence {
     for (const watcher of this.watchers) watcher.stop()
   }
 
-  /** Sends a probe if this PBFT replica has no primary. */
+  /** Sends a probe if this PBFT replica has no primary, or is repairing its data. */
   tick(): void {
     this.ticksSinceProbe++
 
     const { leader, repairing } = this.member.replica.status
-    // A repair ends with a request for the next view.
+    // A replica asks for a view change at the end of its repair, and so will need a recent probe then.
     if (leader !== undefined && !repairing) return
     this.probe.send(() => {
       this.ticksSinceProbe = 0

@@ -42,6 +42,10 @@ const signerHeader = 'synod-signer'
 const noKey = 'members of this cluster sign their messages: add one with `synod member add … --signers-file …`'
 const urlsMax = 8
 const urlLengthMax = 256
+/** As in etcd, the header of a response about members has no revision. */
+const noRevision = 0
+/** How long MoveLeader waits for the new leader, in election timeouts. */
+const transferTimeoutInElections = 3
 
 /**
  * Returns the committed membership for a linearizable request, and otherwise the newest one in the local log. A
@@ -53,7 +57,10 @@ export function list(etcd: Parts, call: Unary, message: Uint8Array): void {
   else respond(etcd, call, etcd.member.replica.status.membership)
 }
 
-/** The member gets a new ID, so that no earlier vote or acknowledgement can count as its own. */
+/**
+ * Adds a member under a new ID, so that no earlier vote or acknowledgement can count as its own. A new voter is a
+ * learner until it has caught up. With `--strict-add`, the response waits until it votes.
+ */
 export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('MemberAddRequest', message)
   const peerUrls = readUrls(request.peerUrls)
@@ -67,7 +74,7 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
   reconfigure(etcd, call, { type, id, contact }, (membership) => {
     const added = { id: BigInt(`0x${id}`), name: '', peerUrls, clientUrls: [], isLearner: request.isLearner }
     const answer = (members: readonly Member[]): void =>
-      call.respond(etcd.responses.encode('MemberAddResponse', { member: added, members }, 0))
+      call.respond(etcd.responses.encode('MemberAddResponse', { member: added, members }, noRevision))
 
     const strict = etcd.config.strictAdd && call.metadata(answerWhenHeader) !== 'decided'
     if (strict && type === 'addVoter') waitUntilVoter(etcd, call, id, () => answer(etcd.member.members()))
@@ -76,8 +83,8 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 /**
- * Chooses the new member's ID and metadata, or refuses the call. If members sign messages, the ID is derived from the
- * key, so that all members consent to the same ID.
+ * Chooses the new member's ID and metadata, or refuses the call and returns undefined. If members sign messages, the ID
+ * is derived from the key, so that all members consent to the same ID.
  */
 function identifyNewMember(
   etcd: Parts,
@@ -147,9 +154,9 @@ function reconfigure(
   })
 }
 
-/** All methods except MemberAdd have these response fields. As in etcd, the header has no revision. */
+/** Responds with the members. The responses of all methods except MemberAdd have the same fields as MemberList's. */
 function respond(etcd: Parts, call: Unary, membership?: Membership): void {
-  call.respond(etcd.responses.encode('MemberListResponse', { members: etcd.member.members(membership) }, 0))
+  call.respond(etcd.responses.encode('MemberListResponse', { members: etcd.member.members(membership) }, noRevision))
 }
 
 /** Responds when the target has become the leader. As in etcd, only the leader accepts this call. */
@@ -164,10 +171,10 @@ export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void 
   if (target !== identity.self && !replica.transfer(target))
     return refuse(call, badTransferee, explainFailedTransfer(etcd, target))
 
-  const deadline = performance.now() + 3 * etcd.config.electionTimeout
+  const deadline = performance.now() + transferTimeoutInElections * etcd.config.electionTimeout
   const poll = (): void => {
     if (call.cancelled) return
-    // etcd's response has no header either.
+    // The response is empty, without even a header, as in etcd.
     if (replica.status.leader === target) return call.respond(noBytes)
     // The target may still take over: the request cannot be withdrawn.
     if (performance.now() > deadline) return call.fail(slowTransfer.code, slowTransfer.message)
@@ -177,7 +184,10 @@ export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void 
   poll()
 }
 
-/** The same code also reports a duplicate ID. kubeadm treats a taken URL as success when it retries an add. */
+/**
+ * Tells a duplicate URL from a duplicate ID, which has the same code `exists`. kubeadm needs the difference: it treats
+ * a taken URL as success when it retries an add.
+ */
 function isUrlTaken(failure: Failure): boolean {
   return (
     failure instanceof Rejected && failure.detail.code === 'exists' && failure.message.includes('is the address of')

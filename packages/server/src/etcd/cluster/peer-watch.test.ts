@@ -2,7 +2,11 @@ import { expect, test } from 'vitest'
 import { simpleMembership } from 'synod/internal/core'
 import { PeerWatch } from './peer-watch.ts'
 
-// Goal: a peer's φ is low while it sends, at any rate, and high when it is silent. Method: a fake clock.
+// Goal: a peer's suspicion level φ is low while it sends, at any rate, and high when it is silent. Method: a fake
+// clock.
+
+/** A common threshold: above this φ, a peer is taken to have failed. */
+const suspected = 8
 
 const membership = simpleMembership(['a', 'b', 'c'])
 const leading = { leading: true, leader: 'a', membership }
@@ -39,7 +43,7 @@ test('φ grows for a silent peer, and for one that was never heard', () => {
   expect(phi('c')).toBeGreaterThan(100)
 
   advance(200)
-  expect(phi('b')).toBeGreaterThan(8)
+  expect(phi('b')).toBeGreaterThan(suspected)
 })
 
 test('a peer that sends often under load is not suspected when the load stops', () => {
@@ -50,7 +54,7 @@ test('a peer that sends often under load is not suspected when the load stops', 
   }
 
   advance(100)
-  expect(phi('b')).toBeLessThan(8)
+  expect(phi('b')).toBeLessThan(suspected)
 })
 
 test('an outage is forgotten soon', () => {
@@ -63,8 +67,9 @@ test('an outage is forgotten soon', () => {
     watch.heard('b')
   }
 
+  // If the minute of silence counted as a usual interval, 5 seconds would not be suspicious.
   advance(5000)
-  expect(phi('b')).toBeGreaterThan(8)
+  expect(phi('b')).toBeGreaterThan(suspected)
 })
 
 test('a removed member is forgotten', () => {
@@ -74,5 +79,6 @@ test('a removed member is forgotten', () => {
 
   watch.keepOnly(simpleMembership(['a', 'b']))
 
+  // An unknown peer counts as silent since the start.
   expect([watch.silence('b'), watch.silence('c')]).toEqual([0, 1000])
 })

@@ -32,14 +32,16 @@ export class PeerWatch {
 
   /** `clock` is monotonic, in milliseconds. */
   constructor(heartbeatInterval: number, clock: () => number) {
+    // The detector keeps the last `samples` intervals, and assumes a standard deviation of at least `deviationMin`.
     this.options = { expected: heartbeatInterval, samples: 100, deviationMin: heartbeatInterval / 4 }
     this.clock = clock
     this.began = clock()
   }
 
   /**
-   * Any frame shows that a peer is alive. Under load, frames arrive more often than heartbeats, and those short
-   * intervals are not recorded.
+   * Records that a frame has arrived, which shows that the peer is alive. Under load, frames arrive more often than
+   * heartbeats. Intervals of less than half a heartbeat are not recorded, so that the history still describes
+   * heartbeats.
    */
   heard(from: NodeId): void {
     const now = this.clock()
@@ -74,7 +76,7 @@ export class PeerWatch {
     return this.clock() - (this.peers.get(id)?.last ?? this.began)
   }
 
-  /** Covers only peers that send unprompted: every peer if this member leads, otherwise only the leader. */
+  /** The φ of each peer that sends heartbeats to this member: every peer if it leads, otherwise only the leader. */
   phis(
     status: Pick<EngineStatus, 'leading' | 'leader' | 'membership'>,
     self: NodeId,

@@ -19,7 +19,10 @@ export function membersLacking(
   return [...all].filter((id) => id !== identity.self && supportedBy(id) < level)
 }
 
-/** The lowest level above `current` that the leader raises by itself, if there is one. */
+/**
+ * The lowest level above `current` that the leader raises by itself, or undefined if there is none. A level's number is
+ * its index in `levels`.
+ */
 export function nextAutomaticLevel(current: number): number | undefined {
   const next = levels.findIndex(({ raise }, level) => level > current && raise === 'automatic')
   return next === -1 ? undefined : next

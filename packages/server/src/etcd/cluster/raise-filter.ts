@@ -2,15 +2,19 @@ import type { Index, Membership } from 'synod/internal/core'
 import { admitsRaise } from '../../base/level-support.ts'
 
 /**
- * Tells the store whether an entry that raises the cluster level may take effect. That depends on the levels that the
- * members support in the membership at the entry's index.
+ * The cluster level says which operations the members may put in the log. This class tells the store whether an entry
+ * that raises the level may take effect. That depends on the levels that the members support, according to the
+ * membership at the entry's index.
  *
- * It keeps the membership of each decided entry until it is applied, because the engine may discard the entry earlier.
+ * It remembers that membership until the entry is applied, because the engine may discard the entry earlier.
  */
 export class RaiseFilter {
   private readonly memberships = new Map<Index, Membership | undefined>()
 
-  /** Called before the entry at `index` is applied. The entries up to `applied` are complete. */
+  /**
+   * Records the membership at `index`, before that entry is applied. Forgets the memberships up to `applied`, the index
+   * of the last entry that the store has finished.
+   */
   decided(index: Index, membership: Membership | undefined, applied: Index): void {
     for (const earlier of this.memberships.keys()) {
       if (earlier > applied) break
@@ -20,6 +24,7 @@ export class RaiseFilter {
     this.memberships.set(index, membership)
   }
 
+  /** Whether the entry at `index` may raise the cluster to `level`. */
   admits(index: Index, level: number): boolean {
     return admitsRaise(this.memberships.get(index), level)
   }

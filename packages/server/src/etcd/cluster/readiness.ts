@@ -4,8 +4,11 @@ import type { Needs } from '../parts.ts'
 const pollMs = 50
 
 /**
- * Waits until the member has a leader, and the cluster has committed the member's client URLs. It then catches up
- * without waiting for a client, so that it can serve serializable reads if the quorum is lost first.
+ * Tells a starting member when it is ready: `ready` resolves once it has a leader, and the cluster has committed its
+ * client URLs.
+ *
+ * It then makes one linearizable read, which brings the store up to date. Otherwise the first client would have to
+ * cause that, and if the quorum were lost before, the member could not even serve serializable reads.
  */
 export class Readiness {
   private readonly etcd: Needs<'member' | 'leader'>

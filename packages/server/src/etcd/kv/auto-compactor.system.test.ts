@@ -7,7 +7,8 @@ import { createEtcdParts } from '../parts.ts'
 import type { EtcdParts } from '../parts.ts'
 
 // Goal: a member compacts as its settings say, at the same times as etcd. Method: one member that writes a key every
-// minute, by a clock that the test moves.
+// minute, by a clock that the test moves. An empty store has revision 1, so the revision at minute N is N + 1. A
+// compacted revision of 0 means that nothing was compacted.
 
 const minute = 60_000
 
@@ -17,7 +18,7 @@ class WritingMember {
   minutes = 0
 
   /** `initialRevisions` is the number of revisions at the start. */
-  constructor(options: Partial<StartOptions>, initialRevisions = 0) {
+  constructor(options: Partial<StartOptions>, { initialRevisions = 0 } = {}) {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
     const config = configFor('m1', options)
     const identity = initialMemberIdentity(config)
@@ -35,7 +36,7 @@ class WritingMember {
   }
 
   private write(): void {
-    this.etcd.member.store.apply(putOf(Uint8Array.of(107), Uint8Array.of()))
+    this.etcd.member.store.apply(putOf(Buffer.from('k'), Uint8Array.of()))
   }
 
   /** Advances the clock to this minute, with one new revision per minute. Returns the compacted revision. */
@@ -57,6 +58,7 @@ test('nothing is compacted by default', async () => {
 test('a period of up to an hour is retained, and compacted when it ends', async () => {
   const member = new WritingMember({ autoCompactionRetention: '10m' })
 
+  // At minute 10, the revision of ten minutes before is 1, and there is nothing to compact. At minute 20, it is 11.
   expect(await member.compactedAtMinute(11)).toBe(0)
   expect(await member.compactedAtMinute(20)).toBe(11)
   expect(await member.compactedAtMinute(29)).toBe(11)
@@ -74,7 +76,7 @@ test('with a longer period, compaction runs hourly; a number without a unit mean
 })
 
 test('a member that starts with data keeps all of it for one period, because its age is unknown', async () => {
-  const member = new WritingMember({ autoCompactionRetention: '3h' }, 50)
+  const member = new WritingMember({ autoCompactionRetention: '3h' }, { initialRevisions: 50 })
 
   expect(await member.compactedAtMinute(179)).toBe(0)
   expect(await member.compactedAtMinute(180)).toBe(51)
@@ -105,6 +107,7 @@ test('a concurrent, later compaction by a client is not a failure', async () => 
   member.etcd.compactor.stop()
   member.etcd.compactor.start({ ...silent, warn: (text) => void complaints.push(text) })
 
+  // The client's compaction to 15 is applied just before the member's own, which goes only to 11.
   await member.compactedAtMinute(19)
   const ignored = { applied: () => {}, readable: () => {}, failed: () => {} }
   member.etcd.member.submit({ type: 'compact', revision: 15, physical: false }, ignored)

@@ -29,6 +29,7 @@ export class AutoCompactor {
   /** The newest revision at each check in the last period, oldest first. */
   private readonly revisions: number[] = []
   private checksSinceCompaction = 0
+  /** Whether a compaction has been proposed and has no outcome yet. */
   private proposing = false
 
   constructor(member: LocalMember, retention: AutoCompaction | undefined) {
@@ -55,6 +56,7 @@ export class AutoCompactor {
     clearInterval(this.timer)
   }
 
+  /** Runs one check. */
   tick(): void {
     this.checksSinceCompaction++
 
@@ -71,6 +73,7 @@ export class AutoCompactor {
     if (retention?.mode === 'revision') return this.member.store.revision - retention.revisions
 
     const isTooEarly = this.checksSinceCompaction < checksPerRound || revisions.length < checksPerPeriod
+    // With a full list, the oldest recorded revision is one period old.
     return isTooEarly ? undefined : revisions[0]
   }
 
@@ -91,7 +94,7 @@ export class AutoCompactor {
     }
 
     const context: StoreContext = {
-      // A client may have compacted further meanwhile.
+      // An error is no failure if a client has meanwhile compacted at least as far.
       applied: (result: OperationResult) =>
         done(result.type === 'error' && this.member.store.compacted < revision ? result.message : undefined),
       readable: done,

@@ -7,8 +7,8 @@ import type { Needs } from '../parts.ts'
 // hold the revision log, so that a compaction does not free the revisions that they are reading.
 
 /**
- * Calls `step` now, and then once per tick until it returns false. Until then, the store keeps the revisions that are
- * readable now.
+ * Calls `step` now, and then once per tick. `step` returns true if there is more to do, and false when it has finished.
+ * Until then, the store keeps the revisions that are readable now.
  */
 export function runHeldSteps({ member, responses }: Needs<'member' | 'responses'>, step: () => boolean): void {
   if (!step()) return
@@ -22,7 +22,11 @@ export function runHeldSteps({ member, responses }: Needs<'member' | 'responses'
   })
 }
 
-/** Runs steps that end the call, until they are done or the call is canceled. Fails it if the response is too long. */
+/**
+ * Advances `steps`, a generator that builds and sends the response, until it finishes or the call is canceled. Fails
+ * the call if the response is too long. `kind` decides whether that failure says that the request may have been
+ * applied.
+ */
 export function answerInSteps(
   etcd: Needs<'member' | 'responses'>,
   call: Unary,
@@ -30,6 +34,7 @@ export function answerInSteps(
   kind: 'read' | 'write' = 'read',
 ): void {
   runHeldSteps(etcd, () => {
+    // Stays false if the step throws.
     let hasMore = false
     const runStep = (): void => {
       hasMore = !call.cancelled && steps.next().done !== true

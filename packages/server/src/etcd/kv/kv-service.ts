@@ -141,8 +141,8 @@ function answerTxn(etcd: Parts, call: Unary, request: TxnRequest): void {
 }
 
 /**
- * Reserves memory for a response. Returns false if the response has to wait until clients have read earlier ones;
- * `retry` is called then. A read that is evaluated later is still linearizable.
+ * Reserves memory for a response, and returns true if it may be built now. Returns false if it has to wait until
+ * clients have read earlier responses; `retry` is called then. A read that is evaluated later is still linearizable.
  */
 function reserve(etcd: Parts, call: Unary, bytes: number, retry: () => void): boolean {
   const granted = (): void => {
@@ -152,7 +152,10 @@ function reserve(etcd: Parts, call: Unary, bytes: number, retry: () => void): bo
   return call.reserve?.(Math.min(bytes, etcd.responses.out.bytesMax), granted) ?? true
 }
 
-/** A write waits before it is proposed, because its response cannot be postponed once it is applied. */
+/**
+ * Reserves memory for a write's response, and returns true if the write may be proposed now. Otherwise `handler` is
+ * called again later. A write has to wait before it is proposed, because its response cannot be postponed afterwards.
+ */
 function reserveForWrite(
   etcd: Parts,
   call: Unary,
@@ -193,6 +196,7 @@ export class ReadingWrite extends WriteCall implements LateReader {
     this.etcd = etcd
   }
 
+  /** The store hands the pairs that it has left unread to this object's `readLater`. */
   get reader(): LateReader {
     return this
   }

@@ -8,7 +8,7 @@ export interface LargeDeletion {
   readonly call: Unary
   /** The encoded request. */
   readonly request: Uint8Array
-  /** Selects the branch of a transaction that ran. */
+  /** For a transaction, whether its success branch ran. True for all other requests. */
   readonly succeeded: boolean
   readonly deleted: number
   readonly revision: number
@@ -16,6 +16,7 @@ export interface LargeDeletion {
 
 /** Reports each request to this member that deletes many keys, even if its client has stopped waiting. */
 export class LargeDeletions {
+  /** Receives the reports. Without one, they are dropped. */
   listener: ((deletion: LargeDeletion) => void) | undefined = undefined
 
   /** Returns a function to call with the request's result, or undefined if the request cannot delete many keys. */
@@ -44,6 +45,7 @@ export class LargeDeletions {
   }
 }
 
+/** An upper bound on the keys that a request deletes. A range may hold any number. */
 function deletedAtMost(operation: RequestOp | undefined): number {
   if (operation?.type === 'deleteRange') return operation.rangeEnd.length > 0 ? Infinity : 1
   if (operation?.type !== 'txn') return 0

@@ -29,12 +29,17 @@ export class LongResponse implements LateReader {
   private readonly etcd: Parts
   private readonly call: Unary
   private readonly reserve: (bytes: number) => boolean
+  /** The pairs that the store has left to be read later, by the result that they belong to. */
   private readonly unread = new Map<ResponseOp, UnreadPairs>()
   private readonly pace = new Pace()
   private readonly parts: ResponseParts
+  /** After a write, a failure must tell the client that the request may have been applied. */
   private kind: 'read' | 'write' = 'read'
 
-  /** `reserve` is called before pairs are encoded. If it returns false, the response is dropped. */
+  /**
+   * `reserve` claims memory before pairs are encoded. If it returns false, this response is dropped, and the caller
+   * handles the request again when there is memory.
+   */
   constructor(etcd: Parts, call: Unary, reserve: (bytes: number) => boolean = () => true) {
     this.etcd = etcd
     this.call = call
@@ -71,7 +76,10 @@ export class LongResponse implements LateReader {
     if (isComplete) parts.respond(call)
   }
 
-  /** Adds all fields of a result except its header. Like the methods below, returns false to drop the response. */
+  /**
+   * Adds all fields of a result except its header. Returns true if they were added, and false if the response must be
+   * dropped, because the call has failed or has to wait for memory.
+   */
   private *addFields(result: ResponseOp): Steps<boolean> {
     const { parts } = this
     if (result.type === 'txn') return yield* this.addTxn(result)
@@ -82,6 +90,7 @@ export class LongResponse implements LateReader {
 
     const unread = this.unread.get(result)
     const field = pairFields[result.type]
+    // `totals` has a range's `count` and `more`. If pairs were left unread, these are known only after reading them.
     let totals: ResponseOp | Pick<RangeResult, 'count' | 'more'> | undefined = result
     if (unread === undefined) yield* parts.addPairs(field, pairsIn(result), this.pace)
     else totals = yield* this.addUnread(field, unread)
@@ -99,6 +108,7 @@ export class LongResponse implements LateReader {
     const kvs: KeyValue[] = []
     const steps = unread.read(kvs, this.pace)
     for (;;) {
+      // Each step appends pairs to `kvs`. The last one returns the totals, or an error, which has a `type`.
       const step = steps.next()
       const totals = step.done === true ? step.value : undefined
 
@@ -109,7 +119,8 @@ export class LongResponse implements LateReader {
         return undefined
       }
 
-      // A few pairs are held back until the last is found, so that no more than their size has to be reserved.
+      // A short result is encoded only at its end, so that just its actual size has to be reserved. A long one reserves
+      // the largest size that a response may have, and is encoded as it is read.
       const isMany = unread.found > measuredPairsMax
       if (isMany || totals !== undefined) {
         const bytes = isMany ? Infinity : encodedBytes(kvs)
@@ -122,7 +133,7 @@ export class LongResponse implements LateReader {
     }
   }
 
-  /** Produces the same bytes as `writeTxnResult`. */
+  /** Produces the same bytes as `writeTxnResult`. Returns false if the response must be dropped, like `addFields`. */
   private *addTxn({ succeeded, responses }: TxnResult): Steps<boolean> {
     const { parts } = this
     parts.add((out) => out.flag(txnFields.succeeded, succeeded))

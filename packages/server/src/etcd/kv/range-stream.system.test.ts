@@ -20,7 +20,7 @@ const base64 = (value: string): string => Buffer.from(value).toString('base64')
 const all = { key: base64('k'), rangeEnd: base64('l') }
 
 /** Writes `count` keys with values of `bytes` bytes. */
-function fill({ etcd }: OneNode, count: number, bytes = 10): void {
+function fill({ etcd }: OneNode, { count, bytes = 10 }: { count: number; bytes?: number }): void {
   for (let i = 0; i < count; i++) {
     etcd.member.store.apply(putOf(Buffer.from(`k${String(i).padStart(6, '0')}`), Buffer.alloc(bytes, i)))
   }
@@ -58,7 +58,7 @@ test.each([
   { what: 'one key', options: { rangeEnd: '' } },
 ])('$what: the merged parts equal the range', async ({ options }) => {
   const node = await startedNode()
-  fill(node, 10_000)
+  fill(node, { count: 10_000 })
   const client = connected(node)
   const request = { ...all, ...options }
 
@@ -67,20 +67,21 @@ test.each([
 
   expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
 
-  const chunks = responses as Range[]
-  const last = chunks.at(-1)
+  const parts = responses as Range[]
+  const last = parts.at(-1)
   // Only the last part has the header, `more` and `count`.
-  expect(chunks.slice(0, -1).every((part) => Object.keys(part).join() === 'kvs')).toBe(true)
-  const kvs = chunks.flatMap((part) => part.kvs ?? [])
+  expect(parts.slice(0, -1).every((part) => Object.keys(part).join() === 'kvs')).toBe(true)
+  const kvs = parts.flatMap((part) => part.kvs ?? [])
   expect({ ...last, ...(kvs.length > 0 ? { kvs } : {}) }).toEqual(whole)
 })
 
 test('writes and a slow client do not affect the result, and large values produce many responses', async () => {
   const node = await startedNode()
-  fill(node, 40, 400_000)
+  fill(node, { count: 40, bytes: 400_000 })
   const client = connected(node)
 
-  const responses = await streamRange(client, all, () => fill(node, 40, 5))
+  // After each response, overwrite every key with a short value.
+  const responses = await streamRange(client, all, () => fill(node, { count: 40, bytes: 5 }))
 
   expect(responses.pop()).toMatchObject({ code: grpcCodes.ok })
   expect(responses.length).toBeGreaterThan(10)
@@ -93,7 +94,7 @@ test('writes and a slow client do not affect the result, and large values produc
 
 test('a sorted range that needs several responses is refused before any is sent', async () => {
   const node = await startedNode()
-  fill(node, 5, 400_000)
+  fill(node, { count: 5, bytes: 400_000 })
 
   expect(await streamRange(connected(node), { ...all, sortTarget: 'MOD' })).toMatchObject([
     { code: grpcCodes.unimplemented },

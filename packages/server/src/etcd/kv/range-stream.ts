@@ -48,6 +48,7 @@ export class RangeStream implements StreamHandler {
   message(message: Uint8Array): void {
     const request = readRange(new RequestReader(message.slice()))
     const { etcd, call } = this
+    // The method takes a single request, so any further one is ignored.
     if (this.request !== undefined) return
 
     const refused = checkRange(request) ?? unsupported(request)
@@ -66,6 +67,7 @@ export class RangeStream implements StreamHandler {
     const { etcd, call } = this
     const steps = readPart(etcd.member.store, request)
     runHeldSteps(etcd, () => {
+      // This step returns true to be called again, and false when the read is over.
       if (call.isOver) return false
 
       const step = steps.next()
@@ -81,6 +83,7 @@ export class RangeStream implements StreamHandler {
   private startSending(request: RangeRequest, whole: RangeResult): void {
     this.revision = whole.revision
     this.count = whole.count
+    // In a request, a `limit` of 0 means no limit, and a `revision` of 0 means the newest.
     const limit = request.limit > 0 ? request.limit : Infinity
     this.remaining = request.countOnly ? 0 : Math.min(whole.count, limit)
 
@@ -109,13 +112,15 @@ export class RangeStream implements StreamHandler {
     this.remaining -= part.length
     if (this.remaining === 0) return this.finish(part)
 
-    // The next part is found by key, so any other order has to fit into the first response.
+    // The next part begins at the key after this part's last, which works only if the range is sorted by key.
     if (request.sortTarget !== sortTargets.key) return refuse(this.call, sortUnsupported)
     const lastKey = part.at(-1)?.key ?? request.key
     const nextKey = Buffer.concat([lastKey, Buffer.of(0)])
     this.request = { ...request, key: nextKey }
 
-    if (this.send(part, 0, false)) setImmediate(() => this.step())
+    // Only the last response has `count` and `more`.
+    const isWritable = this.send(part, 0, false)
+    if (isWritable) setImmediate(() => this.step())
     else this.isCongested = true
   }
 
@@ -159,6 +164,7 @@ function* readPart(store: Store, request: RangeRequest): Steps<RangeResult | Sto
   if (steps === undefined || result.type === 'error') return result
 
   for (let step = steps.next(); ; step = steps.next()) {
+    // The last step returns the range's totals, or an error, which has a `type`.
     if (step.done === true) return 'type' in step.value ? step.value : { ...result, kvs, ...step.value }
     if (request.limit > 0 && kvs.length === request.limit) return { ...result, kvs }
     yield

@@ -16,7 +16,9 @@ const leaseField = 6
 
 /** Where a nested message begins. */
 interface Mark {
+  /** The position in the list of the part that will hold its tag and length. */
   readonly index: number
+  /** The size of the whole message so far. */
   readonly bytes: number
 }
 
@@ -36,6 +38,7 @@ export class ResponseParts {
     this.out = out
   }
 
+  /** Appends the fields that `write` encodes, as one part. */
   add(write: (out: ProtoWriter) => void): void {
     const part = this.encode(write)
     if (part.length > 0) this.list.push(part)
@@ -55,6 +58,7 @@ export class ResponseParts {
     return { index: this.list.length - 1, bytes: this.bytes }
   }
 
+  /** Ends the nested message that began at `mark`, and gives it this field number. */
   end(field: number, mark: Mark): void {
     const length = this.bytes - mark.bytes
     // The writer takes the message to have begun `length` bytes ago, and writes only its tag and length.
@@ -62,6 +66,8 @@ export class ResponseParts {
   }
 
   /**
+   * Yields whenever `pace`, which counts the work done in this tick, says that it is enough.
+   *
    * Adds pairs as a repeated field. Small ones are copied into a common part, and a large value becomes its own part.
    */
   *addPairs(field: number, kvs: readonly KeyValue[], pace: Pace): Steps<void> {
@@ -113,6 +119,7 @@ export class ResponseParts {
     return this.countBytes(this.out.finish()).slice()
   }
 
+  /** Adds the part's length to the message's size, checks the limit, and returns the part. */
   private countBytes(part: Uint8Array): Uint8Array {
     this.bytes += part.length
     if (this.bytes > this.out.bytesMax) throw new TooLong(this.bytes, this.out.bytesMax)

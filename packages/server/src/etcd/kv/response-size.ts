@@ -5,6 +5,8 @@ import type { KeyValue, RangeRequest, RequestOp, Store } from 'synod/internal/st
 
 /** The size of a response with more pairs than this is not measured before it is built. */
 export const measuredPairsMax = 1000
+/** Keys are not counted at a revision with more than this many changes after it. */
+const laterChangesMax = 16 * measuredPairsMax
 
 /** The maximum encoded size of a pair, excluding its key and value. */
 const bytesPerPair = 48
@@ -43,8 +45,8 @@ function pairsAtMost(store: Store, { key, rangeEnd, limit, revision, countOnly }
   if (countOnly) return 0
   if (rangeEnd.length === 0) return 1
 
-  // Counting at an old revision reads all changes since.
-  const isFarBack = revision > 0 && store.log.end - store.log.endOf(revision) > 16 * measuredPairsMax
+  // Counting at an old revision reads all changes since. A `revision` of 0 means the newest.
+  const isFarBack = revision > 0 && store.log.end - store.log.endOf(revision) > laterChangesMax
   if (isFarBack) return Infinity
   if (limit > 0 && limit <= measuredPairsMax) return limit
 

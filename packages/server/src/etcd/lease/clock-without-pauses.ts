@@ -1,11 +1,12 @@
 import type { Milliseconds } from 'synod/internal/core'
 
-/** A leader's lessor reads its clock twice a second, so a longer gap than this means that the process did not run. */
+/** The leader reads this clock twice a second to expire leases, so a longer gap means that the process did not run. */
 const gapMax: Milliseconds = 2000
 
 /**
- * A clock for leases that leaves out long pauses of this process, in which no holder could renew. A leader keeps its
- * term through a pause that the other members share, and would otherwise expire every lease at once afterwards.
+ * A clock for leases that leaves out long pauses of this process, in which no holder could renew. If all members are
+ * paused together, the leader is still the leader afterwards, and with an ordinary clock would expire every lease at
+ * once.
  *
  * The clock never goes back or runs fast, so no lease expires early, and none that has run out is revived.
  */

@@ -17,6 +17,7 @@ async function opened(port: number): Promise<{ client: EtcdClient; stream: EtcdS
 test('concurrent requests get their responses in order, and then the stream ends', async () => {
   const node = await startedNode()
   const { client, stream } = await opened(node.port)
+  // More requests than the 1,000 at which the server pauses the stream. Only every hundredth lease exists.
   const ids = Array.from({ length: 1500 }, (_, i) => String(i + 1))
   const isGranted = (ID: string): boolean => ID.endsWith('00')
   await Promise.all(ids.filter(isGranted).map(async (ID) => client.call('Lease/LeaseGrant', { ID, TTL: 60 })))
@@ -27,6 +28,7 @@ test('concurrent requests get their responses in order, and then the stream ends
   for (const ID of ids) {
     const { header, ...answer } = Object(await stream.next()) as Record<string, unknown>
     expect(header).toBeDefined()
+    // For an unknown lease, the TTL is 0, which this client leaves out.
     expect(answer).toEqual(isGranted(ID) ? { ID, TTL: '60' } : { ID })
   }
   expect(await stream.next()).toEqual(new Ended(grpcCodes.ok, ''))
@@ -49,6 +51,7 @@ test('a malformed message ends only its own stream', async () => {
   const node = await startedNode()
   const { client } = await opened(node.port)
 
+  // The tag of field 1, without its value.
   const truncatedRequest = Uint8Array.of(0x08)
   const answer = await client.raw('/etcdserverpb.Lease/LeaseKeepAlive', truncatedRequest)
 

@@ -19,8 +19,8 @@ const waitingMax = 1000
  *
  * Requests are handled in rounds, and those that arrive during a round share the next one. A round is one linearizable
  * read, after which the leader renews all its leases. Without that read, a deposed leader could promise time that its
- * successor does not honor. A follower that forms a quorum with the leader needs no read, because its query confirms
- * the leader.
+ * successor does not honor. A follower that forms a quorum with the leader, as in a cluster of three, skips the read
+ * and asks the leader directly: the two of them together prove that the leader is still current.
  */
 export class KeepAlive implements StreamHandler, StoreContext {
   private readonly etcd: Parts
@@ -76,6 +76,7 @@ export class KeepAlive implements StreamHandler, StoreContext {
 
   private renew(): void {
     const { member, lessor } = this.etcd
+    // `ttls` is undefined if the direct query has failed. The round then falls back to a read.
     const done = (ttls: readonly number[] | undefined): void => {
       if (this.call.isOver) return
       if (ttls === undefined) member.replica.read(this)
@@ -95,11 +96,12 @@ export class KeepAlive implements StreamHandler, StoreContext {
     if (refused !== undefined) return refuse(this.call, refused)
 
     const { etcd, round } = this
+    // `renewHere` returns the TTL, or undefined if this member cannot renew the lease by itself at once.
     const ttls = round.map((id) => etcd.lessor.renewHere(id))
     let missing = ttls.filter((seconds) => seconds === undefined).length
     if (missing === 0) return this.finishRound(ttls)
 
-    // Another member tracks the lease's time, or the lease is gone.
+    // Another member is the leader, the lease is gone, or its renewal has to be written to the log first.
     this.queryCancelers = round.flatMap((id, index) => {
       if (ttls[index] !== undefined) return []
       return askForTime(etcd, 'leaseRenew', id, (seconds) => {

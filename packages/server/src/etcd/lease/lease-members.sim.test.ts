@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { simulateMembers } from '../../../test/fixtures/simulated-cluster.ts'
 
 // Goal: every member renews leases and reports their time, not only the leader. Method: three simulated members.
+// `cluster.ask(n, method, request)` calls member n, from 1 to 3. TTLs are in seconds, and keys in base64.
 
 test('a lease can be renewed through any member', () =>
   simulateMembers(3, {}, async (cluster) => {
@@ -52,6 +53,7 @@ test("every member reports a lease's remaining time as the leader tracks it", ()
       expect(Number(answer['TTL'])).toBeGreaterThan(90)
       expect(Number(answer['TTL'])).toBeLessThanOrEqual(100)
 
+      // An unknown lease has a TTL of -1.
       expect(await cluster.ask(member, 'Lease/LeaseTimeToLive', { ID: '999' })).toMatchObject({ ID: '999', TTL: '-1' })
 
       const { leases } = await cluster.ask(member, 'Lease/LeaseLeases')

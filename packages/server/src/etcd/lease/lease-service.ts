@@ -23,6 +23,7 @@ const itemsPerStep = 2048
 
 export function grant(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('LeaseGrantRequest', message)
+  // An ID of 0 leaves the choice to the member.
   const id = request.id === 0n ? chooseLeaseId() : request.id
 
   // A shorter lease could expire during the election of the leader that would renew it.
@@ -59,6 +60,7 @@ export function timeToLive(etcd: Parts, call: Unary, message: Uint8Array): void 
   readLinearizable(etcd.member, call, () => void askForTime(etcd, 'leaseAsk', request.id, answer))
 }
 
+/** Each `yield` waits for a later tick. `keys` says whether the client has asked for the keys of the lease. */
 function* respondWithTimeToLive(
   etcd: Parts,
   call: Unary,
@@ -107,6 +109,7 @@ function beginResponse({ responses, member }: Parts): ResponseParts {
   return parts
 }
 
+/** Returns why the caller may not read the keys of all these leases, or undefined if it may. */
 function refuseList(store: Store, caller: Caller | undefined, ids: readonly bigint[]): StoreError | undefined {
   let refused = refuseCaller(store, caller)
   for (const id of ids) refused ??= refuseLeaseKeys(store, caller, id)

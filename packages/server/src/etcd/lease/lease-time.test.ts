@@ -6,8 +6,11 @@ import { askForTime } from './lease-time.ts'
 // A follower asks the leader to renew a lease, and asks again every 500 ms. The lessor's method for that is
 // `askAfterRead` if the leader supports lease queries, and otherwise `ask`. Here, a stub of it takes 900 ms to respond.
 
+const ttlSeconds = 10
+
+/** Returns a function that cancels the request, as the lessor's methods do. */
 function respondLate(_type: string, _id: bigint, respond: (seconds: number) => void): () => void {
-  const timer = setTimeout(() => respond(10), 900)
+  const timer = setTimeout(() => respond(ttlSeconds), 900)
   return () => clearTimeout(timer)
 }
 
@@ -18,6 +21,7 @@ test.each([
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
 
+  // Just enough of a follower: its leader has published these features, and lease 1 exists.
   const status = { leader: 'a', membership: { contacts: { a: writeContact({ features: published }) } } }
   const follower = {
     config: { electionTimeout: 1000 },
@@ -29,5 +33,5 @@ test.each([
   askForTime(follower as never, 'leaseRenew', 1n, (seconds) => answers.push(seconds))
   vi.runAllTimers()
 
-  expect(answers).toEqual([10])
+  expect(answers).toEqual([ttlSeconds])
 })

@@ -6,6 +6,7 @@ type Parts = Needs<'config' | 'member' | 'lessor'>
 
 /** The retry interval, since a request may be lost when the leader changes. */
 const askAgainMs = 500
+/** How long to keep asking, in election timeouts. */
 const timeoutInElections = 7
 
 /**
@@ -13,8 +14,9 @@ const timeoutInElections = 7
  * the seconds, with `lostLease` if the lease does not exist, or with undefined if no leader responded in time. Returns
  * a function that cancels the request.
  *
- * Call it only after a linearizable read. Each attempt is a peer message if possible, because the log may have a queue.
- * A response to any attempt counts: between distant members, it arrives after the next attempt has begun.
+ * Call it only after a linearizable read. An attempt is a direct message if the leader's release supports that, and
+ * otherwise goes through the log, where it may wait behind writes. A response to any attempt counts, because between
+ * distant members it arrives after the next attempt has begun.
  */
 export function askForTime(
   etcd: Parts,
@@ -26,14 +28,14 @@ export function askForTime(
   let timer: NodeJS.Timeout | undefined
   const cancelers: (() => void)[] = []
 
-  const giveUp = (): void => {
+  const stopAsking = (): void => {
     clearTimeout(timer)
     for (const cancel of cancelers) cancel()
   }
 
   const isLost = (): boolean => etcd.member.store.leases.get(id) === undefined
   const settle = (seconds: number | undefined): void => {
-    giveUp()
+    stopAsking()
     answered(isLost() ? lostLease : seconds)
   }
 
@@ -51,5 +53,5 @@ export function askForTime(
   }
 
   ask()
-  return giveUp
+  return stopAsking
 }

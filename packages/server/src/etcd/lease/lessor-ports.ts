@@ -13,6 +13,7 @@ export function lessorPorts(now: () => number = () => performance.now()): Lessor
       return () => clearInterval(timer)
     },
     later: (run) => void setImmediate(run),
+    // The ID that matches a question about a lease with the leader's response.
     newQuestion: () => randomBytes(8).readBigInt64BE(),
   }
 }

@@ -4,7 +4,10 @@ import type { StepQueue } from '../step-queue.ts'
 /** A result is reused for this many times as long as it took, so that counting takes at most 1 % of the time. */
 const restFactor = 100
 
-/** A count of many things, which runs in short steps and is shared by all who ask for it. */
+/**
+ * A long count for the load report, such as that of all stored keys. It runs in short steps, and all calls share it:
+ * each calls `refresh`, waits while `isCounting`, and then reads `latest` or `failure`.
+ */
 export class Census<Result> {
   /** The result of the last count that has finished. */
   latest: Result | undefined
@@ -13,6 +16,7 @@ export class Census<Result> {
   isCounting = false
   private readonly queue: StepQueue
   private readonly count: () => Steps<Result>
+  /** No new count begins before this time. */
   private restsUntil = 0
 
   constructor(queue: StepQueue, count: () => Steps<Result>) {
@@ -28,7 +32,9 @@ export class Census<Result> {
     const steps = this.countOrFail()
     let spent = 0
 
+    // The queue calls this step again as long as it returns true.
     this.queue.add(() => {
+      // `stop` has abandoned the count.
       if (!this.isCounting) return false
 
       const began = performance.now()

@@ -6,7 +6,7 @@ import type { Interval } from 'synod/internal/store'
 /** A prefix depends only on this many bytes of its key. */
 export const prefixBytesMax = 64
 
-/** The first path segment, and the second unless it looks like an ID: it begins with a digit or has several. */
+/** The first path segment, and the second unless it looks like an ID: it begins with a digit, or has several digits. */
 const segments = /^.[^/]*\/(?:[^/\d]+(?:\d[^/\d]*)?\/)?/s
 /** A key without a path counts up to its first digit. */
 const word = /^.\D*/s
@@ -21,6 +21,7 @@ export function prefixOfKey(key: string): string {
 
 /** The prefix of the first key, shortened until it covers the whole range. It is empty if no prefix does. */
 export function prefixOfRange({ start, end }: Interval): string {
+  // A range without an end runs to the last key.
   if (end === undefined) return ''
 
   let prefix = prefixOfKey(start)

@@ -11,7 +11,7 @@ import { keptSeconds } from './recent-load.ts'
 type Parts = Needs<'load' | 'responses'>
 
 const defaultSeconds = 10
-/** After this time, the response has the previous count of the stored keys, and the new count goes on. */
+/** How long a call waits for a new count of the stored keys. After that it reports the previous count. */
 const storedWaitMs = 2000
 
 const tooLong = {
@@ -25,6 +25,7 @@ export function loadReport(etcd: Parts, call: Unary, message: Uint8Array): void 
   if (request.seconds > keptSeconds) return refuse(call, tooLong)
 
   const steps = respond(etcd, call, request)
+  // The queue calls this step once per tick, as long as it returns true.
   etcd.responses.steps.add(() => {
     try {
       return !call.cancelled && steps.next().done !== true

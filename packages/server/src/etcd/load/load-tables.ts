@@ -17,6 +17,7 @@ type Measure = (typeof measures)[number]
 export type Amounts = Readonly<Record<Measure, number>>
 export const noAmounts: Amounts = { requests: 0, bytes: 0, microseconds: 0, watches: 0, errors: 0 }
 
+/** Describes a row of the report. Each table sets only the fields by which it groups. */
 interface Label {
   readonly client?: string
   readonly user?: string | undefined
@@ -27,6 +28,7 @@ interface Label {
 const lists = ['total', 'clients', 'users', 'methods', 'prefixes', 'sources'] as const
 type List = (typeof lists)[number]
 
+/** Longer user names are cut. */
 const userLengthMax = 128
 
 const newTable = (): TopTable<Measure, Label> => new TopTable(measures)
@@ -56,7 +58,7 @@ export class LoadTables {
     tables.methods.add(method, { method }, amounts)
     if (prefix !== undefined) tables.prefixes.add(prefix, { prefix }, amounts)
 
-    // The prefix's length marks where the user's name begins.
+    // A prefix and a user name may hold any character. With the prefix's length, different pairs get different IDs.
     const id = `${client} ${method} ${prefix?.length} ${prefix}${user ?? ''}`
     tables.sources.add(id, { client, user, method, prefix }, amounts)
   }

@@ -26,6 +26,8 @@ test.each([
   expect(prefixOfKey(key)).toBe(prefix)
 })
 
+// Each row has a range's key, its end, and the prefix under which it is reported. An empty end selects one key, and
+// '\0' all keys from there on. An empty prefix means that none covers the range.
 test.each([
   ['app/a/x', '', 'app/a/'],
   ['app/a/', 'app/a0', 'app/a/'],
@@ -72,6 +74,7 @@ test('a report covers the period that it states, and old load is forgotten', () 
     load.add(source, { ...noAmounts, requests: 1 }, 1000 * second)
   }
 
+  // Load is kept in slices of 5 seconds, so a report begins at the start of a slice. At most a minute is kept.
   expect(last(10, 302_000)).toEqual([12_000, ['[::1] 12']])
   expect(last(60, 302_000)).toEqual([62_000, ['[::1] 62']])
   expect(load.last(1000, 302_000).slices).toHaveLength(13)
@@ -86,6 +89,8 @@ test('stored keys are counted once each, in steps, without old values and delete
   put('b/x', 97)
   store.apply({ type: 'deleteRange', key: keyBytes('c/x'), rangeEnd: keyBytes(''), prevKv: false })
 
+  // A step counts 1,024 keys, so the fifth is the last. The bytes include the keys: 7 + 3 each under a/, 3 + 97 under
+  // b/.
   const steps = countStored({ store })
   for (let i = 0; i < 4; i++) expect(steps.next().done).toBe(false)
 
@@ -123,6 +128,7 @@ test('a count is shared, and is repeated only after a hundred times its duration
   expect(await askAt(1009)).toBe(1)
   expect(await askAt(1010)).toBe(2)
 
+  // After `stop`, no count begins, however much later.
   census.stop()
   expect(await askAt(1e9)).toBe(2)
 })

@@ -61,11 +61,13 @@ export function* countStored(member: Pick<LocalMember, 'store'>): Steps<Stored> 
   for (;;) {
     const { tree, table, log } = member.store
     let visited = 0
+    // The scan has no end key, and goes on while the callback returns true. `key` is the key's number in `table`.
     tree.scanExisting(from, undefined, (key) => {
       from = table.text(key)
       visited++
       if (visited > keysPerStep) return false
 
+      // Where the key's current value is in the revision log.
       const place = table.current(key)
       const bytes = from.length + log.pageOf(place).valueLength(place)
       sums.add(prefixOfKey(from), undefined, { keys: 1, bytes })

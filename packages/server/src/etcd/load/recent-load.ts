@@ -9,7 +9,10 @@ interface Slice {
   readonly tables: LoadTables
 }
 
-/** The load of the last minute, in slices of a few seconds. Times are monotonic, in milliseconds. */
+/**
+ * The requests of the last minute, for the load report. They are summed in slices of a few seconds, so that old ones
+ * can be dropped together. Times are monotonic, in milliseconds.
+ */
 export class RecentLoad {
   private readonly began: number
   private slices: readonly Slice[] = []

@@ -4,8 +4,9 @@ const keptRows = 32
 const reportedRows = 20
 
 /**
- * Sums amounts by name in bounded memory. When the table is full, it keeps the heaviest rows by each measure and
- * forgets the others. So a sum can be too low, but never too high.
+ * A table of the load report, which sums amounts by ID in bounded memory. A measure is a column, such as requests or
+ * bytes. When the table is full, it keeps the rows with the largest sums in each measure, and forgets the others. So a
+ * sum can be too low, but never too high.
  */
 export class TopTable<Measure extends string, Label> {
   private readonly measures: readonly Measure[]

@@ -41,7 +41,10 @@ export class DelegatedCall {
     this.unknownCodeCall = { fail: (_, message, trailers) => call.fail(Code.unknown, message, trailers) }
   }
 
-  /** Proposes a request, and calls `applied` with its result. On an error, fails the call and calls `failed`. */
+  /**
+   * Proposes a request, and calls `applied` with its result. Any error fails the call. `failed` is also called, unless
+   * the request was refused before it was proposed.
+   */
   submit(
     request: TxnRequest | DeleteRangeRequest | LeaseGrantOperation,
     applied: (result: Applied) => void,
@@ -92,7 +95,7 @@ export class DelegatedCall {
     this.submit({ type: 'leaseGrant', id, ttlSeconds: ownLeaseTtl }, () => then(id))
   }
 
-  /** Refuses the call if the caller may not read these keys. */
+  /** Returns true if the caller may read these keys. Otherwise refuses the call and returns false. */
   mayRead(keys: Parameters<typeof refuseReading>[2]): boolean {
     const refused = this.etcd.access.refusal(this.call, (store, caller) => refuseReading(store, caller, keys))
     if (refused !== undefined) this.refuse(refused)

@@ -31,6 +31,7 @@ export class ElectionObserver implements StreamHandler, WatchReader {
 
   message(message: Uint8Array): void {
     const name = decode('v3electionpb.LeaderRequest', message).name.slice()
+    // The method takes a single request, so any further one is ignored.
     if (this.name !== undefined) return
     this.name = name
 
@@ -53,9 +54,9 @@ export class ElectionObserver implements StreamHandler, WatchReader {
     if (call.isOver || name === undefined || !this.checkPermission()) return
 
     const leader = firstUnder(etcd.member.store, name)
-    if (leader === undefined) return this.follow(keysOf(name), false)
+    if (leader === undefined) return this.follow(keysOf(name), { deletions: false })
 
-    this.follow({ key: leader.key, rangeEnd: noBytes }, true)
+    this.follow({ key: leader.key, rangeEnd: noBytes }, { deletions: true })
     this.sendLeader(leader, etcd.member.store.revision)
   }
 
@@ -79,12 +80,12 @@ export class ElectionObserver implements StreamHandler, WatchReader {
   /** Watches the keys for puts, and for deletions if asked. If `from` is 0, the watch starts with the next change. */
   private follow(
     keys: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
-    deletions: boolean,
-    from = 0,
+    { deletions, from = 0 }: { readonly deletions: boolean; readonly from?: number },
   ): void {
     this.watch = this.etcd.watches.watches.add({ ...keys, from, puts: true, deletions }, this)
   }
 
+  /** Called by the store with the events of the current watch. */
   take(events: readonly WatchEvent[]): void {
     // Only the watch on a leader's key includes deletions.
     const isWatchingLeader = this.watch?.deletions === true
@@ -95,10 +96,13 @@ export class ElectionObserver implements StreamHandler, WatchReader {
 
       // The first key in an empty election is the leader's, so watch only that from now on.
       const key = kv.key.slice()
-      return this.unwatchThen(() => this.follow({ key, rangeEnd: noBytes }, true, kv.modRevision + 1))
+      return this.unwatchThen(() =>
+        this.follow({ key, rangeEnd: noBytes }, { deletions: true, from: kv.modRevision + 1 }),
+      )
     }
   }
 
+  /** Called by the store if a compaction has removed events that the watch had not received. */
   compacted(): void {
     this.unwatchThen(() => this.findLeader())
   }

@@ -38,6 +38,7 @@ export function campaign(etcd: LockParts, unary: Unary, message: Uint8Array): vo
   })
 }
 
+/** Changes the leader's value without a new election. Fails if the client is no longer the leader. */
 export function proclaim(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const { leader, value } = decode('v3electionpb.ProclaimRequest', message.slice())
   const call = new DelegatedCall(etcd, unary)
@@ -62,6 +63,7 @@ function replaceValue(
   })
 }
 
+/** Deletes the leader's key, so that the next candidate leads. Succeeds also if the client is no longer the leader. */
 export function resign(etcd: LockParts, unary: Unary, message: Uint8Array): void {
   const { leader } = decode('v3electionpb.ResignRequest', message)
   const call = new DelegatedCall(etcd, unary)

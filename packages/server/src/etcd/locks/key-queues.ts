@@ -13,8 +13,10 @@ interface Place {
 export class KeyQueues {
   /** The newest call for each key. It inherits the key from any older call. */
   private readonly newest = new Map<string, Place>()
+  /** The scans that wait for their tick, each with the number of keys that it will read. */
   private readonly scans: { readonly keys: number; readonly run: () => void }[] = []
 
+  /** Makes this call responsible for its key, in place of any older call. */
   claim(place: Place): void {
     this.newest.set(textOf(place.key), place)
   }

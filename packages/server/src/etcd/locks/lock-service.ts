@@ -7,8 +7,9 @@ import { deletionOf, QueuePlace } from './queue-place.ts'
 
 const sessionExpired = { code: Code.unknown, message: 'mutex: session is expired' }
 
-// The handlers of v3lockpb.Lock. The lock belongs to the oldest key under its name. The key's create revision is a
-// fencing token: if holders make every write conditional on it, no write by an earlier holder takes effect.
+// The handlers of v3lockpb.Lock. Each client that wants a lock puts a key under the lock's name, attached to its lease,
+// and the oldest key holds the lock. That key's create revision is a fencing token: if holders make every write
+// conditional on it, no write by an earlier holder takes effect.
 
 /** Adds a key to the lock's queue, and responds when that key is the first. */
 export function lock(etcd: LockParts, unary: Unary, message: Uint8Array): void {
@@ -18,6 +19,7 @@ export function lock(etcd: LockParts, unary: Unary, message: Uint8Array): void {
 
   call.withLease(request.lease, (lease) => {
     const place = new QueuePlace(call, name, lease)
+    // The key has an empty value. If its lease expires before it is first, the call fails with `sessionExpired`.
     place.enter(noBytes, () => {
       place.whenFirst(sessionExpired, () => {
         call.respond(etcd.member.store.revision, writer('v3lockpb.LockResponse', { key: place.key }))

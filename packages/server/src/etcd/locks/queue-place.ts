@@ -99,6 +99,7 @@ export class QueuePlace implements WaitingCall {
   /** The key's create revision, or 0 until it is known. */
   createdAt = 0
   private deletionWatches: readonly KeyDeletion[] = []
+  /** Whether the call has stopped waiting, for whatever reason. */
   isOver = false
   /** The user is recorded at the start, because the token may expire while the client waits. */
   private readonly caller: Caller | undefined
@@ -144,6 +145,7 @@ export class QueuePlace implements WaitingCall {
   /** Calls `then` when the key is first in the queue. If the key is deleted before that, the call fails with `lost`. */
   whenFirst(lost: Status, then: () => void): void {
     const length = this.queueLength()
+    // Finding the predecessor scans the whole queue, so only a short queue is scanned at once.
     const isShort = length <= shortQueueKeys
     if (isShort && this.predecessor() === undefined) return this.grant(lost, then)
 
@@ -199,7 +201,10 @@ export class QueuePlace implements WaitingCall {
     then()
   }
 
-  /** Called when the key is first, but the client will not be told. */
+  /**
+   * Called when the key is first, but the client will not be told. If the member created the lease, the client cannot
+   * know the key, so it is deleted. With the client's lease it stays, because the client may have retried elsewhere.
+   */
   private giveUpFirst(): void {
     if (this.call.hasOwnLease) this.withdraw()
     else this.end()

@@ -17,7 +17,7 @@ import { HashComparison, isSame, type HashResult } from './hash-comparison.ts'
 const tickMs = 200
 /** The time between checks while this member waits for one to pass. */
 const retryMs = 10_000
-/** Followers wait longer, so that they start a check only if the leader does not. */
+/** A follower waits this many times the interval, so that it starts a check only if the leader does not. */
 const followerDelay = 1.5
 const advice = 'see docs/operate/troubleshooting.md#members-have-different-data'
 
@@ -53,9 +53,9 @@ export class CorruptionCheck implements StoreObserver {
   private isRequesting = false
   /** Whether to start a check without waiting for the interval. */
   private wantsCheck = false
-  /** Whether the comparison is newer than this process. Until then, it may be an old one that is being replayed. */
+  /** Whether this process has had a request for a check applied. Until then, a check may be replayed from the log. */
   private isRecent = false
-  /** Set while this member must not serve clients. */
+  /** Set after a failed check, while this member must not serve clients. Calling it lets `start` resolve. */
   private allowServing: (() => void) | undefined
 
   constructor(member: LocalMember, config: Pick<ServerConfig, 'corruptionChecks' | 'directory'>) {
@@ -72,6 +72,7 @@ export class CorruptionCheck implements StoreObserver {
     this.hashedAt = performance.now()
 
     const hasPeers = this.voters.some((voter) => voter !== this.member.identity.self)
+    // An empty store has revision 1, and nothing to compare.
     this.wantsCheck = this.settings.atStartup && hasPeers && this.member.store.revision > 1
 
     if (!existsSync(join(this.directory, markerFile))) return

@@ -7,7 +7,7 @@ export interface HashResult {
   readonly hash: number
 }
 
-/** Every member hashes at the same time, so a step is short: it delays the requests of its tick. */
+/** The bytes to hash per tick. All members hash at the same time and each step delays requests, so steps are short. */
 const stepBytes = 128 * 1024
 
 /** One corruption check: this member's hash, which it computes in steps, and those that the others have reported. */
@@ -28,6 +28,7 @@ export class HashComparison {
     this.hash = hash
 
     const step = (): void => {
+      // The sum is undefined until the last step.
       const sum = hash.step(stepBytes)
       if (sum === undefined) {
         this.nextStep = setImmediate(step)
@@ -47,7 +48,10 @@ export class HashComparison {
     this.hash.close()
   }
 
-  /** This member's own report does not count: it may be from before a restart, which has reloaded the data. */
+  /**
+   * Records a member's report. This member's own is ignored: it may be replayed from before a restart, and so describe
+   * data that has been loaded again since.
+   */
   add(member: NodeId, result: HashResult): void {
     if (member !== this.self) this.results.set(member, result)
   }

@@ -34,7 +34,8 @@ export function status(etcd: Parts, call: Unary, message: Uint8Array): void {
 function sendStatus(etcd: Parts, call: Unary): void {
   const { status: engineStatus, slowSyncTime = 0 } = etcd.member.replica
   const { leader, term, decided, membership } = engineStatus
-  // A member that broadcasts its requests hears from all peers, as a leader does.
+  // `phis` says how strongly this member suspects each peer that it hears from. A leader hears from all, and so does
+  // every member in Byzantine mode.
   const leading = engineStatus.leading || etcd.member.faultModel.isByzantine
   const phis = etcd.peers?.phis({ leading, leader, membership }, etcd.member.identity.self) ?? []
   const { sizeBytes, sizeInUseBytes } = etcd.member.store
@@ -99,6 +100,7 @@ export function alarms(etcd: Parts, call: Unary, message: Uint8Array): void {
   const isValidAction = isChange || action === GET
   if (!isValidType || !isValidAction) return refuse(call, errors.invalidAlarm)
 
+  // A `quotaBytes` of 0 marks an alarm as raised by hand, so that no member clears it by itself.
   if (isChange && alarm !== 0) return propose(etcd, call, { type: 'alarm', on, alarm, member, quotaBytes: 0 })
 
   readLinearizable(etcd.member, call, () => {
@@ -119,13 +121,15 @@ export function hashKv(etcd: Parts, call: Unary, message: Uint8Array): void {
 /** etcd hashes its database file, which differs between members. Synod returns the same hash as HashKV. */
 export function hashAll(etcd: Parts, call: Unary, message: Uint8Array): void {
   decode('HashRequest', message)
-  beginHash(etcd, call, 0, 'HashResponse')
+  const newestRevision = 0
+  beginHash(etcd, call, newestRevision, 'HashResponse')
 }
 
 function beginHash(etcd: Parts, call: Unary, revision: number, response: 'HashResponse' | 'HashKVResponse'): void {
   readLocal(etcd.member, call, () => {
     // A member that has just started may only now have learned that authentication is enabled.
     const hash = etcd.access.refusalOf(call, 'root') ?? etcd.member.store.hashKv(revision)
+    // Only an error has a `type`.
     if ('type' in hash) return refuse(call, hash)
 
     stepHash(etcd, call, hash, response)
@@ -156,6 +160,7 @@ export function downgrade(_: unknown, call: Unary, message: Uint8Array): void {
 function stepHash(etcd: Parts, call: Unary, hash: StateHash, response: 'HashResponse' | 'HashKVResponse'): void {
   if (call.cancelled) return hash.close()
 
+  // The sum is undefined until the last step.
   const sum = hash.step(hashStepBytes)
   if (sum === undefined) return void setImmediate(() => stepHash(etcd, call, hash, response))
 

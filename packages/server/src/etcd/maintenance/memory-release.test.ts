@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { MemoryRelease } from './memory-release.ts'
 
+// `MemoryRelease` forces a garbage collection once the store has shrunk by a third of its peak size, and by 32 MiB.
+
 /** Reports a series of store sizes, in MiB, and returns the indexes of those at which garbage is collected. */
 function collectionsIn(sizes: readonly number[]): number[] {
   const collectedAt: number[] = []
@@ -15,6 +17,7 @@ function collectionsIn(sizes: readonly number[]): number[] {
 }
 
 test('garbage is collected once, after the store has stopped shrinking', () => {
+  // Index 4 is the second 20: the first size after the peak that is not smaller than the one before.
   expect(collectionsIn([100, 300, 150, 20, 20, 20, 21])).toEqual([4])
 })
 

@@ -2,7 +2,7 @@ import { collectGarbage } from '../../base/garbage.ts'
 
 /** A smaller gain is not worth a collection. */
 const freedBytesMin = 32 * 2 ** 20
-/** A full collection blocks the member, for a time that grows with the heap. */
+/** No collection is forced on a larger heap, because it would block the member for too long. */
 const heapBytesMax = 128 * 2 ** 20
 
 /**
@@ -25,6 +25,7 @@ export class MemoryRelease {
     this.lastBytes = storeBytes
     this.peakBytes = Math.max(this.peakBytes, storeBytes)
 
+    // The store has shrunk by a third when the freed bytes are half of what remains.
     const freedBytes = this.peakBytes - storeBytes
     if (isShrinking || freedBytes < Math.max(freedBytesMin, storeBytes / 2)) return
 

@@ -9,6 +9,7 @@ export function afterMeasuring(etcd: Needs<'member' | 'responses'>, then: () => 
   const { compacted } = store
   const steps = store.log.measure(compacted)
 
+  // Returns true if more steps are needed. The first runs at once, and the others in later ticks.
   const step = (): boolean => {
     if (steps.next().done !== true) return true
 

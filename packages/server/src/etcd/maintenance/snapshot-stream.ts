@@ -23,6 +23,7 @@ const stallTimeoutMs = 60_000
 
 /** FAILED_PRECONDITION, because etcdctl retries a snapshot forever after UNAVAILABLE, and never shows the message. */
 const noQuorum = {
+  // gRPC's FAILED_PRECONDITION.
   code: 9,
   message:
     'synod: this member cannot reach a quorum, so its snapshot may lack acknowledged writes. ' +
@@ -53,7 +54,7 @@ export class SnapshotStream implements StreamHandler {
   private sentBytes = 0
   private hasRequest = false
   private isScheduled = false
-  /** The size of the database is known. */
+  /** Whether the first phase is over, in which the size of the database is computed. */
   private isPrepared = false
   /** The client is not reading its responses. */
   private isCongested = false
@@ -97,6 +98,7 @@ export class SnapshotStream implements StreamHandler {
   }
 
   private schedule(): void {
+    // At most one step is scheduled at a time.
     if (this.isScheduled) return
     this.isScheduled = true
     setImmediate(() => {
@@ -125,13 +127,14 @@ export class SnapshotStream implements StreamHandler {
     if (!this.isCongested) this.schedule()
   }
 
-  /** Returns no bytes at the end of the database. */
+  /** Returns the next piece of at most `pieceBytes`. An empty piece means the end of the database. */
   private takePiece(database: StoreDatabase): Uint8Array {
     const bytes = this.rest.length > 0 ? this.rest : (database.next() ?? this.rest)
     this.rest = bytes.subarray(pieceBytes)
     return bytes.subarray(0, pieceBytes)
   }
 
+  /** Sends the SHA-256 as the last blob, with no bytes remaining, and ends the call. */
   private finish(): void {
     this.close()
     this.send(this.hash.digest(), 0)

@@ -105,6 +105,7 @@ export class SpaceKeeper {
     return checkQuota(request, this.usage.bytes + copied, quotaBytes) !== undefined
   }
 
+  /** Counts the bytes that a put with `ignore_value` copies, or refuses it if this tick's allowance is used up. */
   private refuseCopies(bytes: number): Status | undefined {
     if (this.copiedBytes >= copiedBytesPerTick) return tooManyRequests
     this.copiedBytes += bytes
@@ -117,6 +118,7 @@ export class SpaceKeeper {
    */
   memoryShortage(share = 1): string | undefined {
     const { store } = this.member
+    // The store's heap use, plus an estimate for its index.
     const heapBytes = store.heapBytes + Math.floor(store.sizeBytes * indexShare)
     if (heapBytes >= share * this.limits.storeHeapBytes) {
       return (
@@ -158,7 +160,9 @@ export class SpaceKeeper {
     const shortage = this.memoryShortage()
     this.log?.warn(`NOSPACE: all members reject writes: ${shortage ?? this.quotaText()}`)
 
-    // The leader may have to decide when to clear the alarm, and does not know this member's memory limit.
+    // The alarm carries the size below which it may be cleared, because the leader may have to clear it and does not
+    // know this member's limits. After a memory shortage, that is the store's current size. It is never 0, which marks
+    // an alarm that was raised manually.
     const quotaBytes =
       shortage === undefined ? this.limits.quotaBytes : Math.max(1, Math.min(this.limits.quotaBytes, store.sizeBytes))
     this.bytesAtAlarm = shortage === undefined ? this.usage.bytes : store.sizeBytes
@@ -172,6 +176,7 @@ export class SpaceKeeper {
     if (this.nextReclaim === undefined) this.reclaim()
     this.release.check(store.sizeBytes)
 
+    // While a repair has discarded the store, its size and its alarms are out of date.
     if (this.member.isRolledBack) return
     if (this.memoryShortage() !== undefined && store.alarms.find(alarmTypes.noSpace, this.self) === undefined)
       this.raise()
@@ -180,7 +185,10 @@ export class SpaceKeeper {
     if (clearable !== undefined) this.propose(clearable, false)
   }
 
-  /** Nothing can be reclaimed while the revision log has readers. A later tick continues then. */
+  /**
+   * Does one step of measuring or freeing compacted revisions, and schedules the next. Nothing can be freed while a
+   * reader has pinned the revision log. A later `tick` continues then.
+   */
   private reclaim(): void {
     const { store } = this.member
     const hasMore = this.usage.measure() || (store.reclaim(pagesPerTick) && !store.log.pinned)
@@ -202,6 +210,7 @@ export class SpaceKeeper {
     return this.usage.bytes < this.bytesAtAlarm && this.usage.bytes <= quota * (1 - freeShare)
   }
 
+  /** Raises the alarm if `on` is true, and otherwise clears it. */
   private propose(alarm: Alarm, on: boolean): void {
     if (this.proposing) return
     this.proposing = true
@@ -215,7 +224,7 @@ export class SpaceKeeper {
   }
 }
 
-/** Compacted revisions still use memory, so the exemption is at most this, and at most the quota. */
+/** The most compacted bytes that are exempt from the quota. There is a limit because they still use memory. */
 const exemptBytesMax = 512 * 1024 * 1024
 
 /**

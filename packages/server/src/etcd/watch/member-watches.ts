@@ -23,7 +23,7 @@ interface OpenStream {
 export class MemberWatches implements StoreObserver {
   readonly watches: Watches
   readonly streams: Set<OpenStream> = new Set()
-  /** Other calls that wait for changes. */
+  /** Lock and election calls that wait for changes. Like the streams, they are ended when the member stops. */
   readonly waiting: Set<Pick<OpenStream, 'stop'> & Partial<Pick<OpenStream, 'usersChanged'>>> = new Set()
   private isScheduled = false
   private haveUsersChanged = false
@@ -39,6 +39,7 @@ export class MemberWatches implements StoreObserver {
     this.schedule()
   }
 
+  /** Called by the store after a snapshot was installed, which may have other permissions. */
   restored(): void {
     this.usersChanged()
   }

@@ -8,8 +8,8 @@ import { noBytes, ProtoWriter, TooLong, writeWatchEvent } from 'synod/internal/w
 const writer = new ProtoWriter()
 
 /**
- * Encodes the events in parts that are smaller than `most` bytes, or hold a single event. Throws `TooLong` if they
- * exceed `bytesMax` together with `earlierParts`.
+ * Encodes the events in parts that are smaller than `most` bytes, or hold a single event. `earlierParts` has what is
+ * already encoded for the same response. Throws `TooLong` if all parts together exceed `bytesMax`.
  */
 export function encodedInParts(
   events: readonly WatchEvent[],
@@ -27,7 +27,7 @@ export function encodedInParts(
   return groups.map((group) => encodedTogether(group, prevKv))
 }
 
-/** Divides the parts among responses that stay below `most` bytes. */
+/** Groups the parts into fragments of less than `most` bytes. Each fragment is sent as one message. */
 export function fragmentsOf(parts: readonly Uint8Array[], most: number): Uint8Array[][] {
   return groupBySize(parts, most, ({ length }) => length)
 }
@@ -76,8 +76,8 @@ export function encodedTogether(events: readonly WatchEvent[], prevKv: boolean):
 }
 
 /** Encodes an event only once, however many watches receive it. */
-function encodeOnce(event: WatchEvent, withPrevious: boolean): Uint8Array {
-  if (withPrevious) {
+function encodeOnce(event: WatchEvent, prevKv: boolean): Uint8Array {
+  if (prevKv) {
     event.encodedWithPrevious ??= encodeEvent(event.kv, event.previous)
     return event.encodedWithPrevious
   }

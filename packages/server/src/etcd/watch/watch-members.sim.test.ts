@@ -1,11 +1,15 @@
 import { expect, test } from 'vitest'
 import { simulateMembers } from '../../../test/fixtures/simulated-cluster.ts'
 
+// Goal: a client that moves its watch from member to member misses no event, and gets none twice. Method: three
+// simulated members, numbered from 1, and one key that is set to 0, 1, 2 and so on.
+
 const key = btoa('k')
 
 test('all members deliver the same events, and a watch resumes on another member', () =>
   simulateMembers(3, {}, async (cluster) => {
     const writes = 30
+    // An empty store has revision 1.
     let lastRevision = 1
     const received: string[] = []
 

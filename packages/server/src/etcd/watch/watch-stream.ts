@@ -19,7 +19,9 @@ const watchesMax = Math.max(100_000, Math.floor(memoryHere().heapBytes / 4096))
 /** etcd's margin over the request limit. A larger response is fragmented, if the client accepts fragments. */
 const fragmentAllowance = 512 * 1024
 
+/** The watch ID in a response that belongs to no watch: a refusal, or progress for the whole stream. */
 const noId = -1n
+/** The smallest possible key, which stands in for an empty one. */
 const firstKey = Uint8Array.of(0)
 
 /** A watch that a client asked for. The store delivers its events here, and it passes them on to its stream. */
@@ -30,6 +32,7 @@ class ClientWatch implements WatchReader {
   readonly prevKv: boolean
   readonly fragment: boolean
   private readonly stream: WatchStream
+  /** The store's side of this watch, once it is created. */
   watch: Watch | undefined = undefined
   /** Whether it has received events since the last progress tick. */
   hadEvents = false
@@ -48,6 +51,7 @@ class ClientWatch implements WatchReader {
     return this.stream.maySend()
   }
 
+  /** Sends the events up to revision `through`, after the earlier events that `pack` has encoded into `packed`. */
   take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void {
     this.hadEvents = true
     this.stream.sendEvents(this, events, through, packed)
@@ -57,6 +61,7 @@ class ClientWatch implements WatchReader {
     return this.stream.pack(this, events, packed)
   }
 
+  /** Called if the watch needs revisions that were compacted. `oldest` is the first that remains. */
   compacted(oldest: number): void {
     this.stream.cancelCompacted(this, oldest)
   }
@@ -113,7 +118,7 @@ export class WatchStream implements StreamHandler {
     }
   }
 
-  /** If this returns false, `writable` follows, and the watches read what they have missed from the history. */
+  /** Whether events may be sent now. If not, `writable` follows, and the watches then catch up from the history. */
   maySend(): boolean {
     this.isCongested ||= this.call.maySend?.() === false
     return !this.isCongested
@@ -180,7 +185,10 @@ export class WatchStream implements StreamHandler {
     this.answer({ watchId: clientWatch.id, created: true })
   }
 
-  /** Returns the caller if it may watch these keys, and otherwise the error. */
+  /**
+   * Returns the error, which has a `type`, if the caller may not watch these keys. Otherwise returns the caller, if
+   * any.
+   */
   private callerFor(keys: Pick<WatchCreate, 'key' | 'rangeEnd'>): Caller | StoreError | undefined {
     const { access, member } = this.etcd
     const caller = access.callerOf(this.call)
@@ -224,7 +232,8 @@ export class WatchStream implements StreamHandler {
 
   cancelCompacted({ id }: ClientWatch, compactRevision: number): void {
     this.clientWatches.delete(id)
-    this.send({ watchId: id, canceled: true, compactRevision }, 0)
+    const noRevision = 0
+    this.send({ watchId: id, canceled: true, compactRevision }, noRevision)
   }
 
   // Progress
@@ -299,7 +308,7 @@ export class WatchStream implements StreamHandler {
     }
   }
 
-  /** The size limits for one fragment, and for all fragments of a response together. */
+  /** The size limits: `most` for one fragment, and `bytesMax` for all fragments of a response together. */
   private get limits(): { readonly most: number; readonly bytesMax: number } {
     return { most: this.etcd.config.maxRequestBytes + fragmentAllowance, bytesMax: this.etcd.responses.out.bytesMax }
   }
