@@ -123,7 +123,8 @@ export class Cluster {
     const { deadline } = this
     const ready = this.members.search(deadline, signal)
 
-    // A partitioned member would hold the write until it times out, although the others could apply it.
+    // A partitioned member would hold the write until it times out, although the others could apply it. So if there are
+    // others, `requireLeader` asks a member without a leader to reject the write at once.
     const hasChoice = this.endpoints.length > 1
     const call = { path, write, read, signal, metadata: hasChoice ? { ...metadata, ...requireLeader } : metadata }
 
@@ -133,6 +134,7 @@ export class Cluster {
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error
 
+        // A member without a leader has not applied the write, and may have a leader soon, so it is tried again later.
         if (hasChoice && isNoLeader(error)) ready.retry(endpoint)
         else if (mayBeApplied(error)) throw outcomeUnknown(endpoint, error, unknown, signal)
         if (!ready.failsOver(error)) throw new Rejected(explained(error), error.code, { cause: error })
@@ -227,6 +229,7 @@ export class Cluster {
     timeout: number,
   ): Promise<Answer> {
     const end = performance.now() + timeout
+    // The token that the latest attempt was sent with.
     let token: string | undefined
     const attempt = async (): Promise<Uint8Array> => {
       const channel = this.members.connection(endpoint)
@@ -235,6 +238,7 @@ export class Cluster {
 
       write(this.out.reset())
       const options = { timeout: Math.max(1, end - performance.now()), metadata, signal }
+      // A lease renewal is a streaming RPC, of which only the first response is needed.
       if (path === keepAlivePath) return firstResponse(channel, path, this.out.finish(), options)
       return channel.unary(path, this.out.finish(), options)
     }
@@ -253,7 +257,8 @@ export class Cluster {
       return read(new ProtoReader(response))
     } catch (error) {
       if (!(error instanceof WireError)) throw error
-      throw new GrpcError(Code.internal, `cannot decode the response to ${path}: ${error.message}`, true)
+      const mayHaveBeenSent = true
+      throw new GrpcError(Code.internal, `cannot decode the response to ${path}: ${error.message}`, mayHaveBeenSent)
     }
   }
 

@@ -8,8 +8,8 @@ const trustedMs = 1000
 export const healthCheckMs = 5000
 
 /**
- * The connection to one member. A frozen or unreachable member leaves its connections open, so `ready` finds out
- * whether it still responds before a write is sent whose outcome would be unknown.
+ * The connection to one member. A frozen or unreachable member leaves its connections open, and a write that is sent to
+ * it would have an unknown outcome. So callers first use `ready` to find out whether the member still responds.
  *
  * The socket does not keep the process alive. The timer of each call does, and so does every open stream.
  */
@@ -21,6 +21,7 @@ export class Connection implements GrpcChannel {
   /** The handshake or health check in progress, which concurrent calls share. */
   private check: Promise<void> | undefined
   private openCalls = 0
+  /** Set once the handshake or a health check has failed. The connection then takes no new calls. */
   private isRetired = false
 
   /** `channel` must have been opened with `unref`. `timeout` is the time limit for a call, in milliseconds. */
@@ -54,7 +55,8 @@ export class Connection implements GrpcChannel {
   private async awaitResponse(): Promise<void> {
     const { promise: silence, reject } = withResolvers<never>()
     const limit = this.wasEstablished ? healthCheckMs : this.connectMs
-    const timer = startTimeout(() => reject(new GrpcError(Code.unavailable, notAsked, false)), limit).unref()
+    const mayHaveBeenSent = false
+    const timer = startTimeout(() => reject(new GrpcError(Code.unavailable, notAsked, mayHaveBeenSent)), limit).unref()
 
     try {
       const response = this.wasEstablished ? this.healthCheck() : this.channel.ready()
@@ -85,14 +87,15 @@ export class Connection implements GrpcChannel {
   }
 
   async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array> {
-    const hold = options.timeout === undefined ? holdProcess() : undefined
+    // A call with a timeout has its own timer, which keeps the process alive.
+    const keepAliveTimer = options.timeout === undefined ? holdProcess() : undefined
     this.openCalls++
     try {
       const response = await this.channel.unary(path, message, options)
       this.heardAt = performance.now()
       return response
     } finally {
-      this.callEnded(hold)
+      this.callEnded(keepAliveTimer)
     }
   }
 
@@ -105,18 +108,18 @@ export class Connection implements GrpcChannel {
       writable: () => handler.writable?.(),
       ended: (error, trailers) => {
         handler.ended(error, trailers)
-        this.callEnded(hold)
+        this.callEnded(keepAliveTimer)
       },
     }
 
     const stream = this.channel.stream(path, observer, options)
-    const hold = holdProcess()
+    const keepAliveTimer = holdProcess()
     this.openCalls++
     return stream
   }
 
-  private callEnded(hold: NodeJS.Timeout | undefined): void {
-    clearTimeout(hold)
+  private callEnded(keepAliveTimer: NodeJS.Timeout | undefined): void {
+    clearTimeout(keepAliveTimer)
     this.openCalls--
     this.closeIfRetired()
   }

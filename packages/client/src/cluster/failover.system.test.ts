@@ -22,12 +22,15 @@ test('a write leaves a member whose disk is full, and reports the disk if no mem
   vi.spyOn(first.replica, 'submit').mockImplementation((_, context) => context.failed(noSpace()))
 
   await client([first.url, second.url]).put('a', '1')
+  // A new store is at revision 1, so the second member has applied the write.
   expect(second.etcd.member.store.revision).toBe(2)
 
   // A lease is a write too, and must also succeed.
-  await client([first.url, second.url]).lease(60)
+  const ttlSeconds = 60
+  await client([first.url, second.url]).lease(ttlSeconds)
 
-  const refusal = { name: 'Rejected', code: 8, message: expect.stringContaining('the disk is full') }
+  const resourceExhausted = 8
+  const refusal = { name: 'Rejected', code: resourceExhausted, message: expect.stringContaining('the disk is full') }
   await expect(client([first.url]).put('a', '1')).rejects.toMatchObject(refusal)
 })
 

@@ -11,6 +11,7 @@ import { keepAlivePath } from './first-response.ts'
 // scripted keep-alive call.
 
 const timeout = 60_000
+const leaseId = 1n
 
 /** Connects to a server that handles keep-alive calls with this route. */
 async function clusterWith(route: Route): Promise<Cluster> {
@@ -27,7 +28,7 @@ test('a lease is renewed through a proxy that cancels a stream when its client h
   let isClosed = false
   const cluster = await clusterWith({
     stream: (call) => ({
-      // The response has the ID 1 and a TTL of 60 seconds.
+      // A protobuf response: the tag 0x10 precedes the lease ID (1), and 0x18 the TTL (60 seconds).
       message: () => void setImmediate(() => call.send(Uint8Array.of(0x10, 1, 0x18, 60))),
       halfClosed: () => {
         isClosed = true
@@ -36,14 +37,15 @@ test('a lease is renewed through a proxy that cancels a stream when its client h
     }),
   })
 
-  expect(await renewLease(cluster, 1n)).toMatchObject({ id: 1n, ttl: 60 })
+  expect(await renewLease(cluster, leaseId)).toMatchObject({ id: leaseId, ttl: 60 })
+  // The client finishes sending only after it has the response.
   await vi.waitUntil(() => isClosed, { timeout })
 })
 
 test('a renewal fails if the stream ends without a response', async () => {
   const cluster = await clusterWith({ stream: (call) => ({ message: () => call.end() }) })
 
-  await expect(renewLease(cluster, 1n)).rejects.toThrow('the response has no message')
+  await expect(renewLease(cluster, leaseId)).rejects.toThrow('the response has no message')
 })
 
 test('an aborted renewal cancels its stream', async () => {
@@ -53,6 +55,6 @@ test('an aborted renewal cancels its stream', async () => {
     stream: () => ({ message: () => stop.abort(), cancelled: () => void (isCancelled = true) }),
   })
 
-  await expect(renewLease(cluster, 1n, timeout, stop.signal)).rejects.toMatchObject({ name: 'Rejected' })
+  await expect(renewLease(cluster, leaseId, timeout, stop.signal)).rejects.toMatchObject({ name: 'Rejected' })
   await vi.waitUntil(() => isCancelled, { timeout })
 })

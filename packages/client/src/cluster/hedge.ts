@@ -7,17 +7,19 @@ import type { ReadyEndpoints } from './ready-endpoints.ts'
 type Send<Answer> = (endpoint: Endpoint) => Promise<Answer>
 
 /**
- * One hedged request. If a member has not responded within its share of the time, the next one gets the request too,
- * and the first response counts. A member that hangs leaves time for the others, and a slow one may use all of it.
+ * One hedged request, for calls that are safe to repeat. The remaining time is divided equally among the members that
+ * have not been tried. If a member has not responded within its share, the next one gets the request too, and the first
+ * response counts. So a member that hangs leaves time for the others, while a slow one can still respond until the end.
  */
 export class Hedge<Answer> {
+  /** The signal with which the caller can cancel the request. */
   private readonly caller: AbortSignal | undefined
   private readonly stop = new AbortController()
   private readonly outcome = withResolvers<{ readonly answer: Answer } | undefined>()
   private readonly attempts: Promise<void>[] = []
   /** Whether a member has responded to the request, or refused it. */
   private isSettled = false
-  /** Whether an attempt has failed or outlasted its share of the time. */
+  /** Whether an attempt has failed or outlasted its share of the time, so that others may have been started. */
   private isHedged = false
 
   constructor(caller: AbortSignal | undefined) {
@@ -46,6 +48,7 @@ export class Hedge<Answer> {
     }
   }
 
+  /** Sends the request to one ready member after another, until it is settled or no member is left. */
   private async askInTurn(ready: ReadyEndpoints, send: Send<Answer>): Promise<void> {
     for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
       const attempt = this.attempt(endpoint, ready, send)
@@ -58,10 +61,12 @@ export class Hedge<Answer> {
       this.isHedged = true
     }
 
+    // No member is left to ask, but a slow one may still respond. If it does, the `resolve` below has no effect.
     await Promise.all(this.attempts)
     this.outcome.resolve(undefined)
   }
 
+  /** Asks one member. Settles the request, unless the member fails in a way that lets another one serve it. */
   private async attempt(endpoint: Endpoint, ready: ReadyEndpoints, send: Send<Answer>): Promise<void> {
     try {
       const answer = await send(endpoint)

@@ -14,12 +14,16 @@ const nameField = 1
 const passwordField = 2
 const tokenField = 2
 
-/** The token has expired, predates a change to the users, or is missing because authentication was disabled. */
-const outdated = /invalid auth token|revision of auth store is old|auth revision in header is old|user name is empty/
+/**
+ * Matches etcd's errors for a token that has expired, predates a change to the users, or is missing because
+ * authentication was disabled at the time of the login.
+ */
+const outdatedTokenError =
+  /invalid auth token|revision of auth store is old|auth revision in header is old|user name is empty/
 
 /** Whether the member refused the call only because of its token, so that it can be resent after a new login. */
 export function wantsLogin(message: string): boolean {
-  return outdated.test(message)
+  return outdatedTokenError.test(message)
 }
 
 /** Obtains and keeps the token with which a client's calls are authenticated. The token is valid on all members. */
@@ -36,7 +40,10 @@ export class Login {
     this.credentials = credentials
   }
 
-  /** Logs in, unless there is already a token or no user is configured. Rejects with `Rejected` if the login fails. */
+  /**
+   * Logs in at the member behind `channel`, unless there is already a token or no user is configured. Rejects with
+   * `Rejected` if the member refuses the login, and with a `GrpcError` if another member should be tried.
+   */
   async at(channel: GrpcChannel, timeout: number): Promise<void> {
     const { credentials, pending } = this
     if (credentials === undefined || this.token !== undefined) return
@@ -50,6 +57,7 @@ export class Login {
   }
 
   private async logIn(channel: GrpcChannel, { name, password }: Credentials, timeout: number): Promise<void> {
+    // `ProtoWriter` works backward, so the last field is written first.
     const out = new ProtoWriter().reset()
     out.text(passwordField, password)
     out.text(nameField, name)
@@ -59,8 +67,11 @@ export class Login {
       const response = await channel.unary('/etcdserverpb.Auth/Authenticate', out.finish(), { timeout, signal })
       this.token = tokenIn(response)
     } catch (error) {
+      // A login at another member has succeeded, and canceled this one.
       if (signal.aborted) return
+      // `mayGoOn` means that another member may serve the login, so the caller gets the error unchanged.
       if (!(error instanceof GrpcError) || mayGoOn(error)) throw error
+
       // Like etcd's clients, continue without a token if authentication is disabled.
       if (error.message !== 'etcdserver: authentication is not enabled')
         throw new Rejected(explained(error), error.code, { cause: error })
@@ -72,8 +83,8 @@ export class Login {
   }
 
   /**
-   * A member has refused this token, so the next call logs in again unless another call already has. Returns false if
-   * there is no user, and a login would change nothing.
+   * Drops a token that a member has refused, so that the next call logs in again, unless another call has already
+   * replaced it. Returns true if a retry is worthwhile, and false if there is no user to log in as.
    */
   forget(refused: string | undefined): boolean {
     if (this.token === refused) this.token = undefined

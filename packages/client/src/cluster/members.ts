@@ -33,18 +33,21 @@ export class Members {
     this.login = login
   }
 
-  /** Later calls begin with this member. */
+  /** Makes later calls try this member first. */
   prefer(endpoint: Endpoint): void {
     this.preferred = this.options.endpoints.indexOf(endpoint)
   }
 
-  /** Later calls begin with another member. */
+  /** If calls try this member first, makes later calls begin with the next one instead. */
   avoid(endpoint: Endpoint | undefined): void {
     const { endpoints } = this.options
     if (endpoints[this.preferred] === endpoint) this.preferred = (this.preferred + 1) % endpoints.length
   }
 
-  /** Searches for members that are ready for a call, beginning with the endpoint at index `first`. */
+  /**
+   * Searches for members that are ready for a call, beginning with the endpoint at index `first`. `deadline` is a
+   * `performance.now()` time.
+   */
   search(deadline: number, signal: AbortSignal | undefined, first: number = this.preferred): ReadyEndpoints {
     const { endpoints } = this.options
     const start = first % endpoints.length
@@ -58,7 +61,8 @@ export class Members {
     try {
       await connection.ready()
     } catch (error) {
-      // Perhaps only the connection is dead, as after a firewall has dropped it.
+      // If the connection once worked, the member may be fine and only the connection dead, as after a firewall has
+      // dropped it. So try once more, on a new connection.
       if (!(error instanceof GrpcError) || !connection.wasEstablished || performance.now() >= deadline) throw error
       await this.connection(endpoint).ready()
     }
@@ -73,6 +77,7 @@ export class Members {
     const known = this.connections.get(endpoint.url)
     if (known !== undefined && !known.closed) return known
 
+    // A replaced connection is remembered only while it has calls, so that `close` can end them.
     if (known !== undefined) this.replaced.add(known)
     for (const old of this.replaced) if (old.isIdle) this.replaced.delete(old)
 
@@ -94,6 +99,7 @@ export class Members {
     if (known !== undefined && !known.stream.isOver && known.token === token) return known.stream
 
     const stream = new WatchStream(connection, {
+      // Several create requests can be in flight only if their responses carry the IDs that the client chose.
       pipelines: !this.ignoresWatchIds,
       idsIgnored: () => {
         this.ignoresWatchIds = true

@@ -25,6 +25,7 @@ export class ReadyEndpoints {
   private pauseMs = firstPauseMs
   /** Why each skipped member is not usable. */
   readonly failures: Map<Endpoint, string> = new Map()
+  /** The member that the search began with. */
   readonly first: Endpoint | undefined
 
   /**
@@ -61,12 +62,14 @@ export class ReadyEndpoints {
 
     this.tryNext()
     while (this.connecting.size > 0 && !isAborted()) {
+      // Wait only briefly while there is another member to try. Otherwise, use all of the remaining time.
       const left = this.deadline - performance.now()
-      const ms = this.untried.length > 0 ? Math.min(aloneMs, left / this.count) : left
-      const outcome = await firstOf([...this.connecting.values()], ms, signal)
+      const waitMs = this.untried.length > 0 ? Math.min(aloneMs, left / this.count) : left
+      const outcome = await firstOf([...this.connecting.values()], waitMs, signal)
       if (isAborted()) return undefined
 
       if (outcome === undefined) {
+        // No connection attempt has finished in that time. Start another beside them, if possible.
         if (this.untried.length === 0 || performance.now() >= this.deadline) break
         this.tryNext()
         continue
@@ -79,6 +82,7 @@ export class ReadyEndpoints {
       this.tryNext()
     }
 
+    // The search is over. Members that are still connecting are reported as unresponsive.
     for (const endpoint of this.connecting.keys()) {
       if (!this.failures.has(endpoint)) this.failures.set(endpoint, notAsked)
     }
@@ -86,7 +90,10 @@ export class ReadyEndpoints {
     return undefined
   }
 
-  /** Whether to try other members after this error. A full disk at the last member is reported with its own code. */
+  /**
+   * Whether to try other members after this error. A full disk counts only while another member is left, so that at the
+   * last member the caller sees that error itself.
+   */
   failsOver(error: GrpcError): boolean {
     return mayGoOn(error) || (isDiskFull(error) && this.count > 0)
   }
@@ -101,6 +108,7 @@ export class ReadyEndpoints {
     this.connecting.set(endpoint, outcome)
   }
 
+  /** Starts connecting to the next untried member, if there is one. */
   private tryNext(): void {
     const endpoint = this.untried.shift()
     if (endpoint !== undefined) this.connecting.set(endpoint, this.outcomeOf(endpoint))

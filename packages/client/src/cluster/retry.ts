@@ -2,6 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Code } from 'synod/internal/grpc'
 import { Rejected } from '../errors.ts'
 
+// Helpers for work that must outlast an outage, such as waiting for a lock. Each takes a `stop` signal, and treats its
+// abort as a normal end, not as an error.
+
 /** The pause between attempts while no member responds. */
 const pauseMs = 300
 
@@ -38,7 +41,7 @@ export async function untilAnswered<Answer>(
   return undefined
 }
 
-/** Returns undefined if the request fails after `stop` was aborted. */
+/** Calls `ask` once, and returns its result. If it fails after `stop` was aborted, returns undefined instead. */
 export async function untilStopped<Answer>(stop: AbortSignal, ask: () => Promise<Answer>): Promise<Answer | undefined> {
   try {
     return await ask()

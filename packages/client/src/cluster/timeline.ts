@@ -11,14 +11,17 @@ export class Timeline {
   clusterId = 0n
   /** The highest revision that a member has reported. */
   revision = 0
-  /** The generation of the first response. It rises when a cluster recovers from reverted volumes, and keeps its ID. */
+  /**
+   * The cluster's generation in the first response that revealed one. The generation is part of the Raft term. It rises
+   * when the members' disks were reverted to an earlier state and the cluster continues from there under the same ID.
+   */
   generation: number | undefined
   /** Why the timeline has ended, if it has. */
   end: ClusterReplaced | undefined
   /** Called when the timeline ends. */
   readonly listeners: Set<(end: ClusterReplaced) => void> = new Set()
 
-  /** Records a response, unless it is from another cluster. */
+  /** Records a response, unless it is from another cluster or has no cluster ID (0). */
   record(header: ResponseHeader): void {
     if (header.clusterId === 0n || isFromOtherCluster(header, this.clusterId)) return
 
@@ -45,14 +48,14 @@ export class Timelines {
    * member, or from a survivor of an earlier cluster.
    */
   checking<Answer extends { readonly header: ResponseHeader }>(
-    read: (input: ProtoReader) => Answer,
+    decode: (input: ProtoReader) => Answer,
   ): (input: ProtoReader) => Answer {
     const timeline = this.current
     // Concurrent responses arrive in any order, so only revisions from before the request are a lower bound.
     const { revision } = timeline
 
     return (input) => {
-      const answer = read(input)
+      const answer = decode(input)
       const { header } = answer
       if (isFromOtherCluster(header, timeline.clusterId))
         this.replace(timeline, header, `its ID changed from ${hex(timeline.clusterId)} to ${hex(header.clusterId)}`)
@@ -78,12 +81,14 @@ export class Timelines {
   }
 }
 
-/** An ID of 0 is unknown: a proxy may leave it out. */
+/** Whether the cluster IDs are both known and differ. An ID of 0 is unknown: a proxy may leave it out. */
 export function isFromOtherCluster(header: ResponseHeader, clusterId: bigint): boolean {
   return header.clusterId !== clusterId && header.clusterId !== 0n && clusterId !== 0n
 }
 
-/** A term of 0 is unknown: a proxy may leave it out, and a new member has none yet. */
+/**
+ * The response's generation, or undefined if its term is 0: a proxy may leave it out, and a new member has none yet.
+ */
 export function generationIn({ raftTerm }: ResponseHeader): number | undefined {
   return raftTerm === 0 ? undefined : generationOf(raftTerm)
 }

@@ -7,7 +7,9 @@ import { connect, Rejected, Unknown } from '../api/index.ts'
 import type { Client } from '../api/index.ts'
 
 // Goal: a client leaves a member that is frozen or has no leader, and never sends a write twice that may have been
-// applied. Method: two independent members in simulated time, whose revisions show which of them got a write.
+// applied. Method: two independent members in simulated time, whose revisions show which of them got a write. A new
+// store is at revision 1, so revision 2 means exactly one write. `Unknown` means that a write may have been applied,
+// and `Rejected` that it certainly was not.
 
 /** A client that has used its first member, which is now frozen. */
 async function afterFreeze(world: World): Promise<{ kv: Client; second: OneNode }> {
@@ -33,6 +35,7 @@ test('a write to a frozen member is unknown and is not resent, and the next writ
 test('a write is not sent to a member that froze while the client was idle', () =>
   inSimulatedTime(async (world) => {
     const { kv, second } = await afterFreeze(world)
+    // After more than a second of silence, the client checks a member's health before it sends a write.
     await sleep(2000)
 
     await expect(kv.put('a', '1', { signal: AbortSignal.timeout(20) })).rejects.toBeInstanceOf(Rejected)
@@ -65,7 +68,7 @@ test('a write skips a member without a leader, and waits while no member has one
     setTimeout(() => (first.replica.leader = first.replica.self), 10)
     await waiting
 
-    // A new store is at revision 1, so each member has applied one of the writes.
+    // Each member has applied one of the writes.
     expect([first, second].map(({ etcd }) => etcd.member.store.revision)).toEqual([2, 2])
   }))
 

@@ -14,6 +14,7 @@ const hour = 3_600_000n * millisecond
 function holderClock(offset: bigint): () => bigint {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'hrtime'] })
   onTestFinished(() => void vi.useRealTimers())
+  // Start two hours in, so that a clock that is an hour behind is still positive.
   vi.advanceTimersByTime(2 * 3_600_000)
   return () => process.hrtime.bigint() + offset
 }
@@ -22,6 +23,7 @@ test("the holder's time lags by the delay of the quickest message", () => {
   const holderNow = holderClock(hour)
   const time = new HolderTime()
 
+  // Three messages carry a reading of the holder's clock, and take these many milliseconds to arrive.
   const lags = [300, 2, 5000].map((delay) => {
     const reading = holderNow()
     vi.advanceTimersByTime(delay)
@@ -35,10 +37,13 @@ test("the holder's time lags by the delay of the quickest message", () => {
 test.for([hour, -hour])(
   'a lease lasts as long as it is renewed, whatever the origin of its holder (%s)',
   async (offset) => {
+    // The holder has a lease with a TTL of 10 seconds.
     const holderNow = holderClock(offset)
     const held = new LeaseClock(undefined, holderNow)
     held.renewed(held.now(), 10)
 
+    // The renewing thread shares the lease's expiry time, but has only an estimate of the holder's clock. Every renewal
+    // succeeds.
     const time = new HolderTime()
     time.observe(holderNow())
     const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
@@ -47,9 +52,11 @@ test.for([hour, -hour])(
     const clock = new LeaseClock(held.memory, () => time.now())
     renewals.keep(1n, { seconds: 10, clock, clusterId: 1n, ended: () => undefined })
 
+    // With renewals, the lease outlives three TTLs.
     await vi.advanceTimersByTimeAsync(30_000)
     expect(held.left).toBeGreaterThan(0)
 
+    // Without them, it ends within the nine tenths of its TTL that the client relies on.
     renewals.close()
     await vi.advanceTimersByTimeAsync(9000)
     expect(held.left).toBeLessThanOrEqual(0)

@@ -4,6 +4,7 @@ import { LeaseClock } from './lease-clock.ts'
 import { Lease } from './lease.ts'
 
 test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's `aborted`, such as Deno", () => {
+  // Imitate Deno, where `abort()` does nothing if the signal's `aborted` property is already true.
   const { prototype } = AbortController
   const abort = Reflect.get(prototype, 'abort')
   const spy = vi.spyOn(prototype, 'abort').mockImplementation(function (this: AbortController, reason) {
@@ -11,9 +12,12 @@ test("a lost lease fires `abort` on a runtime whose `abort()` reads the signal's
   })
   onTestFinished(() => spy.mockRestore())
 
+  const ttlSeconds = 600
   const clock = new LeaseClock()
-  clock.renewed(clock.now(), 600)
-  const lease = new Lease(new Cluster({ endpoints: [], timeout: 1 }), 1n, clock, () => undefined)
+  clock.renewed(clock.now(), ttlSeconds)
+  const leaseId = 1n
+  const lease = new Lease(new Cluster({ endpoints: [], timeout: 1 }), leaseId, clock, () => undefined)
+
   const listener = vi.fn<() => void>()
   lease.signal.addEventListener('abort', listener)
   const derived = AbortSignal.any([lease.signal])

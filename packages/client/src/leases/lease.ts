@@ -9,7 +9,10 @@ import { LeaseClock } from './lease-clock.ts'
 import { Renewals } from './renewal.ts'
 import { renewalProgram, RenewalThread } from './renewal-thread.ts'
 
-/** The leases of one client. A worker thread renews them, or the event loop if the application is bundled. */
+/**
+ * The leases of one client. A worker thread renews them. If a bundler has left out that thread's file, the main event
+ * loop does.
+ */
 export class Leases {
   private readonly cluster: Cluster
   private readonly renewer: RenewalThread | Renewals
@@ -32,6 +35,7 @@ export class Leases {
 
     const clock = new LeaseClock()
     const sentAt = clock.now()
+    // The ID 0 lets the cluster choose one.
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
     const { timelines } = this.cluster
@@ -40,6 +44,7 @@ export class Leases {
     clock.renewed(sentAt, ttl)
 
     // The lease is lost if the cluster is recovered, because the new one may have the lease but not all of its keys.
+    // `listeners` are called when the client finds that this has happened.
     const { listeners } = timelines.current
     const replaced = ({ message }: Error): void => lease.lose(message)
     listeners.add(replaced)
@@ -77,6 +82,7 @@ export class Lease implements AsyncDisposable {
   /** The lease ID, as it appears in the `lease` field of an attached entry. */
   readonly id: bigint
   private readonly cluster: Cluster
+  /** Tells how long the lease is still certainly valid. Each renewal extends that time. */
   private readonly clock: LeaseClock
   private readonly over: () => void
   private readonly loss = new AbortController()
@@ -113,7 +119,8 @@ export class Lease implements AsyncDisposable {
   private readClockOnAccess(signal: AbortSignal): void {
     const aborted = (): boolean => {
       this.checkClock()
-      // The signal's own state, not `isLost`: Deno's `abort()` reads this property, and does nothing if it is true.
+      // Return the signal's own state, not `isLost`, which is set before `abort()` is called. Deno's `abort()` reads
+      // this property, and does nothing if it is already true.
       return Reflect.get(AbortSignal.prototype, 'aborted', signal)
     }
     Object.defineProperties(signal, {
@@ -183,7 +190,7 @@ export function leaseIdOf(lease: Lease | bigint): bigint {
 }
 
 /** How long `giveUp` waits for a lease to be revoked. This is enough for a responsive member. */
-const promptMs = 100
+const revokeWaitMs = 100
 
 /** Releases the lease. If no member can revoke it, it expires after its TTL, which is not an error for the caller. */
 export async function releaseOrExpire(lease: Lease): Promise<void> {
@@ -197,7 +204,7 @@ export async function releaseOrExpire(lease: Lease): Promise<void> {
 /** Like `releaseOrExpire`, but waits only briefly, so that an outage does not hold up the caller. */
 export async function giveUp(lease: Lease): Promise<void> {
   const timedOut = withResolvers<void>()
-  const timer = startTimeout(timedOut.resolve, promptMs)
+  const timer = startTimeout(timedOut.resolve, revokeWaitMs)
   try {
     await Promise.race([releaseOrExpire(lease), timedOut.promise])
   } finally {

@@ -19,7 +19,7 @@ function findProgram(): string | undefined {
   return existsSync(path) ? pathToFileURL(path).href : undefined
 }
 
-/** A simulation replaces this object's method, because it cannot run threads. */
+/** Locates the worker's program. It is an object so that a simulation, which cannot run threads, can replace `find`. */
 export const renewalProgram: { find(): string | undefined } = { find: findProgram }
 
 /**
@@ -29,7 +29,9 @@ export const renewalProgram: { find(): string | undefined } = { find: findProgra
 export class RenewalThread {
   /** The options for the thread's own connections to the cluster. */
   private readonly options: ClusterOptions
+  /** The URL of the file that the thread runs. */
   private readonly program: string
+  /** The leases that are being renewed, by ID. */
   private readonly kept = new Map<bigint, Kept>()
   private worker: Worker | undefined
   private started: Promise<void> | undefined
@@ -61,9 +63,11 @@ export class RenewalThread {
         return
       }
 
+      // The only other report is that the thread is ready.
       isReady = true
       worker.unref()
-      // The thread uses the reading that arrives quickest, so one delayed message does not shorten a lease.
+      // The thread estimates this thread's clock from the reading that arrives quickest. Sending an extra one means
+      // that one delayed message does not shorten a lease.
       this.sendTime()
       for (const [id, kept] of this.kept) this.sendLease(id, kept)
       resolve()
@@ -92,6 +96,7 @@ export class RenewalThread {
     return promise
   }
 
+  /** Has the thread renew the lease until `drop` is called. */
   keep(id: bigint, kept: Kept): void {
     this.kept.set(id, kept)
     this.sendLease(id, kept)
@@ -101,6 +106,7 @@ export class RenewalThread {
     if (this.kept.delete(id)) this.order({ type: 'drop', id })
   }
 
+  /** Tells the lease's holder that the thread has found the lease gone. */
   private end(id: bigint, why: string): void {
     const kept = this.kept.get(id)
     this.kept.delete(id)
@@ -116,6 +122,7 @@ export class RenewalThread {
     this.order({ type: 'time', now: process.hrtime.bigint() })
   }
 
+  /** Sends a message to the thread. Without a thread it is dropped: a new one is sent all leases when it is ready. */
   private order(order: RenewalOrder): void {
     this.worker?.postMessage(order, [])
   }

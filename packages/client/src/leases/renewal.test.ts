@@ -9,14 +9,19 @@ test('a lease whose response was slow is renewed before it is lost', async () =>
 
   const cluster = new Cluster({ endpoints: [], timeout: 10_000 })
   const clock = new LeaseClock()
-  clock.renewed(process.hrtime.bigint(), 10)
-  // The grant takes 7 of the 9 seconds that the client relies on.
+  const ttlSeconds = 10
+  clock.renewed(process.hrtime.bigint(), ttlSeconds)
+  // The client relies on nine tenths of the TTL. The response to the grant takes 7 of those 9 seconds, so a renewal
+  // after the usual third of the TTL would come too late.
   vi.advanceTimersByTime(7000)
 
-  vi.spyOn(cluster, 'ask').mockResolvedValue({ id: 1n, ttl: 10 })
+  // Every renewal succeeds at once.
+  const id = 1n
+  vi.spyOn(cluster, 'ask').mockResolvedValue({ id, ttl: ttlSeconds })
   const renewals = new Renewals(cluster)
-  renewals.keep(1n, { seconds: 10, clock, clusterId: 1n, ended: () => undefined })
+  renewals.keep(id, { seconds: ttlSeconds, clock, clusterId: 1n, ended: () => undefined })
 
+  // The lease has time left at every check during two TTLs.
   for (let ms = 0; ms < 20_000; ms += 500) {
     await vi.advanceTimersByTimeAsync(500)
     expect(clock.left).toBeGreaterThan(0)

@@ -10,7 +10,7 @@ import type { LeaseClock } from './lease-clock.ts'
 /** A lease is renewed this many times per TTL, which leaves time for a failover. */
 export const renewalsPerTime = 3
 /** The pause after a failed renewal. */
-const pauseMs = 300
+const retryPauseMs = 300
 
 /** Renews a lease once. Any member can serve this, and repeating it is harmless. */
 export async function renewLease(
@@ -24,11 +24,13 @@ export async function renewLease(
 
 /** A lease to renew. */
 export interface Kept {
+  /** The lease's TTL. */
   readonly seconds: number
+  /** Tells how long the lease is still certainly valid. Each renewal extends that time. */
   readonly clock: LeaseClock
   /** The cluster that granted the lease. */
   readonly clusterId: bigint
-  /** The cluster's generation at the grant, if it is known. */
+  /** The cluster's generation at the grant, if it is known. It rises when the cluster recovers from reverted disks. */
   readonly generation?: number | undefined
   /** Called when the lease or its cluster no longer exists. */
   readonly ended: (why: string) => void
@@ -43,6 +45,7 @@ export class Renewals {
     this.cluster = cluster
   }
 
+  /** Renews the lease periodically, until `drop` is called. */
   keep(id: bigint, kept: Kept): void {
     this.drop(id)
     this.renewals.set(id, new Renewal(this.cluster, id, kept))
@@ -85,7 +88,8 @@ class Renewal {
   }
 
   /**
-   * Returns the delay until the next renewal. A slow response has used part of the TTL, so it may have to be shorter.
+   * Returns the milliseconds until the next renewal: a third of the TTL, but at most half of the time for which the
+   * lease is still valid. That is less if a slow response has used much of the TTL.
    */
   private interval(seconds: number): number {
     return Math.max(0, Math.min((seconds * 1000) / renewalsPerTime, this.clock.left / 2))
@@ -105,15 +109,17 @@ class Renewal {
 
     const sentAt = this.clock.now()
     const { signal } = this.stopped
-    let pause = pauseMs
+    let nextRenewalMs = retryPauseMs
     let hasMetOtherCluster = false
 
-    // A renewal in another cluster does not extend this lease, so the remaining endpoints are tried.
+    // A renewal in another cluster does not extend this lease. Throwing `unavailable` makes the call try the remaining
+    // endpoints.
     const read = (input: ProtoReader): LeaseAnswer => {
       const answer = readLeaseAnswer(input)
       if (!isFromOtherCluster(answer.header, this.clusterId)) return answer
       hasMetOtherCluster = true
-      throw new GrpcError(Code.unavailable, 'the member belongs to another cluster', true)
+      const mayHaveBeenSent = true
+      throw new GrpcError(Code.unavailable, 'the member belongs to another cluster', mayHaveBeenSent)
     }
 
     try {
@@ -126,14 +132,15 @@ class Renewal {
         return this.end('the cluster was recovered from reverted volumes')
 
       this.clock.renewed(sentAt, ttl)
-      pause = this.interval(ttl)
+      nextRenewalMs = this.interval(ttl)
     } catch (error) {
+      // After an ordinary rejection, such as an outage, the renewal is tried again below.
       if (!(error instanceof Rejected)) throw error
       if (signal.aborted) return
       if (hasMetOtherCluster) return this.end('the cluster was recovered or replaced: its ID has changed')
     }
 
-    this.timer = this.scheduleRenewal(pause)
+    this.timer = this.scheduleRenewal(nextRenewalMs)
   }
 
   private end(why: string): void {

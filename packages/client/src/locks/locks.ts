@@ -16,7 +16,7 @@ export interface Claim {
   readonly name: string
   /** The value of the holder's key. In an election, it identifies the leader. */
   readonly value: Uint8Array
-  /** The TTL of the lock's lease. */
+  /** The TTL of the lock's lease, in seconds. */
   readonly seconds: number
   /** Cancels the wait. */
   readonly stop: AbortSignal
@@ -42,6 +42,7 @@ export class Locks {
     this.namespace = namespace
   }
 
+  /** Waits for the lock. With `retry`, it also waits through an outage at the start, instead of failing. */
   async acquire(claim: Claim, retry: boolean): Promise<Lock> {
     const held = await this.queue(claim, retry)
     if (held === undefined) throw claim.stop.reason
@@ -55,6 +56,7 @@ export class Locks {
     const timer = startTimeout(() => timedOut.abort(), waitMs)
 
     try {
+      // First take the lock if it is free. Only then join the queue, with retries, for the rest of `waitMs`.
       let held = await this.attempt(claim, takeFreeTurn)
       if (held === undefined && waitMs > 0)
         held = await this.queue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, true)
@@ -65,12 +67,16 @@ export class Locks {
     }
   }
 
-  /** Runs `work` in each term of leadership, until it ends by itself or `stop` is aborted. */
+  /**
+   * Runs `work` each time that this client becomes the leader, until `work` ends while it still leads, or `stop` is
+   * aborted. `retry` applies to the first campaign, as in `acquire`. Later ones are always retried.
+   */
   async lead(claim: Claim, retry: boolean, work: (lock: Lock) => unknown): Promise<void> {
     const { stop } = claim
     for (let held = await this.queue(claim, retry); held !== undefined; held = await this.queue(claim, true)) {
       const { lease, lock } = held
-      // The key stays until the work has ended, so that the next leader does not overlap with it.
+      // Resigning only aborts the lock's signal. The key stays until the work has ended, so that the next leader does
+      // not overlap with it.
       const resign = (): void => lease.lose('the leader was asked to stop')
       stop.addEventListener('abort', resign)
       if (stop.aborted) resign()
@@ -116,7 +122,10 @@ export class Locks {
     return undefined
   }
 
-  /** Tries with one new lease, which is released unless it holds the lock. */
+  /**
+   * Makes one attempt with a new lease, which is released unless it gets the lock. Returns undefined if `stop` is
+   * aborted, or if `take` did not get the lock.
+   */
   private async attempt({ name, value, seconds, stop }: Claim, take: typeof takeTurn): Promise<Held | undefined> {
     if (stop.aborted) return undefined
 

@@ -29,7 +29,8 @@ import type { Lease } from '../leases/lease.ts'
 import { untilAnswered, untilStopped } from '../cluster/retry.ts'
 
 // Locks and elections use the same scheme as etcd's clients, so they exclude each other. Each client writes the key
-// NAME/LEASE, and holds the lock (has its "turn") once no older key with that prefix is left.
+// NAME/LEASE, made of the lock's name and its own lease ID. These keys form a queue, ordered by the revision at which
+// they were created. A client holds the lock (has its "turn") once no older key with that prefix is left.
 
 /** This client's hold on a lock or election. */
 export interface Turn {
@@ -39,6 +40,7 @@ export interface Turn {
 }
 
 export interface TurnOptions {
+  /** The name of the lock or election, and the value to store in this client's key. */
   readonly name: string
   readonly value: Uint8Array
   /** How long failover to another member may take, in milliseconds. */
@@ -48,7 +50,7 @@ export interface TurnOptions {
 }
 
 /** A holder starts watching its key after this delay, so a lock that is held briefly needs no watch. */
-const guardMs = 1000
+const guardDelayMs = 1000
 
 /** Waits for the lock. Returns undefined if `stop` is aborted first. Rejects with `LeaseLost` if the lease is lost. */
 export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOptions): Promise<Turn | undefined> {
@@ -64,6 +66,7 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
     const place = await untilAnswered(stop, async () => findPredecessor(cluster, name, key, created, stop))
     if (place === undefined) break
 
+    // `before` is the key directly ahead in the queue. If there is none, this client holds the lock.
     const { revision, before } = place
     if (before === undefined) {
       // The lease may have expired while the response was in flight.
@@ -88,11 +91,13 @@ export async function takeFreeTurn(cluster: Cluster, lease: Lease, options: Turn
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
 
+  // The comparison covers the whole prefix, so it holds only if the queue is empty.
   const isFree = { ...isCreatedAt(key, 0), ...keyRangeOf({ prefix: `${name}/` }) }
   const created = await untilStopped(stop, async () =>
     createKey(cluster, isFree, { key, value, lease: lease.id }, stop),
   )
   lease.signal.throwIfAborted()
+  // Undefined means that the attempt was canceled, and 0 that the queue was not empty, so no key was written.
   if (created === undefined || created === 0) return undefined
 
   void guard(cluster, lease, key, created)
@@ -103,20 +108,24 @@ function keyOf(name: string, lease: Lease): Uint8Array {
   return bytesOf(`${name}/${lease.id.toString(16)}`)
 }
 
-/** Marks the lease as lost if another client deletes its key. Renewals alone would never notice. */
+/**
+ * Runs in the background for as long as the lease lives, and marks it as lost if another client deletes the key.
+ * Renewals alone would never notice. `created` is the key's create revision.
+ */
 export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, created: number): Promise<void> {
   const stop = lease.signal
   while (!stop.aborted) {
     try {
-      await sleep(guardMs, undefined, { signal: stop })
-      // etcd treats a transaction without operations as serializable, and a lagging member may not have the key yet.
+      await sleep(guardDelayMs, undefined, { signal: stop })
+      // The read's result is not used. Without it, etcd would treat the transaction as serializable, and a lagging
+      // member that does not have the key yet could answer.
       const read = rangeOf(key, { countOnly: true })
       const { succeeded, header } = await transact(cluster, [isCreatedAt(key, created)], [read], [], stop)
       const isGone =
         !succeeded || (await waitForDeletion(cluster, key, header.revision + 1, cluster.options.timeout, stop))
       if (isGone) lease.lose('its key was deleted')
     } catch (error) {
-      // While no member responds, the lease's clock protects the holder.
+      // `Rejected` is retried. While no member responds, the holder is safe because its lease expires locally.
       if (!(error instanceof Rejected)) lease.lose(`its key cannot be read: ${String(error)}`)
     }
   }
@@ -152,7 +161,10 @@ async function findPredecessor(
   return { revision: answer.header.revision, before: rangeIn(answer.responses)?.kvs[0]?.key }
 }
 
-/** Waits until a key is deleted. Returns false if `stop` is aborted first, or if the key must be read again. */
+/**
+ * Waits until a key is deleted, and then returns true. Returns false if `stop` is aborted first, or if the watch ends
+ * without a result and the key must be read again.
+ */
 async function waitForDeletion(
   cluster: Cluster,
   key: Uint8Array,
@@ -200,6 +212,7 @@ export async function* holdersAndVacancies(
   failoverTimeout: number,
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
+  // `untilAnswered` retries through an outage, and `untilStopped` asks once. Both return undefined after an abort.
   const ask = failoverTimeout === Infinity ? untilAnswered : untilStopped
   // Identifies the holder that was yielded last. It is empty for a vacancy.
   let reported: string | undefined
@@ -210,7 +223,8 @@ export async function* holdersAndVacancies(
 
     const { header, kvs } = found
     const [holder] = kvs
-    // After a recovery, another holder may have the same revision.
+    // The key and value are compared too, because after a cluster is recovered another holder may have the same
+    // revision.
     const current =
       holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
     if (current !== reported) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
@@ -235,7 +249,10 @@ function isCreatedAt(key: Uint8Array, revision: number): Compare {
   return { target: compareTargets.createRevision, result: compareResults.equal, key, rangeEnd: noBytes, operand }
 }
 
-/** Runs a linearizable transaction that is safe to repeat. Rejects with `LeaseLost` if it puts a key whose lease is gone. */
+/**
+ * Runs a linearizable transaction that is safe to repeat: `success` if all of `compare` hold, or else `failure`.
+ * Rejects with `LeaseLost` if it puts a key whose lease is gone.
+ */
 export async function transact(
   cluster: Cluster,
   compare: readonly Compare[],

@@ -26,7 +26,8 @@ const overheadBytes = 256
 /**
  * Yields every change to a range until `signal` is aborted. If the member fails, the watch resumes on another one
  * without a gap. Failover may take up to `failoverTimeout` milliseconds. If that is infinite, the watch also waits for its
- * first member. Throws `Compacted` if the changes are gone, also because the cluster was recovered or replaced.
+ * first member. Throws `Compacted` if the changes are gone, whether through a compaction or because the cluster was
+ * recovered or replaced.
  */
 export function follow(
   cluster: Cluster,
@@ -55,7 +56,7 @@ export async function* followRead(
 }
 
 interface FollowOptions {
-  /** The timeline that the start revision belongs to. */
+  /** The timeline (one unbroken history of the cluster's revisions) that the start revision belongs to. */
   readonly timeline: Timeline
   readonly failoverTimeout: number
   readonly signal: AbortSignal | undefined
@@ -70,6 +71,7 @@ async function* changesOf(
   { timeline, failoverTimeout, signal, resumes }: FollowOptions,
 ): AsyncGenerator<Changes, void, void> {
   const position = new WatchPosition(cluster, followed, timeline)
+  // Whether a watch has ended for another reason than a slow consumer, such as a lost connection.
   let wasLost = false
   const isStopped = (): boolean => signal?.aborted === true
   // Once the caller has stopped the iteration, a failure to reach a member no longer matters.
@@ -77,8 +79,11 @@ async function* changesOf(
     if (!isStopped()) throw error
   }
 
+  const firstPauseMs = 0
   const first =
-    failoverTimeout === Infinity ? nextStream(cluster, 0, failoverTimeout, signal) : cluster.watchStream(signal)
+    failoverTimeout === Infinity
+      ? nextStream(cluster, firstPauseMs, failoverTimeout, signal)
+      : cluster.watchStream(signal)
   let stream = await first.catch(unlessStopped)
 
   for (let isResumed = false; stream !== undefined; isResumed = true) {
@@ -88,6 +93,7 @@ async function* changesOf(
     if (isStopped()) stop()
 
     try {
+      // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
       const header = await watch.created()
       const continues =
         header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))
@@ -113,15 +119,18 @@ async function* changesOf(
   }
 }
 
-/** Retries for `failoverTimeout` milliseconds: the members may be electing a leader, or the only one may be restarting. */
+/**
+ * Pauses, and then gets a watch stream at any member. Retries for `failoverTimeout` milliseconds: the members may be
+ * electing a leader, or the only one may be restarting.
+ */
 async function nextStream(
   cluster: Cluster,
-  firstPauseMs: number,
+  initialPauseMs: number,
   failoverTimeout: number,
   signal: AbortSignal | undefined,
 ): Promise<WatchStream> {
   const lostAt = performance.now()
-  for (let pause = firstPauseMs; ; pause = pauseMs) {
+  for (let pause = initialPauseMs; ; pause = pauseMs) {
     await sleep(pause, undefined, { signal })
     try {
       return await cluster.watchStream(signal)
@@ -197,12 +206,14 @@ class MemberWatch implements Watcher {
     return oldest?.changes
   }
 
+  /** Ends the watch, and discards the changes that the consumer has not taken. */
   readonly stop = (): void => {
     this.timeline?.listeners.delete(this.stop)
     this.waiting.length = 0
     this.end(undefined)
   }
 
+  /** Called by the stream with each response for this watch. */
   take(response: WatchResponse, encodedBytes: number): void {
     const { header, canceled, compactRevision, cancelReason } = response
     // A proxy may keep the stream open while the cluster behind it is replaced.
@@ -219,6 +230,7 @@ class MemberWatch implements Watcher {
     this.timeline?.record(header)
 
     if (created) {
+      // A watch from now on (revision 0) learns here at which revision it starts.
       if (this.nextRevision === 0) this.nextRevision = header.revision + 1
       this.wake()
       return

@@ -4,6 +4,8 @@ import { startedNode } from '../../../server/test/fixtures/started-node.ts'
 import { connect } from '../api/index.ts'
 import type { Changes, Client } from '../api/index.ts'
 
+// A mirror is a client's in-memory copy of a range of keys, which a watch keeps up to date.
+//
 // Goal: a mirror always shows its range at one revision, and throws once it no longer follows the range. Method: one
 // member, whose history is compacted between the mirror's calls.
 
@@ -13,6 +15,7 @@ function client({ url }: OneNode): Client {
   return connected
 }
 
+/** Compacts the member's history up to its current revision. */
 function compact({ etcd: { member } }: OneNode): Promise<void> {
   return new Promise((resolve, reject) => {
     const context = { applied: () => resolve(), readable: () => {}, failed: reject }
@@ -38,6 +41,7 @@ test('a mirror applies each transaction as a whole', async () => {
 
   await expect.poll(() => mirror.revision).toBe(revision)
   expect(batches).toEqual([['put c: >2', 'put a: >2', 'delete b: 1>']])
+  // A list that was returned earlier does not change.
   expect(before).toMatchObject([{ key: 'b' }])
   expect(mirror.list()).toMatchObject([{ key: 'a' }, { key: 'c' }])
 })
@@ -101,6 +105,7 @@ test('a mirror that has stopped throws the reason instead of serving old entries
   const onChange = (): never => {
     throw new Error('a bug')
   }
+  // Three mirrors stop for three reasons: one is closed, one's `onChange` throws, and one's client is closed.
   const closed = await kv.mirror('a')
   const failed = await kv.mirror('a', { onChange })
   const orphaned = await kv.mirror('a')

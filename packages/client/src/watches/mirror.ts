@@ -17,8 +17,11 @@ const recoveryGraceMs = 1500
 
 /** The calls with which a mirror reads its keys. */
 export interface MirrorSource {
+  /**
+   * The current timeline, which is one unbroken history of revisions. It ends if the cluster is recovered or replaced.
+   */
   timeline(): Timeline
-  /** Revision 0 is the current one. */
+  /** Reads the range in pages, at this revision. Revision 0 is the current one. */
   pages(revision: number, signal: AbortSignal): AsyncIterable<Found & Written>
   /** Waits through outages, and ends when the keys must be read again. */
   watch(from: number, timeline: Timeline, signal: AbortSignal): AsyncIterable<Changes>
@@ -92,7 +95,7 @@ export class Mirror implements AsyncDisposable {
     this.close()
   }
 
-  /** @internal Reads the range for the first time. */
+  /** @internal Reads the range for the first time. With `retry`, it waits through an outage instead of failing. */
   async start(retry: boolean, stop: AbortSignal): Promise<void> {
     const copy = await this.load(0, retry, stop)
     if (copy === undefined) throw stop.reason
@@ -115,14 +118,16 @@ export class Mirror implements AsyncDisposable {
         if (batch.changes.length > 0) this.apply(batch)
       }
 
+      // If the timeline has ended, its revisions mean nothing any more, so read at the current one (0).
       if (timeline.end !== undefined) await pause(signal, recoveryGraceMs)
       timeline = await this.reload(timeline.end === undefined ? revision : 0)
     }
   }
 
   /**
-   * Stays at `revision` if the cluster has the same entries there, so that `onChange` misses no change. Otherwise moves
-   * to the current revision. Returns undefined if the mirror is closed first.
+   * Reads the range again. Stays at `revision` if the cluster has the same entries there, so that `onChange` misses no
+   * change. Otherwise moves to the current revision. Returns the timeline of the new copy, or undefined if the mirror
+   * is closed first.
    */
   private async reload(revision: number): Promise<Timeline | undefined> {
     const copy = await this.load(revision, true, this.signal)
@@ -134,7 +139,10 @@ export class Mirror implements AsyncDisposable {
     return copy.timeline
   }
 
-  /** Reads at the current revision if `wanted` is 0 or gone. Returns undefined if `stop` is aborted first. */
+  /**
+   * Reads the range at the revision `wanted`, or at the current one if that is 0 or gone. With `retry`, temporary
+   * failures are retried. Returns undefined if `stop` is aborted first.
+   */
   private async load(wanted: number, retry: boolean, stop: AbortSignal): Promise<Loaded | undefined> {
     let revision = wanted
     while (!stop.aborted) {
@@ -152,7 +160,7 @@ export class Mirror implements AsyncDisposable {
     return undefined
   }
 
-  /** @internal */
+  /** @internal Applies changes to the copy, and reports them to `onChange` with the previous entries. */
   apply({ revision, changes }: Changes): void {
     if (this.signal.aborted) return
 
@@ -173,12 +181,12 @@ export class Mirror implements AsyncDisposable {
   }
 }
 
-/** Unlike UTF-8, Latin-1 gives different strings for different binary keys. */
+/** A key as a string for a `Map`. Unlike UTF-8, Latin-1 gives different strings for different binary keys. */
 function idOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
 }
 
-/** An entry's bytes are views of its whole response, which a long-lived entry must not keep in memory. */
+/** Copies an entry's bytes. They are views of its whole response, which a long-lived entry must not keep in memory. */
 function detached(entry: Entry): Entry {
   return { ...entry, keyBytes: new Uint8Array(entry.keyBytes), valueBytes: new Uint8Array(entry.valueBytes) }
 }
@@ -192,7 +200,7 @@ async function copyOf(pages: AsyncIterable<Found & Written>): Promise<Copy> {
   return copy
 }
 
-/** After a recovery, the same revision may hold a different write. */
+/** Compares all fields, not just the revision: after a recovery, the same revision may hold a different write. */
 function isSame(before: Entry | undefined, after: Entry): boolean {
   return (
     before?.modRevision === after.modRevision &&

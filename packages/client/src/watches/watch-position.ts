@@ -8,9 +8,9 @@ import { ClusterReplaced, isCompactedRead, isFutureRead } from '../errors.ts'
 import type { Followed } from './watch-stream.ts'
 
 /**
- * How far a watch has come, and whether a member can continue from there. `follow` asks before it uses a new member,
- * because the cluster may have been recovered or replaced in the meantime. Its _timeline_ has then ended: the same
- * revision numbers now stand for other changes.
+ * How far a watch has come, and whether a member can continue from there. `follow`, which runs the watch, asks before
+ * it uses a new member, because the cluster may have been recovered or replaced in the meantime. A timeline is one
+ * unbroken history of revisions. It ends with such an event: the same revision numbers then stand for other changes.
  */
 export class WatchPosition {
   /** The first revision that has not been reported. 0 means from now on. */
@@ -18,11 +18,12 @@ export class WatchPosition {
   timeline: Timeline
   private lastEvent: WatchedEvent | undefined
   private readonly cluster: Cluster
-  /** A key that the watch's user may read. */
+  /** A key that the watch's user may read, for the reads that check the cluster's revision. */
   private readonly key: Uint8Array
 
   constructor(cluster: Cluster, { key, startRevision }: Followed, timeline: Timeline) {
     this.cluster = cluster
+    // A read needs a key that is not empty, so use the lowest one instead.
     this.key = key.length === 0 ? Uint8Array.of(0) : key
     this.nextRevision = startRevision
     this.timeline = timeline
@@ -38,7 +39,10 @@ export class WatchPosition {
     this.lastEvent = { isDeletion, kv: copy, prevKv: undefined }
   }
 
-  /** Throws `ClusterReplaced` if the timeline has ended. A watch that depends on no revision moves to the next one. */
+  /**
+   * Throws `ClusterReplaced` if the timeline has ended. A watch from now on (0) or from the very first revision (1)
+   * depends on no history, so it moves to the new timeline instead.
+   */
   checkTimeline(): void {
     if (this.timeline.end === undefined) return
     if (this.nextRevision > 1) throw this.timeline.end
@@ -47,11 +51,12 @@ export class WatchPosition {
 
   /**
    * Whether the watch can continue at the member that has created it with `header`. If not, the caller tries again.
-   * Throws `ClusterReplaced` if no member can continue it.
+   * Throws `ClusterReplaced` if no member can continue it. `isResumed` is false when the watch is first created.
    */
   async continuesAt(header: ResponseHeader, isResumed: boolean, signal: AbortSignal | undefined): Promise<boolean> {
     const { timeline } = this
-    // A watch may start at a revision that does not exist yet.
+    // The last revision that the watch relies on. A watch may start at a revision that does not exist yet, so this is
+    // at most the highest one that the client has seen.
     const reached = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
     const isInDoubt = reached > 0 && (isResumed || header.revision < reached)
 
@@ -82,7 +87,7 @@ export class WatchPosition {
       this.cluster.timelines.replace(this.timeline, header, `its revision ${lastEvent.kv.modRevision} has changed`)
   }
 
-  /** Whether the cluster's history contradicts the event. */
+  /** Whether the cluster's history contradicts the event. False if that revision is compacted and cannot be checked. */
   private async isMissing({ isDeletion, kv }: WatchedEvent, signal: AbortSignal | undefined): Promise<boolean> {
     try {
       const { kvs } = await this.read(rangeOf(kv.key, { revision: kv.modRevision }), signal)

@@ -27,7 +27,7 @@ export interface Watcher {
 interface WatchStreamOwner {
   /** Whether a create request may be sent before the previous one has its response. */
   readonly pipelines: boolean
-  /** The endpoint ignores the watch IDs that a client chooses, as etcd's gRPC proxy does. */
+  /** Called on finding that the endpoint ignores the watch IDs that a client chooses, as etcd's gRPC proxy does. */
   idsIgnored(): void
   /** The stream has ended although it had watches, so the client should prefer another member. */
   failed(): void
@@ -35,7 +35,7 @@ interface WatchStreamOwner {
   renewLogin(): boolean
 }
 
-/** Above the IDs that servers assign, so that a response shows whether the server has used ours. */
+/** The first watch ID that we ask for. It is above those that servers assign, so a response shows whose ID was used. */
 const firstId = 2n ** 32n
 
 /**
@@ -45,6 +45,7 @@ const firstId = 2n ** 32n
 export class WatchStream {
   private readonly owner: WatchStreamOwner
   private readonly call: ClientStream
+  /** The timer that checks periodically that the member still responds. */
   private readonly monitor: NodeJS.Timeout
   private readonly out = new ProtoWriter()
   /** All current watchers, each with its ID once the member has created the watch. */
@@ -55,6 +56,7 @@ export class WatchStream {
   /** Create requests that await their response, by the ID that they ask for. A member responds in this order. */
   private readonly creating = new Map<bigint, Watcher>()
   private nextId = firstId
+  /** Whether several create requests may be in flight at once. */
   private pipelines: boolean
   isOver = false
 
@@ -66,7 +68,8 @@ export class WatchStream {
       { message: (message) => this.receive(message), ended: (error) => this.fail(error) },
       { metadata: requireLeader },
     )
-    // A frozen member keeps its connections open and sends nothing, just like one whose keys do not change.
+    // A frozen member keeps its connections open and sends nothing, just like one whose keys do not change. Only a
+    // health check tells them apart.
     this.monitor = setInterval(() => void channel.ready().catch(() => this.fail(undefined)), healthCheckMs)
   }
 
@@ -81,7 +84,7 @@ export class WatchStream {
     this.sendCreates()
   }
 
-  /** The watcher is not called again. */
+  /** Cancels the watcher's watch. The watcher is not called again. */
   remove(watcher: Watcher): void {
     const id = this.watchers.get(watcher)
     if (!this.watchers.delete(watcher)) return
@@ -96,7 +99,10 @@ export class WatchStream {
     return this.owner.renewLogin()
   }
 
-  /** A server that assigns its own IDs may also respond out of order, so it gets one request at a time. */
+  /**
+   * Sends the create requests that are waiting. A server that assigns its own IDs may also respond out of order, so it
+   * gets one request at a time.
+   */
   private sendCreates(): void {
     for (const watcher of this.unsent) {
       if (!this.pipelines && this.creating.size > 0) return
@@ -121,7 +127,8 @@ export class WatchStream {
   private receive(message: Uint8Array): void {
     let response: WatchResponse
     try {
-      // The events outlive this call and refer to the message's bytes, so they get a copy. `Buffer.slice` makes none.
+      // The events outlive this call and refer to the message's bytes, so they get a copy. The message may be a
+      // `Buffer`, whose own `slice` does not copy.
       const bytes = Uint8Array.prototype.slice.call(message)
       response = readWatchResponse(new ProtoReader(bytes))
     } catch (error) {
@@ -140,6 +147,7 @@ export class WatchStream {
     if (oldest === undefined) return
 
     const [askedId, watcher] = oldest
+    // A response that is both `created` and `canceled` is a refusal.
     const { watchId, canceled } = response
     if (!canceled && watchId !== askedId) {
       this.pipelines = false
@@ -165,6 +173,7 @@ export class WatchStream {
     this.sendCreates()
   }
 
+  /** Ends the stream, and makes the client prefer another member. */
   private fail(error: Error | undefined): void {
     if (this.isOver) return
     this.owner.failed()

@@ -3,12 +3,18 @@ import { crc32, Incompatible, Malformed, present, Writer } from '../core/index.t
 import { Budget, encodeOperation, newestLevel, putOf, ReplicatedStore, type Operation } from './index.ts'
 import { formatWithLevel, headBytesOf } from './snapshot/snapshot.ts'
 
+// A cluster level says which operations every member can apply. Releases from before `raiseLevel` existed reach level 1
+// by a successful change to the users, and level 2 by `upgrade`.
+//
 // Checks how a store reaches a cluster level, and how it treats a level that this release does not know.
 // packages/server/test/etcd/cluster-level.system.test.ts runs this release together with one that has a further level.
 
 const put = putOf(Uint8Array.of(1), Uint8Array.of(2))
 const addRole: Operation = { type: 'users', change: { type: 'roleAdd', name: 'staff' } }
 const unknownLevel = newestLevel + 1
+
+/** The offsets of fields in a snapshot's header, after its eight magic bytes. */
+const offsets = { format: 8, level: 12, revision: 16 }
 
 function apply(machine: ReplicatedStore, ...operations: Operation[]): void {
   const command = new Writer()
@@ -42,10 +48,10 @@ function headerAt(level: number): Uint8Array {
   const view = new DataView(header.buffer)
 
   // The magic bytes, the format, the level, revision 1, and at the end the checksum.
-  header.set(snapshotOf(new ReplicatedStore()).subarray(0, 8))
-  view.setUint32(8, formatWithLevel, true)
-  view.setUint32(12, level, true)
-  view.setUint32(16, 1, true)
+  header.set(snapshotOf(new ReplicatedStore()).subarray(0, offsets.format))
+  view.setUint32(offsets.format, formatWithLevel, true)
+  view.setUint32(offsets.level, level, true)
+  view.setUint32(offsets.revision, 1, true)
   view.setUint32(header.length - 4, crc32(header.subarray(0, -4)), true)
   return header
 }
@@ -63,7 +69,7 @@ test.each<{ history: Operation[]; level: number; format: number }>([
 
   const snapshot = snapshotOf(machine)
   expect(machine.store.level).toBe(level)
-  expect(snapshot[8]).toBe(format)
+  expect(snapshot[offsets.format]).toBe(format)
   expect(restore(snapshot).store.level).toBe(level)
 })
 
@@ -72,6 +78,7 @@ test('a raise to an unknown level is not skipped, and nothing after it is applie
 
   expect(() => apply(machine, { type: 'raiseLevel', level: unknownLevel }, put)).toThrow(Incompatible)
 
+  // The store is still at its initial revision, so the put was not applied.
   expect(machine.store.revision).toBe(1)
 })
 
@@ -93,7 +100,8 @@ test('in Byzantine mode, a raise that is not admitted has no effect, with or wit
 })
 
 test('a snapshot of an unknown level is incompatible, whatever follows its header', () => {
-  const snapshot = Uint8Array.of(...headerAt(unknownLevel), 99, 0, 0, 0, 0)
+  const arbitraryBytes = [99, 0, 0, 0, 0]
+  const snapshot = Uint8Array.of(...headerAt(unknownLevel), ...arbitraryBytes)
 
   expect(() => restore(snapshot)).toThrow(Incompatible)
   expect(() => restore(snapshot)).toThrow(
@@ -103,7 +111,9 @@ test('a snapshot of an unknown level is incompatible, whatever follows its heade
 
 test('a header with a damaged level is malformed, not incompatible, so that peers can repair it', () => {
   const header = headerAt(unknownLevel)
-  header[13] = present(header[13], 'the header has a level') ^ 1
+  // Flip a bit of the level, without correcting the checksum.
+  const damagedAt = offsets.level + 1
+  header[damagedAt] = present(header[damagedAt], 'the header has a level') ^ 1
 
   expect(() => restore(header)).toThrow(Malformed)
   expect(() => restore(headerAt(2))).toThrow('level 2 is not possible')

@@ -9,6 +9,13 @@ import {
   putOf,
 } from './index.ts'
 
+// Checks how `ReplicatedStore` applies commands. `machine.apply(index, command, contexts)` applies the log entry at
+// `index`. There is a context for each operation on the member that proposed the command, and undefined on the others.
+// An empty store is at revision 1, so the first write creates revision 2.
+
+/** The gRPC status codes of the errors in these tests. */
+const codes = { notFound: 5, internal: 13 }
+
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 const put = (key: string, value = 'v'): Operation => putOf(bytes(key), bytes(value))
 
@@ -41,12 +48,14 @@ class Client implements StoreContext {
   }
 }
 
+/** The checksum of the store's history up to its newest revision, which `hashKv` selects by 0. */
 function hash(machine: ReplicatedStore): number {
   const hashing = machine.store.hashKv(0)
   if (!('finish' in hashing)) throw new Error(hashing.message)
   return hashing.finish()
 }
 
+/** Replaces the state of `machine` with a snapshot of `from`. */
 function restore(machine: ReplicatedStore, from: ReplicatedStore): void {
   const source = from.snapshot()
   const sink = machine.install()
@@ -64,7 +73,7 @@ test('each operation in a command reports its result to its own context', () => 
 
   expect(clients.map((client) => client.outcomes)).toMatchObject([
     [{ type: 'put', revision: 2 }],
-    [{ type: 'error', code: 5 }],
+    [{ type: 'error', code: codes.notFound }],
     [{ type: 'put', revision: 3 }],
   ])
   expect(machine.appliedIndex).toBe(3)
@@ -117,9 +126,10 @@ test('a malformed decided operation returns an error, and does not affect the st
   const machine = new ReplicatedStore()
   const clients = [new Client(), new Client(), new Client()]
 
+  // The high four bits of an operation's first byte are its format, and format 15 does not exist.
   machine.apply(1, command(put('a'), Uint8Array.of(0xff, 0xff), put('b')), clients)
   expect(clients[1]?.outcomes).toEqual([
-    { type: 'error', code: 13, message: expect.stringContaining('an operation has format 15') as string },
+    { type: 'error', code: codes.internal, message: expect.stringContaining('an operation has format 15') as string },
   ])
   expect(machine.store.revision).toBe(3)
 

@@ -49,7 +49,10 @@ export interface StoreContext {
 /** How many log pages are reclaimed after each command, so that a compaction frees its memory gradually. */
 const pagesPerCommand = 2
 
-/** Far more revisions than a cluster creates between a volume snapshot and its restore. */
+/**
+ * When a cluster recovers from disks that were reverted to an earlier state, it skips this many revisions, so that no
+ * revision number is used twice. It is far more than a cluster creates between a volume snapshot and its restore.
+ */
 const revisionsSkippedInRecovery = 1_000_000_000
 
 /** A command that is paused, either in the middle of a long operation or until the store has reclaimed memory. */
@@ -101,7 +104,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   private unfinished: Unfinished | undefined
 
   /**
-   * `keysPerStep` is how many keys a command deletes per tick. It may differ between members.
+   * `keysPerStep` is how many keys a command deletes before it pauses. It may differ between members.
    *
    * `budget` limits the work of each command in Byzantine mode. Either all members of a cluster have one from their
    * first start, or none does.
@@ -124,6 +127,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     this.current.observer = given.length > 1 ? notifyAll(given) : given[0]
   }
 
+  /** Applies a whole command, without pausing. */
   apply(index: Index, operations: Uint8Array, contexts: readonly StoreContext[] | undefined): void {
     const isPaused = this.applyInSteps(index, operations, contexts)
     if (!isPaused) return
@@ -132,6 +136,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
+  /** Starts a command. Returns false if it is complete, and true if it has paused and needs `proceed`. */
   applyInSteps(
     index: Index,
     operations: Uint8Array,
@@ -149,6 +154,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return true
   }
 
+  /** Continues a paused command. Returns false if it is complete, and true if it is still paused. */
   proceed(control?: ApplyControl): boolean {
     const { unfinished } = this
     if (unfinished === undefined) return false
@@ -157,7 +163,11 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return this.resume(unfinished)
   }
 
-  /** The budget has already reclaimed all it can, so only the end of a reader or a hold can free more. */
+  /**
+   * Resets the budget for a command, and returns true if the command must wait for memory. The budget has then
+   * reclaimed all it can. More can be freed only when a reader or a hold releases the revision log, so `control` blocks
+   * until then.
+   */
   private waitsForMemory(control: ApplyControl | undefined): boolean {
     if (this.budget?.beginCommand(this.current) !== false) return false
 
@@ -174,6 +184,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     }
 
     const result = this.current.proceed(this.keysPerStep)
+    // No result means that the long operation is still in progress.
     if (result === undefined) return true
 
     this.unfinished = undefined
@@ -194,6 +205,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     stepEnd: number,
   ): boolean {
     let completed = from
+    // Without a budget, a command may have any number of operations.
     while (!remaining.done && this.budget?.takesMore() !== false) {
       const context = contexts?.[completed]
       const keysLeft = stepEnd - this.current.deletedKeys
@@ -216,6 +228,10 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return false
   }
 
+  /**
+   * Starts one operation. Returns its result, or undefined if it has used up the step's `keysLeft` deletions and is
+   * still in progress.
+   */
   private begin(
     operation: Operation | Malformed,
     keysLeft: number,
@@ -223,10 +239,12 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   ): OperationResult | undefined {
     if (operation instanceof Malformed) return malformedOperation(operation.message)
 
-    // An earlier release cannot decode what this check refuses, and counts no work for it. So the budget comes second.
+    // The level is checked before the budget. A member whose release cannot decode the operation counts no work for it,
+    // so this member must not count any either. A put is allowed at every level.
     const refused = operation.type === 'put' ? undefined : this.checkLevel(operation)
     if (refused !== undefined) return refused
 
+    // Without a context, no client of this member waits for the result, so it needs no key-value pairs.
     const pairsMax = context === undefined ? 0 : (context.pairsMax ?? Infinity)
     const store = this.current
     return this.budget?.refuse(store, operation) ?? store.beginFor(operation, keysLeft, pairsMax, context?.reader)
@@ -235,6 +253,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   /** Refuses an operation that the cluster level does not allow yet, and a raise that a faulty member may have made up. */
   private checkLevel(operation: Operation): StoreError | undefined {
     if (operation.type === 'raiseLevel') {
+      // Only Byzantine mode has a budget.
       const isProposerTrusted = this.budget === undefined
       const isAdmitted = isProposerTrusted || this.admitsRaise(this.appliedIndex, operation.level)
       return isAdmitted ? undefined : raiseRefused(operation.level)
@@ -281,7 +300,10 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   }
 }
 
-/** A class, because V8 reads the getters of an object literal slowly, and a member reads them after every tick. */
+/**
+ * Gives the member access to incremental snapshots of the current store. It is a class because V8 reads the getters of
+ * an object literal slowly, and a member reads them after every tick.
+ */
 class StoreIncrements implements Increments {
   private readonly current: () => Store
 

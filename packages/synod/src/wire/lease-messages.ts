@@ -3,7 +3,8 @@ import type { ResponseHeader } from './kv-responses.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 // The protobuf codecs for etcd's Lease service. The numbers are the field numbers in etcd's rpc.proto. `ProtoWriter`
-// works backward, so fields are written in descending order, and lists from their last element.
+// works backward, so fields are written in descending order, and lists from their last element. `input.next()` returns
+// the number of the next field, or 0 at the end of the message.
 
 // The server's side
 
@@ -35,23 +36,24 @@ export function readTimeToLive(input: ProtoReader): TimeToLiveRequest {
   return { id, keys }
 }
 
-/** Writes all fields of a LeaseTimeToLiveResponse except its header. */
+/** Writes all fields of a LeaseTimeToLiveResponse except its header. Both TTLs are in seconds. */
 export function writeTimeToLive(
   out: ProtoWriter,
   id: bigint,
-  seconds: number,
-  granted: number,
+  remainingTtl: number,
+  grantedTtl: number,
   keys: readonly Uint8Array[],
 ): void {
   for (const key of keys.toReversed()) out.element(5, key)
-  out.number(4, granted)
-  out.number(3, seconds)
+  out.number(4, grantedTtl)
+  out.number(3, remainingTtl)
   out.bigint(2, id)
 }
 
 /** Writes all fields of a LeaseLeasesResponse except its header. */
 export function writeLeases(out: ProtoWriter, ids: readonly bigint[]): void {
   for (const id of ids.toReversed()) {
+    // Each ID is wrapped in a nested LeaseStatus message.
     const mark = out.begin()
     out.bigint(1, id)
     out.end(2, mark)
@@ -71,6 +73,7 @@ export function writeLeaseGrant(out: ProtoWriter, { ttl, id }: { readonly ttl: n
   out.number(1, ttl)
 }
 
+/** Writes a LeaseRevokeRequest or a LeaseKeepAliveRequest. */
 export function writeLeaseId(out: ProtoWriter, id: bigint): void {
   out.bigint(1, id)
 }
@@ -86,6 +89,7 @@ export interface LeaseAnswer {
   readonly id: bigint
   /** The remaining TTL. Zero or less means that the lease has expired or was revoked. */
   readonly ttl: number
+  /** The TTL that the lease was granted with. Only a LeaseTimeToLiveResponse has this and `keys`. */
   readonly granted: number
   readonly keys: readonly Uint8Array[]
 }
@@ -116,6 +120,7 @@ export function readLeases(input: ProtoReader): bigint[] {
       continue
     }
 
+    // Field 2 is a nested LeaseStatus message, which has its ID in field 1, as the requests do.
     const outer = input.enter()
     ids.push(readLeaseId(input))
     input.leave(outer)

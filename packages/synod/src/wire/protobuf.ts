@@ -63,8 +63,10 @@ export const noBytes: Uint8Array = new Uint8Array(0)
  */
 export class ProtoReader {
   private readonly source: Uint8Array
+  /** The offset of the next byte, and the end of the message or nested message that is being read. */
   private at: number
   private end: number
+  /** The wire type of the current field. */
   private wireType = 0
   /** The two 32-bit halves of the varint that was read last. */
   private low = 0
@@ -81,6 +83,7 @@ export class ProtoReader {
     if (this.at === this.end) return 0
 
     this.readVarint()
+    // The field number is the 64-bit tag shifted right by three bits, so the high half counts 2^29 times.
     const field = (this.low >>> 3) + this.high * 0x2000_0000
     this.wireType = this.low & 7
     if (field === 0 || field > fieldNumberMax)
@@ -88,6 +91,7 @@ export class ProtoReader {
     return field
   }
 
+  /** Reads a bool. */
   flag(): boolean {
     this.expect(varintType)
     this.readVarint()
@@ -162,7 +166,7 @@ export class ProtoReader {
     }
   }
 
-  /** Enters a nested message. Pass the result to `leave` once `next` has returned 0. */
+  /** Enters a nested message, and returns the outer message's end. Pass that to `leave` once `next` has returned 0. */
   enter(): number {
     const outer = this.end
     const length = this.readLength()
@@ -221,7 +225,7 @@ export class ProtoReader {
     let high = 0
     for (let shift = 0; ; shift += 7) {
       if (at === end) throw new WireError('unexpected EOF')
-      if (shift === 70) throw new WireError('proto: integer overflow')
+      if (shift === 7 * varintBytesMax) throw new WireError('proto: integer overflow')
 
       const byte = source[at++] ?? 0
       const bits = byte & 0x7f
@@ -270,7 +274,9 @@ function addElement(list: number[], value: number): void {
  */
 export class ProtoWriter {
   private buffer: Uint8Array
+  /** The offset of the first byte written so far. The message extends from here to the end of the buffer. */
   private at: number
+  /** The view that `finish` returned last. */
   private view: Uint8Array
   /** The maximum length of a message. */
   readonly bytesMax: number
@@ -288,7 +294,10 @@ export class ProtoWriter {
     return this
   }
 
-  /** Consecutive messages of equal length share one view object, which avoids an allocation for most responses. */
+  /**
+   * Returns the message. Consecutive messages of equal length share one view object, which avoids an allocation for
+   * most responses.
+   */
   finish(): Uint8Array {
     const { view, buffer, at } = this
     if (view.buffer === buffer.buffer && view.byteOffset === at) return view
@@ -316,7 +325,9 @@ export class ProtoWriter {
     if (value !== 0n) this.chosen(field, value)
   }
 
-  /** A field of a oneof: written even if it is zero. */
+  /**
+   * Writes the integer that is the chosen alternative of a oneof. Unlike other fields, it is written even if it is 0.
+   */
   chosen(field: number, value: bigint): void {
     this.packed(value)
     this.writeTag(field, varintType)
@@ -352,6 +363,7 @@ export class ProtoWriter {
 
   /** Starts a nested message. Write its fields in descending order, then pass the returned mark to `end`. */
   begin(): number {
+    // The mark is the number of bytes written so far. Unlike an offset, it stays valid when the buffer grows.
     return this.buffer.length - this.at
   }
 
@@ -366,6 +378,7 @@ export class ProtoWriter {
   }
 
   private writeTag(field: number, wireType: number): void {
+    // Up to field 15, the tag fits in one byte.
     if (field < 16) this.writeByte((field << 3) | wireType)
     else this.writeVarint((field << 3) | wireType, 0)
   }

@@ -6,18 +6,25 @@ import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 // The protobuf codecs for etcd's Watch service, for both the client and the server. The numbers are the field numbers
 // in etcd's rpc.proto. `ProtoWriter` works backward, so fields are written in descending order.
+//
+// `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is read between
+// `enter` and `leave`, and written between `begin` and `end`, which takes its field number.
 
 /** etcdserverpb.WatchCreateRequest */
 export interface WatchCreate {
   readonly type: 'create'
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
+  /** The first revision to report. 0 means from now on. */
   readonly startRevision: number
+  /** Whether the server should report its revision periodically while there are no events. */
   readonly progressNotify: boolean
   /** Values of `watchFilters`. */
   readonly filters: readonly number[]
+  /** Whether each event should include the key's previous value. */
   readonly prevKv: boolean
   readonly watchId: bigint
+  /** Whether the server may split a large response into several. */
   readonly fragment: boolean
 }
 
@@ -34,6 +41,7 @@ export const watchFilters = { noPut: 0, noDelete: 1 } as const
 export function readWatchRequest(input: ProtoReader): WatchRequest {
   let request: WatchRequest
   for (let field = input.next(); field !== 0; field = input.next()) {
+    // Fields 1 to 3 are the alternatives create, cancel and progress. If several are present, the last one counts.
     if (field > 3) {
       input.skip()
       continue
@@ -135,6 +143,7 @@ export interface WatchAnswer {
   readonly canceled?: boolean
   readonly compactRevision?: number
   readonly cancelReason?: string
+  /** True if this is part of a split response, and more parts follow. */
   readonly fragment?: boolean
 }
 

@@ -9,13 +9,14 @@ export class KeyRanges {
   private readonly intervals: readonly Interval[]
 
   constructor(intervals: readonly Interval[]) {
-    const joined: Interval[] = []
+    const merged: Interval[] = []
     for (const next of intervals.filter(isNotEmpty).toSorted(byStart)) {
-      const last = joined.at(-1)
-      if (last === undefined || isBefore(last.end, next.start)) joined.push(next)
-      else joined[joined.length - 1] = { start: last.start, end: greatest(last.end, next.end) }
+      const last = merged.at(-1)
+      // A gap before `next` starts a new interval. Otherwise, `next` extends the last one.
+      if (last === undefined || isBefore(last.end, next.start)) merged.push(next)
+      else merged[merged.length - 1] = { start: last.start, end: laterEnd(last.end, next.end) }
     }
-    this.intervals = joined
+    this.intervals = merged
   }
 
   /** Whether every key from `start` (inclusive) to `end` (exclusive) is in the set. */
@@ -42,10 +43,10 @@ export class KeyRanges {
   reaching(key: KeyText): KeyRanges {
     if (this.around(key) !== undefined) return this
 
-    const alone = { start: key, end: `${key}\0` }
-    const { start } = this.intervals[0] ?? alone
-    const { end } = this.intervals.at(-1) ?? alone
-    return new KeyRanges([{ start: key < start ? key : start, end: greatest(end, alone.end) }])
+    const onlyKey = { start: key, end: `${key}\0` }
+    const { start } = this.intervals[0] ?? onlyKey
+    const { end } = this.intervals.at(-1) ?? onlyKey
+    return new KeyRanges([{ start: key < start ? key : start, end: laterEnd(end, onlyKey.end) }])
   }
 
   /** The last interval that starts at or before the key. */
@@ -75,7 +76,8 @@ function isBefore(end: KeyText | undefined, start: KeyText): boolean {
   return end !== undefined && end < start
 }
 
-function greatest(a: KeyText | undefined, b: KeyText | undefined): KeyText | undefined {
+/** The later of two ends. It is undefined (no upper bound) if either is. */
+function laterEnd(a: KeyText | undefined, b: KeyText | undefined): KeyText | undefined {
   if (a === undefined || b === undefined) return undefined
   return a < b ? b : a
 }

@@ -9,6 +9,7 @@ import type { Users } from './users.ts'
 
 // Permission checks. They depend on the state, so every member runs them when it applies an operation, and the member
 // that serves a read runs them for that read. An operation that was allowed when proposed may be forbidden by then.
+// Each `refuse…` function returns the error to reject the request with, or undefined if it is allowed.
 
 /** The parts of the store that permission checks use. */
 export interface Guarded {
@@ -60,7 +61,7 @@ export function refuseCaller({ users }: Guarded, caller: Caller | undefined): St
   const user = users.users.get(caller.user)
   if (user === undefined) return errors.permissionDenied
 
-  // A login ends when the password changes.
+  // A login ends when the password changes: it is invalid if the password was set after the login's auth revision.
   return user.since > caller.revision ? errors.invalidToken : undefined
 }
 
@@ -73,6 +74,7 @@ function refuse(store: Guarded, caller: Caller | undefined, check: Check): Store
   const refused = refuseCaller(store, caller)
   if (refused !== undefined || !users.enabled) return refused
 
+  // `refuseCaller` has already established that the user exists.
   const user = caller === undefined ? undefined : users.users.get(caller.user)
   if (user === undefined) return undefined
   return users.isRoot(user) ? undefined : check(user)
@@ -99,6 +101,7 @@ function refuseOp(store: Guarded, user: User, op: RequestOp): StoreError | undef
 }
 
 function refusePut(store: Guarded, user: User, put: PutRequest): StoreError | undefined {
+  // An empty range end selects the single key.
   let refused = refuseKeys(store, user, 'write', put.key, noBytes)
   if (put.prevKv) refused ??= refuseKeys(store, user, 'read', put.key, noBytes)
 
@@ -135,7 +138,7 @@ function refuseKeys(
   return allowedKeys.has(interval(key, rangeEnd)) ? undefined : errors.permissionDenied
 }
 
-/** The user needs the permission on every key of the lease. */
+/** The user needs the permission on every key of the lease. No lease (ID 0), or an unknown one, needs none. */
 function refuseLease(store: Guarded, user: User, id: bigint, access: Access): StoreError | undefined {
   const lease = id === 0n ? undefined : store.leases.get(id)
   if (lease === undefined) return undefined

@@ -1,8 +1,11 @@
+// The records that the store keeps for authentication and authorization.
+
 /** A permission on one key or on a range of keys. */
 export interface Permission {
   /** One of `permissionTypes`. */
   readonly type: number
   readonly key: Uint8Array
+  /** The end of the range (exclusive). Empty selects only `key`, and `\0` means no upper bound. */
   readonly rangeEnd: Uint8Array
 }
 
@@ -13,9 +16,12 @@ export interface User {
   readonly password: Uint8Array
   /** Whether the user authenticates with a certificate instead. */
   readonly noPassword: boolean
-  /** Sorted. */
+  /** The names of the user's roles, sorted. */
   readonly roles: readonly string[]
-  /** The auth revision at which this password was set. Earlier logins are no longer valid. */
+  /**
+   * The auth revision (a counter of changes to users and roles) at which this password was set. Earlier logins are no
+   * longer valid.
+   */
   readonly since: number
 }
 

@@ -1,7 +1,8 @@
 import type { UsersChange } from '../operations/operation-types.ts'
 import type { Role, User } from './user-records.ts'
 
-// Estimates of the memory that users and roles use. They are equal on all members.
+// Estimates of the memory that users and roles use, for the limits on their size and on the work of checking them. They
+// depend only on replicated state, so all members compute the same numbers.
 
 interface Users {
   readonly users: ReadonlyMap<string, User>
@@ -11,6 +12,7 @@ interface Users {
 /** The fixed cost in bytes of each user, role, permission and role assignment. */
 const overhead = 128
 
+/** The size of all users and roles. */
 export function bytesOfUsers({ users, roles }: Users): number {
   let bytes = 0
   for (const user of users.values()) {
@@ -24,6 +26,7 @@ export function bytesOfUsers({ users, roles }: Users): number {
 /** The size of the user's roles, including their permissions. */
 export function bytesOfPermissions({ roles }: Users, user: User): number {
   let bytes = 0
+  // A role that does not exist counts as one without permissions.
   for (const name of user.roles) bytes += bytesOfRole(roles.get(name) ?? { name, permissions: [] })
   return bytes
 }

@@ -15,12 +15,16 @@ const renewalsMax = 10_000
 
 const ignore = (): void => {}
 
-/** A reading of the lease clock, and the last grant before it. */
+/**
+ * A reading of the lease clock (`time`), and the number of the last grant before it (`grantedThrough`). Grants are
+ * numbered by a counter that rises with each grant and end, and a lease's `grantedAt` is such a number.
+ */
 type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
 
 /**
  * Writes the lease checkpoints for one leader's term, so that leases expire even if no leader lasts as long as their
- * TTL. The leader's `Lessor` creates it after the takeover, ticks it, and consults it before it acknowledges a renewal.
+ * TTL. The leader's `Lessor` creates it after the takeover (the log entry with which a new leader claims the leases),
+ * ticks it, and consults it before it acknowledges a renewal.
  *
  * Checkpoints advance one clock for all leases (`Leases.time`). The next leader shortens a lease by as much as that
  * clock is ahead of the lease's `renewedBy`. A checkpoint that lists a lease moves `renewedBy` a whole window ahead, so
@@ -46,9 +50,11 @@ export class Checkpointer {
   private readAt: Milliseconds
   /** `grantedThrough` of the reading before that one. */
   private grantedEarlier = 0
+  /** Whether a checkpoint has been proposed, and has neither been applied nor failed yet. */
   private isInFlight = false
   /** The renewals for the next checkpoint, each with the callbacks that wait for it. */
   private readonly renewals = new Map<bigint, (() => void)[]>()
+  /** Whether another checkpoint is to be proposed as soon as possible, without waiting for a tick. */
   private isScheduled = false
 
   /**
@@ -56,6 +62,7 @@ export class Checkpointer {
    * replaced before it writes another one.
    */
   static announce(member: LessorMember, term: number): void {
+    // Checkpoints are written only once the cluster level guarantees that every member understands them.
     if (!member.store.hasRule('lease-checkpoints')) return
     member.submit(
       { type: 'leaseCheckpoint', term, time: 0, grantedThrough: 0, renewed: [], renewableUntil: 0 },
@@ -79,7 +86,10 @@ export class Checkpointer {
     return Math.min(time, Number.MAX_SAFE_INTEGER - renewalWindowMs)
   }
 
-  /** Whether the next leader would honor a renewal that is acknowledged now. Extends the window before it closes. */
+  /**
+   * Whether the next leader would honor a renewal that is acknowledged now. If less than half of the lease's window is
+   * left, this also queues the lease for the next checkpoint, which extends the window.
+   */
   allowsRenewal({ id, grantedAt, renewedBy }: Lease): boolean {
     if (!this.member.store.hasRule('lease-checkpoints')) return true
 
@@ -143,7 +153,7 @@ export class Checkpointer {
         if (this.isScheduled) this.propose()
       })
     const failed = (): void => {
-      // Some of these renewals may have been acknowledged.
+      // Some of these renewals may have been acknowledged, so the next checkpoint must list them again (rule 2).
       for (const id of renewed) this.enqueue(id)
       finish([])
     }
@@ -156,8 +166,9 @@ export class Checkpointer {
   }
 
   /**
-   * A checkpoint repeats the last reading if it can, because a new one makes the next renewal of every idle lease wait.
-   * But listing a lease has no effect until a reading has followed its grant.
+   * Whether this checkpoint needs a new reading of the clock. A checkpoint repeats the last reading if it can, because
+   * a new one makes the next renewal of every idle lease wait. But listing a lease has no effect until a reading has
+   * followed its grant.
    */
   private needsReading(renewed: readonly bigint[]): boolean {
     const { leases } = this.member.store
@@ -167,10 +178,12 @@ export class Checkpointer {
 
   private readClock(): void {
     this.grantedEarlier = this.reading.grantedThrough
+    // `leases.clock` is not a time. It is the logical clock that counts grants and ends.
     this.reading = { time: this.time, grantedThrough: this.member.store.leases.clock }
     this.readAt = this.ports.now()
   }
 
+  /** Takes as many queued renewals as fit in one checkpoint: their lease IDs, and the callbacks that wait for them. */
   private takeRenewals(): { readonly renewed: bigint[]; readonly waiting: (() => void)[] } {
     const renewed: bigint[] = []
     const waiting: (() => void)[] = []

@@ -3,7 +3,9 @@ import { errors, Store, type KeyValue, type OperationResult, type StoreObserver,
 import { present } from '../../core/index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 
-// Checks the replicated state of leases by applying operations to a store. No clock is involved.
+// Checks the replicated state of leases by applying operations to a store. No clock is involved. Lease IDs are bigints,
+// and 0 means no lease. The store counts grants and ends, and `grantedAt` is the count at a grant. An expiration
+// names the grant and its proposer's term. An empty store is at revision 1.
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 
@@ -98,6 +100,7 @@ test('revoking a lease deletes all its keys in one revision, in key order', () =
 
   expect(notifications).toHaveLength(1)
   const [revision, deletions] = present(notifications[0], 'the observer was notified')
+  // The four puts created the revisions 2 to 5. A change with version 0 is a deletion.
   expect(revision).toBe(6)
   expect(deletions.map((kv) => String.fromCharCode(...kv.key))).toEqual(['a', 'b', 'c', '\xff'])
   expect(deletions.every((kv) => kv.version === 0 && kv.modRevision === 6)).toBe(true)
@@ -141,6 +144,7 @@ test('a regranted lease keeps its keys, and survives an expiration that was prop
   expect([reader.next()?.grantedAt, reader.next()?.grantedAt, reader.next()]).toEqual([1, 2, undefined])
 
   for (const member of [restart(store), store]) {
+    // An expiration of the original grant has no effect, but one of the new grant does.
     expect(member.apply({ type: 'leaseExpire', id: 7n, grantedAt: 1, term: 0 })).toMatchObject({ expired: false })
     expect(keysOf(member)).toEqual(['k'])
 
@@ -170,7 +174,7 @@ test('lease readers see a fixed set of leases while many are granted and revoked
   expect(earlyReader.next()).toBeUndefined()
   expect(store.leases.count).toBe(100)
 
-  // A new reader sees the current leases.
+  // A new reader sees the current leases: the last 100, except for the one that is revoked here.
   revoke(store, 5000n)
   const left: bigint[] = []
   const after = store.leases.read()

@@ -24,9 +24,9 @@ interface Countdown {
  * Expires leases. Every member has a lessor, but only the leader's times the leases, on its own clock. When one runs
  * out, it proposes an expiration, and the lease ends once that operation is applied.
  *
- * A new leader's takeover also goes through the log. After it, an earlier leader can no longer expire a lease, and only
- * then does the new leader acknowledge renewals. It gives each lease its full TTL, less the time that the checkpoints
- * prove to have passed without a renewal (see `Checkpointer`).
+ * A new leader first claims the leases with a `leaseLead` operation in the log, called its takeover. After it, an
+ * earlier leader can no longer expire a lease, and only then does the new leader acknowledge renewals. It gives each
+ * lease its full TTL, less the time that the checkpoints prove to have passed without a renewal (see `Checkpointer`).
  *
  * The other members pass renewals and TTL requests on to the leader. They use a lease query, which is a direct message,
  * or else a pair of operations in the log: `leaseAsk` or `leaseRenew`, and the leader's `leaseTell`. A `question` is
@@ -53,6 +53,8 @@ export class Lessor implements StoreObserver {
     this.member = member
     this.ports = ports
 
+    // Serve the lease queries of other members, if the engine has them. `responder` answers at once. `recorder` takes a
+    // renewal that must first be recorded in a checkpoint, and returns false if it does not.
     const { leaseQueries } = member.replica
     if (leaseQueries === undefined) return
     leaseQueries.responder = (query) => this.respond(query)
@@ -70,6 +72,7 @@ export class Lessor implements StoreObserver {
     this.stopTicking?.()
   }
 
+  /** On the leader, writes a checkpoint if one is due, and proposes the expiration of leases that have run out. */
   tick(): void {
     if (!this.leads()) return
 
@@ -79,12 +82,12 @@ export class Lessor implements StoreObserver {
     if (this.member.store.alarms.corrupt) return
 
     const now = this.ports.now()
-    let ends = 0
+    let expirations = 0
     for (const countdown of this.countdowns.values()) {
       if (countdown.endsAt > now || this.ending.has(countdown.lease.id)) continue
-      if (ends === endsPerTick) return
+      if (expirations === endsPerTick) return
 
-      ends++
+      expirations++
       this.proposeExpiration(countdown.lease)
     }
   }
@@ -107,6 +110,7 @@ export class Lessor implements StoreObserver {
     this.stepDown()
     this.term = term
 
+    // False once this member has stepped down or moved on to another term, which makes the outcome irrelevant.
     const isAwaited = (): boolean => this.term === term && !this.hasTakenOver
     this.member.submit(
       { type: 'leaseLead', term },
@@ -186,7 +190,10 @@ export class Lessor implements StoreObserver {
     return this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
   }
 
-  /** Restarts the countdown, unless it has run out. In that case, the expiration may already be in the log. */
+  /**
+   * Restarts the countdown, and returns the lease. Returns undefined if this member is not timing it, or if it has run
+   * out: its expiration may then already be in the log.
+   */
   private restart(id: bigint): Lease | undefined {
     const countdown = this.leads() ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
@@ -209,7 +216,7 @@ export class Lessor implements StoreObserver {
     return true
   }
 
-  /** Like `renew`, for a client that is connected to this member. */
+  /** Like `renew`, for a client that is connected to this member. It is separate so that `WatchedLessor` can refuse. */
   renewHere(id: bigint): number | undefined {
     return this.renew(id)
   }
@@ -241,8 +248,9 @@ export class Lessor implements StoreObserver {
   }
 
   /**
-   * Renews leases in one round trip to the leader, whose release must know lease queries. Returns false if that is not
-   * possible. Otherwise calls `done` once: with the TTLs, or with undefined if the caller must fall back to a read.
+   * Renews leases in one round trip to the leader, without the linearizable read that otherwise precedes a renewal.
+   * Returns false if nothing was sent: authentication is enabled, or the leader does not support lease queries.
+   * Otherwise calls `done` once: with the TTLs, or with undefined if the caller must fall back to a read.
    */
   renewWithoutRead(ids: readonly bigint[], done: (seconds: readonly number[] | undefined) => void): boolean {
     const { replica, store } = this.member
@@ -290,13 +298,15 @@ export class Lessor implements StoreObserver {
     }
   }
 
+  /** Answers another member's lease query with a TTL in seconds, or with undefined if this member cannot. */
   private respond(query: LeaseQuery): number | undefined {
     if (!this.mayServe(query)) return undefined
     return query.renews ? this.renew(query.lease) : this.remaining(query.lease)
   }
 
   private mayServe({ followsRead }: LeaseQuery): boolean {
-    // The sender may not know yet that authentication is enabled.
+    // With authentication, a query must follow a linearizable read. A sender that skipped the read may not know yet
+    // that authentication is enabled.
     if (!followsRead && this.member.store.users.enabled) return false
     return this.leads()
   }
@@ -321,14 +331,15 @@ export class Lessor implements StoreObserver {
   }
 
   /**
-   * Called by the store, which must not be modified during the call. A restarted leader replays thousands of old
-   * requests from its log. It ignores those from before its takeover, which either got a response then or are repeated.
+   * Called by the store when it applies a `leaseAsk`. The store must not be modified during the call, so the response
+   * is proposed later. A restarted leader replays thousands of old requests from its log. It ignores those from before
+   * its takeover, which either got a response then or are repeated.
    */
   asked(id: bigint, question: bigint): void {
     this.respondLater(question, () => (this.leads() ? this.remaining(id) : undefined))
   }
 
-  /** Called by the store, like `asked`. */
+  /** Like `asked`, for a `leaseRenew`. */
   renewalAsked(id: bigint, question: bigint): void {
     this.respondLater(question, () => {
       const seconds = this.renew(id)

@@ -10,7 +10,7 @@ interface Watched {
   readonly lease: Lease
   /** The time by which the leader must have expired the lease. */
   overdueAt: number
-  /** Like `Lease.renewedBy`, but by this member's own clock. */
+  /** The latest time at which the lease may have been renewed, by this member's own clock. */
   renewedBy: number
 }
 
@@ -18,6 +18,8 @@ interface Watched {
  * Expires leases in Byzantine mode. The leader times them, as with the other engines, and all other members monitor it.
  * Every renewal regrants the lease through the log, and any member expires a lease that the leader has left active long
  * past its TTL. An expiration names the grant, so it has no effect after a renewal that its proposer had not seen.
+ *
+ * The terms are PBFT's: the leader is the primary, its term is a view, and an election is a view change.
  *
  * Each member therefore knows from its own clock how long a lease has gone without a renewal, and a view change needs
  * no checkpoints. Checkpoints come from the primary, which may be faulty, so a member reads them only once, at startup.
@@ -29,7 +31,10 @@ export class WatchedLessor extends Lessor {
   private readonly watched = new Map<bigint, Watched>()
   /** The view whose primary this member monitors, or undefined during a view change. */
   private view: number | undefined
-  /** Detects when this member has applied everything decided before its startup. Undefined from then on. */
+  /**
+   * An empty write. Once it is applied, this member has applied everything decided before its startup. Undefined from
+   * then on.
+   */
   private startup: Probe | undefined
 
   constructor(member: LessorMember, ports: LessorPorts, overdueAfterMs: number, graceMs?: number) {
@@ -81,7 +86,8 @@ export class WatchedLessor extends Lessor {
 
     this.view = view
     if (view === undefined) return
-    for (const watched of this.watched.values()) this.resume(watched, 0)
+    const provenIdleTime = 0
+    for (const watched of this.watched.values()) this.resume(watched, provenIdleTime)
   }
 
   /** Once, at startup, takes each lease's idle time from the checkpoints. */
@@ -107,7 +113,7 @@ export class WatchedLessor extends Lessor {
   }
 
   protected override idleTime({ id }: Lease): number {
-    // The takeover may be applied before the probe.
+    // A takeover needs the idle times, and may be applied before the startup probe that would otherwise read them.
     this.readCheckpoints()
     return Math.max(0, this.clock.now() - (this.watched.get(id)?.renewedBy ?? Infinity))
   }
@@ -146,7 +152,10 @@ export class WatchedLessor extends Lessor {
     }
   }
 
-  /** Whether a faulty member has claimed the leases for a future term. No leader responds then, and none is needed. */
+  /**
+   * Whether a faulty member has claimed the leases for a future term. No real leader can take them over then, so none
+   * answers TTL requests. Leases still work, because every member renews and expires them through the log.
+   */
   private get hasFutureClaim(): boolean {
     return this.member.store.leases.term > this.member.replica.status.term
   }
@@ -186,6 +195,7 @@ const leewayMinMs = 1500
 class QuorumClock {
   private readonly member: LessorMember
   private readonly realTime: () => number
+  /** How far the log was decided at the last confirmation. A change shows progress. */
   private decided = 0
   /** The real time at which this member last saw a decision, and this clock's reading at that moment. */
   private confirmedAt: number
@@ -208,6 +218,7 @@ class QuorumClock {
 
   tick(): void {
     const { decided } = this.member.replica.status
+    // Without leases, nothing depends on the clock, so it needs no probes.
     if (decided !== this.decided || this.member.store.leases.count === 0) this.confirm(decided)
     else if (this.realTime() - this.confirmedAt >= this.leewayMs / 4) this.probe.send()
   }
@@ -217,9 +228,9 @@ class QuorumClock {
     this.counted = this.now()
     this.confirmedAt = this.realTime()
 
-    let shortest = Infinity
-    for (const { ttlSeconds } of this.member.store.leases.values()) shortest = Math.min(shortest, ttlSeconds)
-    // Long leases need few probes.
-    this.leewayMs = shortest === Infinity ? leewayMinMs : Math.max(leewayMinMs, (shortest * 1000) / 4)
+    let shortestTtl = Infinity
+    for (const { ttlSeconds } of this.member.store.leases.values()) shortestTtl = Math.min(shortestTtl, ttlSeconds)
+    // The leeway is a quarter of the shortest TTL, so long leases need few probes.
+    this.leewayMs = shortestTtl === Infinity ? leewayMinMs : Math.max(leewayMinMs, (shortestTtl * 1000) / 4)
   }
 }

@@ -6,6 +6,9 @@ import { alarmTypes, errors, Store, putOf } from '../index.ts'
 import type { AlarmOperation, DeleteRangeRequest, Operation, PutRequest, TxnRequest } from '../index.ts'
 import { restored, snapshotOf } from '../../../test/fixtures/store/snapshot-pieces.ts'
 
+// Checks what the NOSPACE and CORRUPT alarms forbid, who may clear them, and how snapshots store them. The tests raise
+// alarms for the members with the IDs 5 and 6, as in `raise(type, member, quotaBytes)`.
+
 const key = Uint8Array.of(1)
 const none = new Uint8Array(0)
 const { noSpace, corrupt } = alarmTypes
@@ -23,7 +26,7 @@ function clear(alarm: number, member: bigint, quotaBytes = 0): AlarmOperation {
   return { type: 'alarm', on: false, alarm, member, quotaBytes }
 }
 
-/** Describes each active alarm as "TYPE of MEMBER at QUOTA". */
+/** Describes each active alarm as "TYPE of MEMBER at QUOTA". NOSPACE is type 1. */
 const activeAlarms = (store: Store): string[] =>
   store.alarms.list.map(({ alarm, member, quotaBytes }) => `${alarm} of ${member} at ${quotaBytes}`)
 
@@ -45,6 +48,7 @@ function refusals(...alarms: readonly Operation[]): Record<string, string> {
   const messages: Record<string, string> = {}
   for (const [name, operation] of Object.entries(operations)) {
     const store = new Store(crc32)
+    // The lease that `leaseRevoke` and `leaseExpire` end.
     store.apply({ type: 'leaseGrant', id: 1n, ttlSeconds: 9 })
     for (const alarm of alarms) store.apply(alarm)
 
@@ -119,10 +123,12 @@ test('alarms appear in snapshots in a canonical order, and do not affect the key
       const store = new Store(crc32)
       for (const operation of operations) store.apply({ type: 'alarm', ...operation })
 
+      // A snapshot keeps the alarms.
       const copy = restored(snapshotOf(store))
       expect(activeAlarms(copy)).toEqual(activeAlarms(store))
       expect([copy.alarms.noSpace, copy.alarms.corrupt]).toEqual([store.alarms.noSpace, store.alarms.corrupt])
 
+      // Raising them in the opposite order gives the same snapshot.
       const reversed = new Store(crc32)
       for (const alarm of copy.alarms.list.toReversed()) reversed.apply({ type: 'alarm', on: true, ...alarm })
       expect(Buffer.concat(snapshotOf(reversed)).equals(Buffer.concat(snapshotOf(store)))).toBe(true)

@@ -13,11 +13,11 @@ export interface Alarm {
   readonly quotaBytes: number
 }
 
-/** The active alarms. There are few, so a list is enough. */
+/** The store's active alarms, at most one for each type and member. There are few, so a list is enough. */
 export class Alarms {
   /** Sorted by type and member. The array is replaced, never modified, so readers may keep it. */
   list: readonly Alarm[] = []
-  /** Checked before every write. */
+  /** Whether any member has an alarm of this type. These are kept beside the list because every write checks them. */
   noSpace = false
   corrupt = false
 
@@ -25,7 +25,10 @@ export class Alarms {
     return this.list.find((active) => active.alarm === alarm && active.member === member)
   }
 
-  /** Raises an alarm. An alarm that was raised manually stays manual. */
+  /**
+   * Raises an alarm, and returns the one that is now active. It replaces the member's earlier alarm of the same type,
+   * unless that one was raised manually (`quotaBytes` is 0) or for the same quota.
+   */
   raise(raised: Alarm): Alarm {
     const known = this.find(raised.alarm, raised.member)
     if (known !== undefined && (known.quotaBytes === 0 || known.quotaBytes === raised.quotaBytes)) return known
@@ -36,8 +39,9 @@ export class Alarms {
   }
 
   /**
-   * A manual request clears any active alarm. A request with a quota clears only an alarm that was raised for that
-   * quota, because the alarm may have been raised again, or manually, since the request was proposed.
+   * Returns the alarm that was cleared, or undefined if none was. A manual request (`quotaBytes` is 0) clears the
+   * member's alarm however it was raised. A request with a quota clears only an alarm that was raised for that quota,
+   * because the alarm may have been raised again, or manually, since the request was proposed.
    */
   clear({ alarm, member, quotaBytes }: Alarm): Alarm | undefined {
     const known = this.find(alarm, member)

@@ -17,8 +17,8 @@ interface Contents {
 export const keysMax: number = 2 ** 25
 
 /**
- * The limit for each of these: leases, keys with a lease, and long keys. In V8, a `Map` or `Set` with more than 2²³
- * entries may throw when it grows. The margin is for writes in flight.
+ * The limit for each of these: leases, keys with a lease, and long keys (of more than 1 KiB). In V8, a `Map` or `Set`
+ * with more than 2²³ entries may throw when it grows. The margin below that number is for writes in flight.
  */
 export const entriesMax: number = 6_000_000
 
@@ -39,19 +39,19 @@ export function countsOf({
 const heapBytesOf = { key: 8, change: 4, lease: 512, longKey: 64, leasedKey: 96 } as const
 
 /**
- * Estimates the bytes that the store uses on V8's heap. Values, revision metadata and short keys are off the heap. Keys
- * with a lease count too, because they are sorted as strings when the lease ends.
+ * Estimates the bytes that the store uses on V8's heap. Values, revision metadata and short keys are off the heap. The
+ * bytes of a key with a lease count even if it is short, because it is sorted as a string when the lease ends.
  */
 export function heapBytesFor({ table, log, leases }: Contents): number {
   const { key, change, lease, longKey, leasedKey } = heapBytesOf
-  const long = longKey * table.longCount + table.longBytes
-  const leased = leasedKey * leases.keyCount + leases.keyBytes
-  return key * table.size + change * log.count + lease * leases.count + long + leased
+  const longKeyBytes = longKey * table.longCount + table.longBytes
+  const leasedKeyBytes = leasedKey * leases.keyCount + leases.keyBytes
+  return key * table.size + change * log.count + lease * leases.count + longKeyBytes + leasedKeyBytes
 }
 
 /**
- * The largest fraction of the data that the index can put on the heap. It holds each leaf's first key as a string, and
- * the data may consist entirely of keys.
+ * The largest fraction of the data's size that the key index can put on the heap. The index is a tree that holds the
+ * first key of each leaf as a string, and in the worst case the data consists entirely of keys.
  */
 export const indexShare: number = 1 / 32
 
@@ -64,9 +64,9 @@ export function keysThatFit(
   dataBytes: number,
   heapBytes: number,
 ): { readonly inData: number; readonly inHeap: number } {
-  const bytes = changeOverhead + keyValueBytes
+  const bytesPerKey = changeOverhead + keyValueBytes
   return {
-    inData: Math.floor(dataBytes / bytes),
-    inHeap: Math.floor(heapBytes / (heapBytesOf.key + heapBytesOf.change + bytes * indexShare)),
+    inData: Math.floor(dataBytes / bytesPerKey),
+    inHeap: Math.floor(heapBytes / (heapBytesOf.key + heapBytesOf.change + bytesPerKey * indexShare)),
   }
 }

@@ -19,23 +19,26 @@ export interface StoreState extends Ranged {
   readonly compacted: number
 }
 
-/** The limit for one command, which takes about a second. */
+/** The most work that one command (one entry of the replicated log) may cause. This much takes about a second. */
 export const workLimit = 2_000_000
 
-/** The cost of one pass over the log. Log lengths differ between members, so the cost is a constant. */
+/** The work of one pass over the revision log. Its length differs between members, so all charge this constant. */
 export const logPass: number = workLimit / 8
 
 /** Comparing this many bytes counts as one unit. */
-const bytesCompared = 64
+const bytesComparedPerUnit = 64
 /**
- * Copying this many bytes counts as one unit. Copies stay in memory, so a command may copy no more than it could carry.
+ * Copying this many bytes counts as one unit. Copies stay in memory, so the rate is chosen such that a command cannot
+ * copy more bytes than it could have contained itself.
  */
 const bytesCopied = 8
 
+/** The work of one pass over all users and their sessions. */
 export function workOfUsers({ users }: StoreState): number {
-  return bytesOfUsers(users) / bytesCompared + users.sessions.size
+  return bytesOfUsers(users) / bytesComparedPerUnit + users.sessions.size
 }
 
+/** The work of a put, deletion, range or transaction. An empty operation in a transaction is undefined. */
 export function workOfRequest(store: StoreState, op: RequestOp): number {
   switch (op?.type) {
     case 'put':
@@ -58,12 +61,12 @@ function workOfComparisons(store: StoreState, { compare }: TxnRequest): number {
   let work = 0
   for (const comparison of compare) {
     const bytes = comparison.operand?.field === 'value' ? comparison.operand.bytes.length : 0
-    work += keysIn(store, comparison) * (1 + bytes / bytesCompared)
+    work += keysIn(store, comparison) * (1 + bytes / bytesComparedPerUnit)
   }
   return work
 }
 
-/** Looking up a single key counts as no work. */
+/** The number of existing keys in a range. A single key (an empty `rangeEnd`) gives 0, because it counts as no work. */
 export function keysIn({ tree }: StoreState, { key, rangeEnd }: Pick<RangeRequest, 'key' | 'rangeEnd'>): number {
   if (rangeEnd.length === 0) return 0
   const { start, end } = interval(key, rangeEnd)
@@ -75,6 +78,7 @@ export function copiedBy(store: StoreState, op: RequestOp): number {
   if (op?.type === 'txn') return ofLargerBranch(op, (nested) => copiedBy(store, nested))
   if (op?.type !== 'put' || !op.ignoreValue) return 0
 
+  // The position of the key's current value in the revision log, or 0 if the key does not exist.
   const place = store.table.current(store.find(op.key))
   return place === 0 ? 0 : store.log.pageOf(place).value(place).length
 }
@@ -86,8 +90,8 @@ function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp
 }
 
 /**
- * The work of the checks in `permissions.ts`. A non-root user needs permission on every key of a lease. Counting takes
- * time too, so it stops above `most`.
+ * The work of the checks in `permissions.ts` for the user `name`. A non-root user needs permission on every key of each
+ * lease in `leaseIds`. Counting takes time too, so it stops as soon as the work exceeds `most`.
  */
 export function workOfPermissions(store: StoreState, name: string, leaseIds: readonly bigint[], most: number): number {
   const { users, leases } = store
@@ -95,14 +99,15 @@ export function workOfPermissions(store: StoreState, name: string, leaseIds: rea
   if (user === undefined) return 0
   if (users.isRoot(user)) return user.roles.length
 
-  let work = bytesOfPermissions(users, user) / bytesCompared
+  let work = bytesOfPermissions(users, user) / bytesComparedPerUnit
   for (const id of leaseIds) {
     const lease = leases.get(id)
     work += lease?.attached.size ?? 0
     if (work > most) break
 
-    // Count the whole lease, because members may hold its keys in different orders.
-    work += (lease?.keyBytes ?? 0) / bytesCompared
+    // Charge for all keys of the lease. A check may stop at the first forbidden key, but members may hold the keys in
+    // different orders, and all must compute the same work.
+    work += (lease?.keyBytes ?? 0) / bytesComparedPerUnit
   }
   return work
 }

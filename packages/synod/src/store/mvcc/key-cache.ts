@@ -9,22 +9,23 @@ import type { KeyId } from '../key.ts'
  *     word 15          the number of evictions, which selects the slot to evict next
  */
 const wordsPerBucket = 16
-const slots = 7
-const slotWords = 2 * slots
+const slotsPerBucket = 7
+const slotWords = 2 * slotsPerBucket
 const evictedClassesWord = slotWords
 const evictionCountWord = slotWords + 1
 
-/** At this load, one bucket in twenty overflows, and the cache uses 16 to 32 bytes per key. */
+/** The average load at which the cache grows. One bucket in twenty then overflows. A key costs 16 to 32 bytes. */
 const keysPerBucket = 4
 /** Buckets migrated per insertion while the cache grows. Until all are migrated, it uses 50% more memory. */
-const bucketsPerMove = 8
+const bucketsMovedPerInsertion = 8
 
 /**
  * A hash table from a key's bytes to its ID, which `KeyIndex` tries before the tree. It finds most keys in two memory
  * accesses, where the tree needs dozens.
  *
- * A full bucket evicts an ID, and from then on, misses with a similar hash fall back to the tree. Deliberate hash
- * collisions therefore cost no more than a tree search. The cache never affects the store's results.
+ * A full bucket evicts an ID, and remembers the class of its hash (the top five bits). From then on, a miss in that
+ * bucket and class falls back to the tree. Deliberate hash collisions therefore cost no more than a tree search. The
+ * cache never affects the store's results.
  */
 export class KeyCache {
   private readonly table: KeyTable
@@ -49,17 +50,21 @@ export class KeyCache {
 
     // The miss proves that the key is absent, unless the bucket has evicted a key of the same class.
     const evictedClasses = words[bucket + evictedClassesWord] ?? 0
-    return (evictedClasses & classBitOf(hash)) === 0 ? 0 : undefined
+    const isCertainlyAbsent = (evictedClasses & classBitOf(hash)) === 0
+    return isCertainlyAbsent ? 0 : undefined
   }
 
-  /** Prefetches the bucket for this hash. It has no branch that would wait for the load. */
+  /**
+   * Prefetches the bucket for this hash into the CPU cache, by reading its first and last words. It has no branch that
+   * would wait for the load. The result means nothing: the caller keeps it only so that V8 cannot remove the reads.
+   */
   firstIn(hash: number): number {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
     return (words[bucket] ?? 0) ^ (words[bucket + evictionCountWord] ?? 0)
   }
 
-  /** Returns an ID with this hash, which may belong to another key, or 0 if there is none. */
+  /** For prefetching: returns an ID with this hash without comparing the key's bytes, or 0 if there is none. */
   guess(hash: number): KeyId {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
@@ -76,6 +81,7 @@ export class KeyCache {
     return putInBucket(words, bucketOf(words, hash), id, hash)
   }
 
+  /** Frees the slot that holds this ID, if the cache has it. */
   drop(id: KeyId, hash: number): void {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
@@ -86,6 +92,7 @@ export class KeyCache {
   private grow(): void {
     const { oldWords } = this
     if (oldWords === undefined) {
+      // This is `keys <= buckets * keysPerBucket`, with both sides multiplied by `wordsPerBucket`.
       const hasCapacity = this.table.size * wordsPerBucket <= this.words.length * keysPerBucket
       if (hasCapacity) return
 
@@ -95,7 +102,7 @@ export class KeyCache {
       return
     }
 
-    for (let i = 0; i < bucketsPerMove && this.oldWords !== undefined; i++) this.moveBucket(oldWords)
+    for (let i = 0; i < bucketsMovedPerInsertion && this.oldWords !== undefined; i++) this.moveBucket(oldWords)
   }
 
   private moveBucket(oldWords: Uint32Array): void {
@@ -141,7 +148,7 @@ function putInBucket(words: Uint32Array, bucket: number, id: KeyId, hash: number
   if (isFull) {
     const evictions = words[bucket + evictionCountWord] ?? 0
     words[bucket + evictionCountWord] = evictions + 1
-    to = bucket + 2 * (evictions % slots)
+    to = bucket + 2 * (evictions % slotsPerBucket)
     words[bucket + evictedClassesWord] = (words[bucket + evictedClassesWord] ?? 0) | classBitOf(words[to + 1] ?? 0)
   }
 

@@ -10,6 +10,20 @@ import { keyBytes, keyText } from './key-text.ts'
 // Goal: an index finds every key while its ordering is deferred, and afterward equals one built key by key. Method:
 // compare with a sorted list, using keys with long common prefixes, short keys, and keys that collide in the cache.
 
+/** Records that a key was created. The table keeps the log position of a key's newest change, and any serves here. */
+function recordPut(table: KeyTable, id: number): void {
+  const place = 1
+  const exists = true
+  table.push(id, place, exists)
+}
+
+/** Records that a key was deleted after it was created. */
+function recordDeletion(table: KeyTable, id: number): void {
+  const place = 2
+  const exists = false
+  table.push(id, place, exists)
+}
+
 /** Adds keys to an index whose ordering is deferred, as a restore does. `index.order()` then builds the tree. */
 function loadIndex(keys: readonly string[], isDeleted: (key: string) => boolean = () => false) {
   const table = new KeyTable()
@@ -17,10 +31,10 @@ function loadIndex(keys: readonly string[], isDeleted: (key: string) => boolean 
   index.deferOrder()
   const ids = keys.map((key) => {
     const id = table.add(keyBytes(key))
-    table.push(id, 1, true)
+    recordPut(table, id)
     index.add(id, keyBytes(key))
     if (isDeleted(key)) {
-      table.push(id, 2, false)
+      recordDeletion(table, id)
       index.recount(keyBytes(key), -1)
     }
     return id
@@ -39,6 +53,9 @@ function loadIndex(keys: readonly string[], isDeleted: (key: string) => boolean 
   return { table, index, lostKeys, keysInTree }
 }
 
+/**
+ * A prefix and 1 to 5 bytes. The longest prefix gives keys around 1,024 bytes, above which they are kept as strings.
+ */
 const aKey = fc
   .tuple(
     fc.constantFrom('', '/registry/', 'x'.repeat(1022)),
@@ -49,6 +66,7 @@ const aKey = fc
 test('keys are ordered bytewise, and only those that exist are counted', () => {
   fc.assert(
     fc.property(fc.uniqueArray(aKey, { maxLength: 150, size: 'max' }), aKey, (keys, bound) => {
+      // The byte 97 is 'a', so about a quarter of the keys are deleted.
       const isDeleted = (key: string) => key.endsWith('a')
       const { index, lostKeys, keysInTree } = loadIndex(keys, isDeleted)
 
@@ -75,6 +93,7 @@ test('keys that the cache evicted are found while ordering is deferred', () => {
 })
 
 test('many keys are sorted in steps, and the tree supports inserts and removals afterward', () => {
+  // Multiplying by a large odd number gives distinct keys in a scrambled order.
   const keys = Array.from({ length: keysPerSortStep + 5000 }, (_, i) => String(Math.imul(i, 2_654_435_761) >>> 0))
   const isDeleted = (key: string) => key < '2'
   const { table, index, keysInTree } = loadIndex(keys, isDeleted)
@@ -86,7 +105,7 @@ test('many keys are sorted in steps, and the tree supports inserts and removals 
   const added = Array.from({ length: 500 }, (_, i) => `3000.${i}`)
   for (const key of added) {
     const id = table.add(keyBytes(key))
-    table.push(id, 1, true)
+    recordPut(table, id)
     index.add(id, keyBytes(key))
   }
 

@@ -9,14 +9,14 @@ import type { KeyId } from '../key.ts'
  * Finds a key's ID by its bytes, for the `Store`. The sorted tree has all keys, and the faster cache has most of them.
  *
  * A snapshot lists keys in the order of their changes, and inserting each into the tree would take half the time of a
- * restore. So between `deferOrder` and the end of `order`, the tree has only the keys that the cache evicted, and its
- * counts are meaningless.
+ * restore. So a restore calls `deferOrder`, adds all keys, and then runs `order`, which sorts them and builds the tree
+ * in one pass. Until then, the tree has only the keys that the cache evicted, and its key counts are meaningless.
  */
 export class KeyIndex {
   readonly tree: KeyTree
   private readonly table: KeyTable
   readonly cache: KeyCache
-  /** All keys while ordering is deferred, followed by spare capacity. */
+  /** All keys while ordering is deferred, followed by spare capacity. Undefined at all other times. */
   private unordered: Uint32Array | undefined
 
   constructor(table: KeyTable) {
@@ -43,21 +43,23 @@ export class KeyIndex {
     this.keep(key, hashOf(bytes))
   }
 
+  /** Puts the key into the cache, which may evict another one. */
   private keep(key: KeyId, hash: number): void {
     const evicted = this.cache.keep(key, hash)
-    if (evicted === 0 || this.unordered === undefined) return
+    const treeHasAllKeys = this.unordered === undefined
+    if (evicted === 0 || treeHasAllKeys) return
 
     // While ordering is deferred, the tree is the only other place in which `find` can look for the evicted key.
     const text = this.table.text(evicted)
     if (this.tree.find(text) === 0) this.tree.insert(evicted, text)
   }
 
-  /** Records that the key was recreated (1) or deleted (-1). */
+  /** Updates the tree's counts of existing keys, after a key in the index was recreated (1) or deleted (-1). */
   recount(bytes: Uint8Array, change: 1 | -1): void {
     if (this.unordered === undefined) this.tree.recount(keyText(bytes), change)
   }
 
-  /** Removes a deleted key. Call this before its record is freed. */
+  /** Removes a deleted key. This reads the key's bytes from the table, so call it before the table frees them. */
   remove(key: KeyId): void {
     const bytes = this.table.view(key)
     this.tree.remove(keyText(bytes))
@@ -69,7 +71,7 @@ export class KeyIndex {
     this.unordered = new Uint32Array(16)
   }
 
-  /** Builds the tree of all keys, in short steps. */
+  /** Builds the tree of all keys, and yields between short steps. Does nothing unless ordering is deferred. */
   *order(): Generator<void, void> {
     const keys = this.unordered?.subarray(0, this.table.size)
     if (keys === undefined) return

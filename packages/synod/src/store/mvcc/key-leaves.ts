@@ -15,6 +15,7 @@ export class Leaf {
   readonly ids: Uint32Array
   /** The offset of this leaf's part of `ids`. */
   readonly from: number
+  /** How many keys the leaf holds, including deleted ones. */
   length = 0
   /** How many of its keys exist, that is, are not deleted. */
   count = 0
@@ -28,7 +29,7 @@ export class Leaf {
     return this.ids[this.from + index] ?? 0
   }
 
-  /** The number of keys below `text`. */
+  /** The index at which the key `text` is or would be inserted, which is the number of smaller keys in the leaf. */
   placeOf(table: KeyTable, text: KeyText): number {
     let low = 0
     let high = this.length
@@ -42,11 +43,12 @@ export class Leaf {
 
   /** Returns the key's ID, or 0 if it is not in this leaf. */
   find(table: KeyTable, text: KeyText): KeyId {
-    const place = this.placeOf(table, text)
-    const found = place < this.length ? this.at(place) : 0
+    const index = this.placeOf(table, text)
+    const found = index < this.length ? this.at(index) : 0
     return found !== 0 && table.compare(found, text) === 0 ? found : 0
   }
 
+  /** Inserts a key that exists, so both `length` and `count` grow. */
   insert(index: number, key: KeyId): void {
     const at = this.from + index
     this.ids.copyWithin(at + 1, at, this.from + this.length)
@@ -62,6 +64,7 @@ export class Leaf {
     for (let i = 0; i < keys.length; i++) if (table.exists(this.at(i))) this.count++
   }
 
+  /** Removes a key that is already deleted. `count` does not include it, and so stays the same. */
   remove(index: number): void {
     const at = this.from + index
     this.ids.copyWithin(at, at + 1, this.from + this.length)
@@ -75,6 +78,7 @@ export class Leaf {
     const to = other.from + other.length
     other.ids.set(this.ids.subarray(from, end), to)
 
+    // Count the existing keys among those that move. If the leaf has no deleted key, that is all of them.
     let existing = 0
     if (this.count === this.length) existing = end - from
     else for (let i = index; i < this.length; i++) existing += Number(table.exists(this.at(i)))
@@ -86,12 +90,14 @@ export class Leaf {
   }
 }
 
-/** Allocates leaves in blocks, so that many share one array. */
+/** Allocates leaves in blocks, which are arrays that many leaves share. Block sizes double up to `leavesPerBlock`. */
 export class Leaves {
   private block = new Uint32Array(leafCapacity)
+  /** How many leaves of the current block have been handed out. */
   private used = 0
   private readonly freed: Leaf[] = []
 
+  /** Returns an empty leaf, in the memory of a freed one if there is any. */
   take(): Leaf {
     const freed = this.freed.pop()
     if (freed !== undefined) return new Leaf(freed.ids, freed.from)

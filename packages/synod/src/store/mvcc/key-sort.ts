@@ -4,7 +4,7 @@ import type { KeyTable } from './key-table.ts'
 export const keysPerSortStep = 65_536
 /** Groups of up to this size use insertion sort. */
 const smallGroupMax = 16
-/** 256 byte values, plus one for the end of a key, which sorts first. */
+/** A digit is what a key is sorted by at one depth: 0 if the key has ended, or else its byte there plus one. */
 const digitCount = 257
 
 /** The keys from `from` up to `to`, whose first `depth` bytes are equal. */
@@ -34,6 +34,7 @@ export function* sortKeys(table: KeyTable, keys: Uint32Array): Generator<void, v
     if (group.to - group.from <= smallGroupMax) insertionSort(table, keys, group)
     else yield* countingSort.split(group, groups)
 
+    // Work is counted in keys, plus a fixed cost for each group.
     work += smallGroupMax + group.to - group.from
     if (work >= keysPerSortStep) {
       work = 0
@@ -61,6 +62,7 @@ class CountingSort {
 
   /** Sorts the group by one byte, and adds the subgroups that need more sorting to `groups`. */
   *split({ from, to, depth }: Group, groups: Group[]): Generator<void, void> {
+    // Count the keys that have each digit.
     this.positions.fill(0)
     for (let at = from; at < to; at += keysPerSortStep) {
       if (at > from) yield
@@ -69,6 +71,7 @@ class CountingSort {
 
     const allShareDigit = this.positions[this.digits[from] ?? 0] === to - from
     this.divide(from, depth + 1, groups)
+    // With a single subgroup, no key has to move.
     if (allShareDigit) return
 
     for (let at = from; at < to; at += keysPerSortStep) {
@@ -78,6 +81,7 @@ class CountingSort {
     this.keys.set(this.sorted.subarray(from, to), from)
   }
 
+  /** Records the digit of each of these keys at `depth`, and counts the keys that have each digit. */
   private count(from: number, to: number, depth: number): void {
     const { table, keys, digits, positions } = this
     for (let at = from; at < to; at++) {
@@ -98,6 +102,7 @@ class CountingSort {
     }
   }
 
+  /** Copies each of these keys to the next position for its digit in `sorted`. */
   private move(from: number, to: number): void {
     const { keys, sorted, digits, positions } = this
     for (let at = from; at < to; at++) {

@@ -5,7 +5,9 @@ import { KeyTable } from './key-table.ts'
 import { keyBytes, keyText } from './key-text.ts'
 
 // Tests the table that stores the keys' records, and the cache that finds their IDs. A place is the position of a key's
-// newest change in the revision log. Any number serves here.
+// newest change in the revision log. Any number serves here. `table.push(id, place, exists)` records a change, and
+// returns how many earlier changes the key had. `cache.find` returns the key's ID, 0 if the key is certainly absent, or
+// undefined if the cache cannot tell and the caller must search the sorted tree of all keys.
 
 /** Short keys, and keys around the length of 1,024 bytes, above which they are stored as strings. */
 const aKey = fc.oneof(
@@ -17,8 +19,10 @@ test('records can be added, changed and removed, and their memory is reused', ()
   fc.assert(
     fc.property(fc.array(fc.tuple(aKey, fc.boolean()), { maxLength: 200 }), (steps) => {
       const table = new KeyTable()
+      // The model: the ID of each key that should be in the table.
       const known = new Map<string, number>()
 
+      // Each step adds its key if it is new, at the place `id + 1`, and then removes it unless it `stays`.
       for (const [bytes, stays] of steps) {
         const text = keyText(bytes)
         const before = known.get(text)
@@ -99,9 +103,9 @@ test('keys with the same hash evict each other, and are never confused', () => {
   const keys = Array.from({ length: 100 }, (_, i) => keyBytes(`key${i}`))
   const ids = keys.map((key) => table.add(key))
 
-  // Every key gets the hash 1.
-  for (const id of ids) cache.keep(id, 1)
-  const found = keys.map((key) => cache.find(key, 1))
+  const sharedHash = 1
+  for (const id of ids) cache.keep(id, sharedHash)
+  const found = keys.map((key) => cache.find(key, sharedHash))
 
   expect(found.every((id, i) => id === undefined || id === ids[i])).toBe(true)
   expect(found.filter((id) => id !== undefined).length).toBeGreaterThan(0)

@@ -4,7 +4,8 @@ import type { KeyText } from './key-text.ts'
 import type { KeyId, Place } from '../key.ts'
 
 /*
- * A record has three 32-bit words, followed by the key's bytes:
+ * Each key has a record: a head of three 32-bit words, followed by the key's bytes. A place is the position of a change
+ * in the revision log.
  *
  *     word 0    the low 32 bits of the newest change's place
  *     word 1    the number of changes to the key
@@ -24,6 +25,7 @@ const inlineMax = 1024
 const chunkBits = 17
 const unitsPerChunk = 2 ** chunkBits
 const unitMask = unitsPerChunk - 1
+/** The initial size of the first chunk. */
 const unitsAtFirst = 64
 
 /** A block of memory, with two views of the same bytes. */
@@ -57,6 +59,7 @@ export class KeyTable {
   /** Prevents V8 from optimizing away the reads in `prefetch`. */
   prefetched = 0
 
+  /** The number of keys that are stored as strings. */
   get longCount(): number {
     return this.long.size
   }
@@ -124,6 +127,7 @@ export class KeyTable {
     chunk.words[2 * unit] = this.freeLists[units] ?? 0
     // Keys are never empty, so a length of 0 matches no key.
     chunk.words[2 * unit + 2] = 0
+    // Sizes that have no list yet get an empty one, so that the array has no holes.
     while (this.freeLists.length < units) this.freeLists.push(0)
     this.freeLists[units] = key
     this.size--
@@ -136,6 +140,7 @@ export class KeyTable {
     const changes = words[word + 1] ?? 0
     const high = Math.floor(place / 2 ** 32)
 
+    // The typed array keeps only the low 32 bits of `place`.
     words[word] = place
     words[word + 1] = changes + 1
     words[word + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[word + 2] ?? 0) & lengthBits)
@@ -168,7 +173,7 @@ export class KeyTable {
     return key !== 0 && this.exists(key) ? this.newest(key) : 0
   }
 
-  /** In bytes. */
+  /** The key's length in bytes. */
   length(key: KeyId): number {
     const length = (this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & lengthBits
     return length > inlineMax ? this.longText(key).length : length
@@ -190,7 +195,7 @@ export class KeyTable {
     return this.long.get(key) ?? keyText(this.view(key))
   }
 
-  /** Returns -1 past the end of the key. */
+  /** The key's byte at `index`, or -1 past the end of the key. */
   byteAt(key: KeyId, index: number): number {
     const { bytes, words } = this.chunkOf(key)
     const unit = key & unitMask
@@ -233,6 +238,7 @@ export class KeyTable {
   }
 }
 
+/** The size of a record for a key of this length, in units of eight bytes. A long key's record has only the head. */
 function unitsFor(length: number): number {
   return Math.ceil((headBytes + (length > inlineMax ? 0 : length)) / 8)
 }

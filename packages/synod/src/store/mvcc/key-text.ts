@@ -7,9 +7,10 @@ export type KeyText = string
 /** `String.fromCharCode` takes one argument per character, and engines allow only tens of thousands of arguments. */
 const charactersPerCall = 4096
 
-/** Converts bytes to a flat string with one character per byte. */
+/** Converts a key's bytes to a string with one character per byte. */
 export function keyText(bytes: Uint8Array): KeyText {
   if (bytes.length <= charactersPerCall) return Reflect.apply(String.fromCharCode, undefined, bytes)
+
   let text = ''
   for (let at = 0; at < bytes.length; at += charactersPerCall) {
     text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + charactersPerCall))
@@ -31,8 +32,9 @@ export interface Interval {
 }
 
 /**
- * Converts a request's key and range_end to an interval. An empty range_end selects one key, and `\0` means no upper
- * bound. If the end is before the start, the interval is empty.
+ * Converts a request's key and range_end to an interval. An empty range_end selects one key: the interval then ends at
+ * the next possible key, which is the key followed by a zero byte. A range_end of `\0` means no upper bound. If the end
+ * is before the start, the interval is empty.
  */
 export function interval(key: Uint8Array, rangeEnd: Uint8Array): Interval {
   const start = keyText(key)

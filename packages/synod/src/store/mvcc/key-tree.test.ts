@@ -5,7 +5,8 @@ import { KeyTable } from './key-table.ts'
 import { KeyTree } from './key-tree.ts'
 
 // Compares the B+ tree of keys with a sorted array. A deleted key stays in the tree, and only stops being counted. A
-// removed key is gone.
+// removed key is gone. The tree learns from the table whether a key exists: `table.push(id, place, exists)` records a
+// put (true) or a deletion (false). The place is a position in the revision log, which does not matter here.
 
 interface Key {
   readonly id: number
@@ -19,7 +20,10 @@ const aText = fc.oneof(
 )
 const aBound = fc.option(aText, { nil: undefined })
 
-/** Keys are added and removed in waves, so that nodes split and merge at every level. */
+/**
+ * Keys are added and removed in waves, so that nodes split and merge at every level. `addRun` adds consecutive keys
+ * from that number on. `delete`, `remove` and `count` each have the first key of an interval that ends at `to`.
+ */
 const aStep = fc.oneof(
   { weight: 3, arbitrary: fc.record({ add: fc.array(aText, { maxLength: 300 }) }) },
   {
@@ -66,6 +70,7 @@ class ModeledTree {
     this.keys.delete(text)
   }
 
+  /** The model's keys in an interval, in order, including deleted ones. */
   within(start: string, end: string | undefined): Key[] {
     const sorted = [...this.keys.values()].toSorted((a, b) => (a.text < b.text ? -1 : 1))
     return sorted.filter((key) => key.text >= start && (end === undefined || key.text < end))
@@ -77,6 +82,7 @@ function expectOrdered(subject: ModeledTree, start: string, end: string | undefi
   const { tree, table } = subject
   const wanted = subject.within(start, end)
 
+  // `push` returns the new length, so each scan goes on until it has `most` keys.
   const found: number[] = []
   tree.scan(start, end, (key) => found.push(key) < most)
   expect(found.map((key) => table.text(key))).toEqual(wanted.slice(0, most).map((key) => key.text))
@@ -162,6 +168,7 @@ test('30,000 keys are added and removed in scattered order, and leave nothing be
   // Multiplying by a prime visits every number once, in scattered order.
   for (let i = 0; i < total; i++) subject.put(`key${(i * 7919) % total}`)
   expect(subject.tree.countBetween('', undefined)).toBe(total)
+  // The numbers that begin with 5 are 5, 50 to 59, 500 to 599, and 5000 to 5999.
   expect(subject.tree.countBetween('key5', 'key6')).toBe(1111)
 
   for (let i = 0; i < total; i++) subject.remove(`key${(i * 31) % total}`)

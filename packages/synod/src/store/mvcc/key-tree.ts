@@ -8,6 +8,7 @@ import type { KeyId } from '../key.ts'
 const fanOut = 64
 /** The number of keys or children per node in a rebuilt tree. Full nodes would all split within a few puts. */
 const builtSize = 48
+/** How many leaves `rebuild` fills before it yields. */
 const leavesPerStep = 1024
 
 /** Keys in `children[i]` are less than `bounds[i]`, and keys in `children[i + 1]` are greater than or equal to it. */
@@ -27,7 +28,9 @@ class Branch {
 
 type Node = Leaf | Branch
 
-/** The right half of a split node, and its lower bound. */
+/**
+ * The right half of a split node, and its lower bound. `rebuild` uses the same pair for any node that needs a parent.
+ */
 interface Split {
   readonly bound: KeyText
   readonly right: Node
@@ -68,7 +71,7 @@ export class KeyTree {
   /** Replaces the tree's contents with these sorted keys, building it bottom-up in short steps. */
   *rebuild(keys: Uint32Array): Generator<void, void> {
     this.leaves = new Leaves()
-
+    // Fill the leaves, and then add levels of branches until a single root remains.
     let level: Split[] = []
     for (let at = 0; at < keys.length; at += builtSize) {
       const leaf = this.leaves.take()
@@ -94,12 +97,14 @@ export class KeyTree {
   /** Removes a deleted key. Call this before its record is freed. */
   remove(text: KeyText): void {
     this.removeFrom(this.root, text)
+
+    // Merging may have left the root with a single child, which then becomes the root.
     while (this.root instanceof Branch && this.root.children.length === 1) {
       this.root = present(this.root.children[0], 'a branch has a child')
     }
   }
 
-  /** Counts the existing keys in an interval. */
+  /** Counts the existing keys from `start` (inclusive) to `end` (exclusive, or undefined for no bound). */
   countBetween(start: KeyText, end: KeyText | undefined): number {
     if (end === undefined) return this.count - this.countBelow(start)
     return end <= start ? 0 : this.countBelow(end) - this.countBelow(start)
@@ -115,7 +120,8 @@ export class KeyTree {
     }
 
     const index = node.placeOf(this.table, text)
-    if (node.count === node.length) return below + index
+    const hasNoDeletedKeys = node.count === node.length
+    if (hasNoDeletedKeys) return below + index
     for (let i = 0; i < index; i++) if (this.table.exists(node.at(i))) below++
     return below
   }
@@ -125,7 +131,8 @@ export class KeyTree {
    * scan.
    */
   scan(start: KeyText, end: KeyText | undefined, visit: (key: KeyId) => boolean): void {
-    this.scanNode(this.root, start, end, visit, false)
+    const skipsDeleted = false
+    this.scanNode(this.root, start, end, visit, skipsDeleted)
   }
 
   /**
@@ -134,7 +141,8 @@ export class KeyTree {
    */
   scanExisting(start: KeyText, end: KeyText | undefined, visit: (key: KeyId) => boolean): void {
     const { table } = this
-    this.scanNode(this.root, start, end, (key) => !table.exists(key) || visit(key), true)
+    const skipsDeleted = true
+    this.scanNode(this.root, start, end, (key) => !table.exists(key) || visit(key), skipsDeleted)
   }
 
   /** Returns a split if the node has overflowed. The caller must then add its right half to the parent. */
@@ -155,6 +163,7 @@ export class KeyTree {
     return node.children.length > fanOut ? splitBranch(node, index + 1) : undefined
   }
 
+  /** `grownAt` is the index at which the last key was inserted. */
   private splitLeaf(leaf: Leaf, grownAt: number): Split {
     const right = this.leaves.take()
     leaf.moveTo(right, splitPoint(leaf.length, grownAt), this.table)
@@ -181,13 +190,16 @@ export class KeyTree {
    */
   private mergeAround(branch: Branch, index: number): void {
     const child = present(branch.children[index], 'every place of a branch has a child')
+    // Branches use the same thresholds as leaves, because `fanOut` equals `leafCapacity`.
     if (size(child) > leafCapacity / 4) return
 
     if (index > 0 && this.join(branch, index - 1)) return
     if (index + 1 < branch.children.length) this.join(branch, index)
   }
 
-  /** Merges the right neighbor into the child at `left`, unless the result would be nearly full. */
+  /**
+   * Merges the right neighbor into the child at `left`. Returns false, and does nothing, if it would be nearly full.
+   */
   private join(branch: Branch, left: number): boolean {
     const into = present(branch.children[left], 'a neighbor on the left')
     const from = present(branch.children[left + 1], 'a neighbor on the right')
@@ -212,7 +224,10 @@ export class KeyTree {
     return true
   }
 
-  /** Returns false if the scan is over, because `visit` has stopped it or it has reached `end`. */
+  /**
+   * Returns true if the scan should go on with the next node, and false if `visit` has stopped it or it has reached
+   * `end`. With `skipsDeleted`, subtrees without any existing key are not visited.
+   */
   private scanNode(
     node: Node,
     start: KeyText,
@@ -283,10 +298,12 @@ function splitBranch(branch: Branch, grownAt: number): Split {
   const right = new Branch(bounds, children)
   branch.count -= right.count
 
+  // The bound between the two halves belongs to neither, and moves up to the parent.
   const bound = present(branch.bounds.pop(), 'a split leaves a bound between its sides')
   return { bound, right }
 }
 
+/** The number of keys in a leaf, including deleted ones, or of children in a branch. */
 function size(node: Node): number {
   return node instanceof Leaf ? node.length : node.children.length
 }

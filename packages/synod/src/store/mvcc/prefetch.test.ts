@@ -11,6 +11,7 @@ const keyOf = (i: number): Uint8Array => keyBytes(`key${String(i).padStart(5, '0
 
 /** Mostly puts to scattered keys, with an occasional large value, range deletion or compaction. */
 function operationAt(i: number, revision: number): Operation {
+  // The prime stride scatters the keys over twice as many as a store needs before it starts to prefetch.
   const at = (i * 7919) % (2 * prefetchFrom)
   if (i % 501 === 500) return { type: 'compact', revision, physical: false }
   if (i % 97 === 96) return { type: 'deleteRange', key: keyOf(at), rangeEnd: keyOf(at + 20), prevKv: false }
@@ -23,6 +24,7 @@ test('decoding ahead stops at a malformed operation', () => {
   const command = Uint8Array.from([...commandOf([operationAt(1, 1), operationAt(2, 1)]), ...new Uint8Array(4000)])
   const operations = new Operations(command, (batch) => batchSizes.push(batch.length))
 
+  // Taking the first operation decodes a batch, and passes it to the callback.
   operations.take()
 
   // The batch has the two puts and the first malformed operation.
@@ -30,6 +32,7 @@ test('decoding ahead stops at a malformed operation', () => {
 })
 
 test('long commands on a large store give the same results as their individual operations', () => {
+  // A step deletes at most this many keys, so a range deletion pauses its command.
   const keysPerStep = 5
   const machine = new ReplicatedStore(undefined, keysPerStep)
   const reference = new Store()
@@ -37,6 +40,7 @@ test('long commands on a large store give the same results as their individual o
   for (let index = 1; index <= 60; index++) {
     const operations = Array.from({ length: 400 }, (_, i) => operationAt(400 * index + i, reference.revision))
     const results: unknown[] = []
+    // A context receives the result of one operation.
     const context = { applied: (result: unknown) => results.push(result), readable: () => {}, failed: () => {} }
     const contexts = operations.map(() => context)
 

@@ -7,7 +7,7 @@ import type { Store } from '../store.ts'
 // reads misses the CPU caches and depends on the previous one. A tight loop that makes the same read for many puts lets
 // the CPU overlap the misses. This never changes a result.
 
-/** A store with fewer keys fits in the CPU caches. */
+/** The number of keys from which prefetching is used. A store with fewer keys fits in the CPU caches. */
 export const prefetchFrom = 4096
 
 /** Loads the memory that these operations are about to read. `ReplicatedStore` calls it before it applies them. */
@@ -16,28 +16,32 @@ export function prefetch(store: Store, operations: readonly (Operation | Error)[
   const { cache } = store.index
   if (table.size < prefetchFrom || operations.length < 2) return
 
+  // `| 0` stores each hash as a signed 32-bit integer, and `>>> 0` below makes it unsigned again.
   const hashes: number[] = []
   for (const operation of operations) {
     const key = isError(operation) ? undefined : firstKeyOf(operation)
     if (key !== undefined) hashes.push(hashOf(key) | 0)
   }
 
-  // First the cache buckets. What is read ends up in `table.prefetched`, so that V8 cannot optimize the reads away.
-  let read = 0
-  for (const hash of hashes) read ^= cache.firstIn(hash)
+  // First read the cache buckets. The words that are read mean nothing. They are combined and stored in
+  // `table.prefetched` only so that V8 cannot optimize the reads away.
+  let wordsRead = 0
+  for (const hash of hashes) wordsRead ^= cache.firstIn(hash)
 
   // Then the keys' records.
   const keys = hashes.map((hash) => cache.guess(hash >>> 0))
   for (const key of keys) table.prefetch(key)
 
-  // Then their newest changes.
+  // Then their newest changes. A place is a change's position in the revision log, or 0 if the key does not exist.
   const places = keys.map((key) => table.current(key)).filter((place) => place !== 0)
   const pages = places.map((place) => log.pageOf(place))
-  for (let i = 0; i < pages.length; i++) read ^= pages[i]?.prefetch(places[i] ?? 0) ?? 0
-  table.prefetched ^= read
+  for (let i = 0; i < pages.length; i++) wordsRead ^= pages[i]?.prefetch(places[i] ?? 0) ?? 0
+  table.prefetched ^= wordsRead
 }
 
+/** The key to prefetch: that of a put, or of a transaction's first comparison. Undefined for other operations. */
 function firstKeyOf(operation: Operation): Uint8Array | undefined {
+  // A `caller` operation wraps another one, and names the user who sent it.
   if (operation.type === 'caller') return firstKeyOf(operation.operation)
   if (operation.type === 'txn') return operation.compare[0]?.key
   return operation.type === 'put' ? operation.key : undefined

@@ -10,16 +10,16 @@ export class Reclaiming {
   private readonly log: RevisionLog
   /** Called for each change that is freed. */
   private readonly forget: (key: KeyId, place: Place) => void
-  /** The next page, or undefined if no pass is in progress. */
+  /** The index of the next page to process, or undefined if no pass is in progress. */
   private nextPage: number | undefined
   /**
-   * The bounds never rise during a pass. A key is removed together with its last change, so the pass must not have kept
-   * an earlier one.
+   * The revisions that decide what the current pass may free. They never rise during a pass: a key is removed together
+   * with its last change, and higher bounds could free that change after the pass had kept an earlier one of the key.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
-  /** A compacted revision for which another pass follows this one. */
+  /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */
   private queuedCompaction: number | undefined
-  /** Deletions after this revision are kept for the next incremental snapshot. */
+  /** Deletions after this revision are kept for the next incremental snapshot. Infinity means that none are kept. */
   keptFrom: number = Infinity
 
   constructor(log: RevisionLog, forget: (key: KeyId, place: Place) => void) {
@@ -55,7 +55,10 @@ export class Reclaiming {
     if (before < revision && before < compacted) this.begin(compacted)
   }
 
-  /** Returns true if work remains. Nothing is reclaimed while the log has open readers. */
+  /**
+   * Processes up to `pages` pages. Returns true if work remains, and false if all passes have finished. Nothing is
+   * reclaimed while the log has open readers, so a call may return true without having made progress.
+   */
   step(pages: number): boolean {
     const { log } = this
     for (let left = pages; left > 0; left--) {

@@ -15,8 +15,10 @@ const columns = {
   offset: 4,
   length: 5,
   key: 6,
+  /** The position of the change within its revision. */
   position: 7,
 } as const
+/** The number of columns. */
 const width = 8
 
 /** Integers take four bytes each, until one of them needs more. */
@@ -25,7 +27,10 @@ type Numbers = Uint32Array | Float64Array
 export const changesPerPage = 1024
 /** The initial capacity of a log's first page, so that a small store uses little memory. */
 const changesAtFirst = 16
-/** Linux allows a process 65,530 memory mappings by default, so a larger log adds no mapped slabs. */
+/**
+ * Up to this size of the log, large slabs of values get their own memory mappings. Linux allows a process only 65,530
+ * mappings by default, so a larger log adds no more.
+ */
 const mappedBytesMax = 4 * 2 ** 30
 
 /** Links to earlier changes of the same key. */
@@ -37,6 +42,7 @@ export interface Links {
 
 /** Which changes one pass over the log reclaims. */
 export interface ReclaimBounds {
+  /** The revision of the compaction, which decides what is obsolete. */
   readonly compacted: number
   /** All changes after this revision are kept. */
   readonly wholeAfter: number
@@ -71,7 +77,10 @@ export class Page {
   /** Each row's distance from `first`. Set only once the page has shrunk. */
   private distances: Uint16Array | undefined
 
-  /** `before` is the previous page, which is used to estimate the size of this page's values. */
+  /**
+   * `before` is the previous page, which is used to estimate the size of this page's values. `logBytes` is the size of
+   * the whole log so far.
+   */
   constructor(table: KeyTable, first: Place, before?: Page, logBytes = 0) {
     this.table = table
     this.first = first
@@ -246,7 +255,10 @@ export class Page {
     return this.rows[index * width + columns.key] ?? 0
   }
 
-  /** Prefetches the memory that the next change to this key reads. See `prefetch.ts`. */
+  /**
+   * Prefetches the memory that the next change to this key reads. The result means nothing: `prefetch.ts` keeps it only
+   * so that V8 cannot remove the reads.
+   */
   prefetch(place: Place): number {
     const index = this.indexOf(place)
     return (this.rows[index * width] ?? 0) ^ (this.links?.[2 * index] ?? 0)

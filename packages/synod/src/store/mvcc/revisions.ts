@@ -7,6 +7,7 @@ import type { Links, ReclaimBounds } from './revision-page.ts'
 /** The approximate bytes that a change uses in addition to its key and value. */
 export const changeOverhead = 128
 
+/** How many pages `measure` reads before it yields. */
 const pagesPerStep = 32
 
 /**
@@ -37,7 +38,7 @@ export class RevisionLog {
   /** The cached size of all changes that compaction has made obsolete, whether or not they are reclaimed. */
   private obsolete = { compacted: 0, size: 0 }
   private nextPlace: Place = 1
-  /** The number of open readers. */
+  /** The number of open readers. Each one "pins" the log, which stops all reclaiming. */
   private pins = 0
   /** The compacted revision at the start of each read in progress. */
   private readonly holds = new Set<{ readonly compacted: number }>()
@@ -70,8 +71,8 @@ export class RevisionLog {
   }
 
   /**
-   * Keeps the revisions from `compacted` on until the result is called. Unlike a reader, this lets earlier compactions
-   * free their memory, so overlapping reads cannot postpone that forever.
+   * Keeps the revisions from `compacted` on readable, until the returned function is called. Unlike a reader, such a
+   * hold lets earlier compactions free their memory, so overlapping reads cannot postpone that forever.
    */
   hold(compacted: number): () => void {
     const held = { compacted }
@@ -104,7 +105,7 @@ export class RevisionLog {
     return present(this.pages.at(-1), 'a log has a last page')
   }
 
-  /** Copies the value, and marks the key's previous change as superseded. */
+  /** Appends a change, and returns its place. Copies the value, and marks the key's previous change as superseded. */
   append(change: Change, key: KeyId): Place {
     let page = this.lastPage
     if (page.isFull) {
@@ -146,6 +147,7 @@ export class RevisionLog {
     return present(this.pageAround(place), 'a change that was not reclaimed has its page')
   }
 
+  /** The page that covers this place, even if the change itself was reclaimed. Undefined if there is no such page. */
   private pageAround(place: Place): Page | undefined {
     const number = pageNumberOf(place)
     const slot = number & (this.recent.length - 1)
@@ -194,6 +196,7 @@ export class RevisionLog {
 
     let page = this.find(place)
     while (page !== undefined && place >= end) {
+      // Take the skip link if it still leads to a change that is too new.
       place = page.jump(place) >= end ? page.jump(place) : page.older(place)
       page = this.find(place)
     }
@@ -277,6 +280,7 @@ export class RevisionLog {
     this.recent.fill(undefined)
   }
 
+  /** Whether the log has a deletion at this revision. */
   hasDeletion(revision: number): boolean {
     const reader = this.read(revision, revision - 1)
     let found = false
@@ -291,6 +295,7 @@ export class RevisionLog {
     return new LogReader(this, through, after)
   }
 
+  /** Called by a reader when it is closed. */
   unpin(): void {
     assert(this.pins > 0, 'a reader of the log ends once')
     this.pins--
@@ -356,7 +361,7 @@ export class LogReader {
   }
 }
 
-/** The position of the first change after a revision. */
+/** The position of the first change after a revision: the index of its page, and its index within that page. */
 function positionAfter(log: RevisionLog, revision: number): { readonly page: number; readonly index: number } {
   const page = firstPage(log, revision + 1)
   return { page, index: firstIndex(present(log.page(page), 'a log has a first page'), revision + 1) }

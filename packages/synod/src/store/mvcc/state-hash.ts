@@ -9,16 +9,19 @@ export interface Hashed {
   readonly checksum: Checksum
 }
 
+/** Encoded changes are buffered, and added to the checksum once there are this many bytes. */
 const blockBytes = 64 * 1024
 /** A fixed cost in bytes for each change, because even a small or skipped change takes time to read. */
-const leastPerChange = 32
+const overheadPerChange = 32
 
 /**
- * Computes the checksum of all readable history up to a revision, as compacted when it starts. The result does not
- * depend on how a member reached its state, or on how much it has reclaimed. Hashing a large state takes long, so it
- * runs in steps, between which writes may continue. Like every log reader, it must be closed.
+ * Computes the checksum of all readable history up to a revision. It leaves out the changes that compaction had made
+ * obsolete when the hash started, so the result does not depend on how a member reached its state, or on how much it
+ * has reclaimed. Hashing a large state takes long, so it runs in steps, between which writes may continue. It holds a
+ * reader of the revision log, so call `close` if you abandon it before the last step.
  *
- * Members of different releases compare this checksum, and stop if it differs. Another checksum needs new operations.
+ * Members of different releases compare this checksum, and stop if it differs. So its definition must never change: a
+ * different checksum would have to be introduced with new operations.
  */
 export class StateHash {
   readonly revision: number
@@ -36,7 +39,9 @@ export class StateHash {
     this.out.u53(this.compactRevision)
   }
 
-  /** Hashes about `bytes` more bytes. Returns the checksum when it has finished. */
+  /**
+   * Hashes about `bytes` more bytes. Returns the checksum if it has finished, or undefined if more steps are needed.
+   */
   step(bytes: number): number | undefined {
     for (let left = bytes; left > 0;) {
       if (!this.reader.next()) {
@@ -48,7 +53,7 @@ export class StateHash {
       const lengthBefore = this.out.length
       const isObsolete = this.reader.page.obsolete(this.reader.place, this.compactRevision)
       if (!isObsolete) writeChange(this.out, this.reader)
-      left -= this.out.length - lengthBefore + leastPerChange
+      left -= this.out.length - lengthBefore + overheadPerChange
       if (this.out.length >= blockBytes) this.flush()
     }
     return undefined
@@ -65,6 +70,7 @@ export class StateHash {
 
   /** Adds the buffered bytes to the checksum, and empties the buffer. */
   private flush(): void {
+    // `control` is the writer's byte buffer.
     this.sum = this.checksum(this.out.control.subarray(0, this.out.length), this.sum)
     this.out.reset()
   }

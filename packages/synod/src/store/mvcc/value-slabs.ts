@@ -5,12 +5,15 @@ const slabBytesMax = 256 * 1024
 /** A larger value gets its own slab, so that it does not cause a half-empty slab to be abandoned. */
 const sharedMax = 32 * 1024
 
-/** A smaller slab would waste too much of its last memory page. */
+/** The smallest slab that gets its own memory mapping. A smaller one would waste too much of its last memory page. */
 const mappedMin = 64 * 1024
 
 const noBytes = new Uint8Array(0)
 
-/** The compiler's library is ES2023, but Node.js 20 has this option. A runtime that lacks it ignores it. */
+/**
+ * `ArrayBuffer`, typed with the `maxByteLength` option, which the compiler's ES2023 library lacks. Node.js 20 has the
+ * option, and a runtime without it ignores it.
+ */
 const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLength: number }) => ArrayBuffer
 
 /**
@@ -18,8 +21,11 @@ const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLe
  * would slow down every garbage collection. A value's offset is `slab number * slabBytesMax + position in the slab`.
  */
 export class ValueSlabs {
+  /** An entry is undefined once its slab has been freed. */
   private slabs: (Uint8Array | undefined)[] = []
-  /** The slab that is being filled, and how many of its bytes are in use. */
+  /**
+   * The index of the shared slab that is being filled (-1 if there is none yet), and how many of its bytes are in use.
+   */
   private filling = -1
   private taken = 0
   /** The total size of the values, and of the slabs. */
@@ -28,7 +34,10 @@ export class ValueSlabs {
   private readonly mayMap: boolean
   private readonly expected: number
 
-  /** See `allocate` for `mayMap`. `expected` is the caller's estimate of the total size of the values. */
+  /**
+   * `mayMap` allows large slabs to get their own memory mappings (see `allocate`). `expected` is the caller's estimate
+   * of the total size of the values, or 0 if it has none.
+   */
   constructor(mayMap: boolean, expected = 0) {
     this.mayMap = mayMap
     this.expected = expected
@@ -94,7 +103,7 @@ export class ValueSlabs {
     return slab.subarray(from, from + length)
   }
 
-  /** Frees a value's own slab. The space in a shared slab is freed only by `rewrite`. */
+  /** Removes a value. A large value's own slab is freed at once, but space in a shared slab only by `rewrite`. */
   remove(offset: number, length: number): void {
     this.used -= length
     if (length <= sharedMax) return
@@ -103,7 +112,10 @@ export class ValueSlabs {
     this.allocated -= length
   }
 
-  /** Copies the values for which `each` calls `move` into memory that is just large enough. Old views stay valid. */
+  /**
+   * Repacks the values into memory that is just large enough. `each` must call `move` for every value that is still
+   * needed, and gets the value's new offset from it. Old views stay valid.
+   */
   rewrite(each: (move: (offset: number, length: number) => number) => void): void {
     const next = new ValueSlabs(this.mayMap, this.used)
     each((offset, length) => next.add(this.read(offset, length)))

@@ -8,7 +8,7 @@ export function appendOperation(command: Writer, operation: Uint8Array): void {
 }
 
 /** Receives a batch of decoded operations before the first of them is taken, for prefetching. */
-type Foresee = (operations: readonly (Operation | Malformed)[]) => void
+type Prefetch = (operations: readonly (Operation | Malformed)[]) => void
 
 /** The size of the length that precedes each operation. */
 const lengthBytes = 4
@@ -23,7 +23,7 @@ const aheadBytes = 16 * 1024
 export class Operations {
   private readonly reader: Reader
   private readonly end: number
-  private readonly foresee: Foresee | undefined
+  private readonly foresee: Prefetch | undefined
   /** The offset of the first operation that has not been decoded yet. */
   private next = 0
   /** The last batch of decoded operations, their offsets, and how many of them have been taken. */
@@ -31,15 +31,16 @@ export class Operations {
   private starts: number[] = []
   private taken = 0
 
-  constructor(command: Uint8Array, foresee?: Foresee) {
+  constructor(command: Uint8Array, foresee?: Prefetch) {
     this.reader = new Reader(command)
     this.end = command.length
     this.foresee = foresee
   }
 
-  /** Copies the operations that have not been taken yet. */
+  /** Returns the operations that have not been taken yet, in a copy that outlives the command's own bytes. */
   rest(): Operations {
     const start = this.starts[this.taken] ?? this.next
+    // `control` is the reader's byte buffer, which holds the whole command.
     return new Operations(this.reader.control.slice(start, this.end), this.foresee)
   }
 
@@ -59,8 +60,8 @@ export class Operations {
     this.ahead = [this.read()]
     this.taken = 0
 
-    // Stop at an error. Errors are expensive to create, and `rest` would decode this one again after each long
-    // operation that precedes it.
+    // End the batch at a malformed operation. Errors are expensive to create, and the copy that `rest` returns decodes
+    // its operations again, so a batch of many errors could be paid for many times.
     while (!(this.ahead.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
       this.starts.push(this.next)
       this.ahead.push(this.read())
@@ -79,6 +80,7 @@ export class Operations {
     return next + lengthBytes + reader.u32() <= limit
   }
 
+  /** Decodes the operation at the offset `next`, and advances `next` past it. */
   private read(): Operation | Malformed {
     const { reader } = this
     reader.at = this.next

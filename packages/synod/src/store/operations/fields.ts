@@ -1,20 +1,22 @@
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 
-// The encodings that several operations share. Numbers are little-endian. An ID takes eight bytes, and a signed number
-// a sign (u8) and a u53. Bytes and lists follow their length (u32).
+// The encodings that several of the store's operations share in the replicated log. Numbers are little-endian. An ID
+// takes eight bytes. A signed number is a sign byte (1 if negative) and then its magnitude as a u53, an unsigned
+// integer of up to 53 bits. Byte strings and lists are preceded by their length (u32).
 
 /** The high four bits of an operation's first byte. A member rejects formats that it does not know. */
 export const operationFormat = 1
 
-/** Writes an operation's first byte. `kind` is its low four bits. */
+/** Writes an operation's first byte: the format in the high four bits, and the operation's `kind` in the low four. */
 export function writeKind(out: Writer, kind: number): void {
   out.u8((operationFormat << 4) | kind)
 }
 
 export function readKind(input: Reader): number {
   const first = input.u8()
-  if (first >>> 4 !== operationFormat) {
-    throw new Malformed(`an operation has format ${first >>> 4}, but this version reads format ${operationFormat}`)
+  const format = first >>> 4
+  if (format !== operationFormat) {
+    throw new Malformed(`an operation has format ${format}, but this version reads format ${operationFormat}`)
   }
   return first & 0xf
 }
@@ -25,7 +27,7 @@ export function writeId(out: Writer, id: bigint): void {
   out.u32(Number(BigInt.asUintN(32, id >> 32n)))
 }
 
-/** Lease IDs are signed in etcd's API. */
+/** Reads an ID as a signed number, which is how etcd's API defines lease IDs. */
 export function readId(input: Reader): bigint {
   const low = input.u32()
   const high = input.u32()
@@ -38,6 +40,7 @@ export function readLeaseId(input: Reader): bigint {
   return id
 }
 
+/** Member IDs, unlike lease IDs, are unsigned. */
 export function readMemberId(input: Reader): bigint {
   return BigInt.asUintN(64, readId(input))
 }
@@ -52,6 +55,7 @@ export function writeNumber(out: Writer, value: number): void {
 export function readNumber(input: Reader): number {
   const negative = input.flag()
   const magnitude = input.u53()
+  // A negative sign with magnitude 0 gives 0, not JavaScript's -0.
   return negative && magnitude > 0 ? -magnitude : magnitude
 }
 

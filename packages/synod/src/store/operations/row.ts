@@ -5,12 +5,16 @@ import type { BudgetLimits } from '../limits/budget-limits.ts'
 import type { StoreState } from '../limits/work.ts'
 import type { Caller } from './operation-types.ts'
 
-/** Identifies an operation in the log. All 16 kinds are taken, so a new operation gets the next subkind of kind 15. */
+/**
+ * Identifies an operation in the log. The kind has four bits, and kinds 14 and 15 are followed by a subkind. All 16
+ * kinds are taken, so a new operation gets the next subkind of kind 15.
+ */
 export type Code = readonly [kind: number] | readonly [kind: 14 | 15, subkind: number]
 
 /**
- * Describes a store operation, except for its effect, which is in `Store.run`. Every member runs these checks when it
- * applies the operation, so they may read only replicated state, and must not change once they are released.
+ * One row of the table of operations (table.ts). It describes a store operation, except for its effect, which is in
+ * `Store.run`. Each check returns an error to reject the operation, or undefined to allow it. Every member runs the
+ * checks when it applies the operation, so they may read only replicated state, and must not change once released.
  */
 export interface OperationRow<Op> {
   /** A code is never reused. */
@@ -39,11 +43,15 @@ export interface OperationBudget<Op> {
   work?(store: StoreState, operation: Op): number
   /** The leases whose keys the permission check visits. */
   leases?(operation: Op): readonly bigint[]
+  /** Set if a command (one entry of the replicated log) may contain only one operation of this type. */
   readonly isOncePerCommand?: true
   /** Rejects an operation that would grow the state beyond a fixed limit. */
   limit?(store: StoreState, operation: Op, limits: BudgetLimits): StoreError | undefined
   /** Set if the added state does not count toward the quota. The proposer then checks the budget under every engine. */
   readonly isOutsideQuota?: true
-  /** Set if earlier releases skip the operation. A caller's permissions count as work, and all must count the same. */
+  /**
+   * Set if the operation must not be sent on behalf of a user, because earlier releases skip it. Checking a user's
+   * permissions counts as work, and members of all releases must count the same work.
+   */
   readonly forbidsCaller?: true
 }

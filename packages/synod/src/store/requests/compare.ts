@@ -13,6 +13,7 @@ import { costs, type Pace } from './pace.ts'
 
 /** Whether a comparison of one key holds before the change at `end`. */
 export function holdsForKey(store: Ranged, compare: Compare, end: Place): boolean {
+  // `key` is 0 if the store does not know the key, and `place` is 0 if the key did not exist before `end`.
   const key = store.find(compare.key)
   const place = key === 0 ? 0 : store.log.before(key, end)
   return holdsFor(compare, store.log, place)
@@ -21,13 +22,13 @@ export function holdsForKey(store: Ranged, compare: Compare, end: Place): boolea
 /** Whether a comparison holds for every key of its range. An empty range counts as one absent key. */
 export function* holdsForRange(store: Ranged, compare: Compare, end: Place, pace: Pace): Steps<boolean> {
   const scan = new RangeScan(store, interval(compare.key, compare.rangeEnd), end)
-  const bytes = compare.operand?.field === 'value' ? compare.operand.bytes.length : 0
+  const operandBytes = compare.operand?.field === 'value' ? compare.operand.bytes.length : 0
 
   const state = { isEmpty: true, holds: true }
   while (state.holds && !scan.isDone) {
     if (pace.endsStep()) yield
     scan.advance(pace, (place) => {
-      pace.spend(costs.comparison + bytes * costs.byteCompared)
+      pace.spend(costs.comparison + operandBytes * costs.byteCompared)
       state.isEmpty = false
       state.holds = holdsFor(compare, store.log, place)
       return state.holds
@@ -37,7 +38,7 @@ export function* holdsForRange(store: Ranged, compare: Compare, end: Place, pace
   return state.isEmpty ? holdsFor(compare, store.log, 0) : state.holds
 }
 
-/** `place` is 0 for an absent key. */
+/** Whether the comparison holds for the key whose value was written at `place`, which is 0 for an absent key. */
 function holdsFor(compare: Compare, log: RevisionLog, place: Place): boolean {
   // An absent key has no value, so even "not equal" is false.
   if (compare.target === compareTargets.value && place === 0) return false
@@ -57,7 +58,10 @@ function holdsFor(compare: Compare, log: RevisionLog, place: Place): boolean {
   }
 }
 
-/** Compares the key's target field with the operand. All numeric fields of an absent key are 0. */
+/**
+ * Compares the key's target field with the operand. The result is negative if the field is smaller, 0 if they are
+ * equal, positive if it is greater, and NaN for an unknown target. All numeric fields of an absent key are 0.
+ */
 function differenceTo({ target, operand }: Compare, log: RevisionLog, place: Place): number {
   const page = place === 0 ? undefined : log.pageOf(place)
   switch (target) {

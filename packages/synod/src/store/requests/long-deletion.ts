@@ -11,8 +11,8 @@ import type { DeleteRangeRequest } from '../../wire/requests.ts'
 /** The keys that one operation deletes, delivered in batches in key order. */
 export interface KeysToDelete {
   /**
-   * Returns up to `most` keys, which must be deleted before the next call. A shorter batch is the last one. Returns
-   * undefined if it needs another call to produce a batch.
+   * Returns up to `most` keys, which must be deleted before the next call. A batch of fewer than `most` keys is the
+   * last one. Undefined does not mean the end: this call only prepared the keys, and the caller must call again.
    */
   next(most: number): readonly KeyId[] | undefined
 }
@@ -28,11 +28,13 @@ export function countKeysToDelete({ tree }: Ranged, { key, rangeEnd }: DeleteRan
 export function keysInRange(store: Ranged, request: DeleteRangeRequest): KeysToDelete {
   return {
     next(most) {
+      // An empty range end selects a single key. `current` is 0 if that key does not exist.
       if (request.rangeEnd.length === 0) {
         const key = store.find(request.key)
         return store.table.current(key) === 0 ? [] : [key]
       }
 
+      // Each call scans from the start of the range, because the keys of earlier batches have been deleted.
       const { start, end } = interval(request.key, request.rangeEnd)
       const keys: KeyId[] = []
       store.tree.scanExisting(start, end, (key) => {
@@ -50,30 +52,32 @@ interface Entry {
 }
 
 /**
- * The keys of a set, in order. Sorting them all at once would block too long. So each call first sorts one batch into a
- * run, and once all keys are in runs, each call merges the next batch from them.
+ * The keys of a set, in order. Sorting them all at once would block too long, so this is a merge sort in steps. At
+ * first, each call sorts one batch into a run (a sorted list). Once all keys are in runs, each call merges the next
+ * batch from them.
  *
  * A run is in descending order, and so is the list of runs, so that the smallest key can always be popped off the end.
  */
 export function keysInOrder(table: KeyTable, keys: ReadonlySet<KeyId>): KeysToDelete {
   const unsorted = keys.values()
   const runs: Entry[][] = []
-  let isSorted = false
+  let areAllInRuns = false
   return {
     next(most) {
-      if (!isSorted) {
+      if (!areAllInRuns) {
+        // `unsorted` is an iterator, so this loop continues where the previous call stopped.
         const run: Entry[] = []
         for (const key of unsorted) {
           run.push({ key, text: table.text(key) })
           if (run.length === most) break
         }
-        isSorted = run.length < most
+        areAllInRuns = run.length < most
 
         const descending = run.toSorted((a, b) => (a.text < b.text ? 1 : -1))
         insertRun(runs, descending)
       }
 
-      return isSorted ? popSmallest(runs, most) : undefined
+      return areAllInRuns ? popSmallest(runs, most) : undefined
     },
   }
 }

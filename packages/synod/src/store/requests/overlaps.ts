@@ -41,7 +41,7 @@ class Branch {
     return this.before(this.operations.length, kind) - this.before(position + 1, kind)
   }
 
-  /** Counts a change in this branch and in the enclosing ones. */
+  /** Adds `by` to the count of this kind for the operation at `position`, here and in the enclosing branches. */
   count(position: number, kind: number, by: 1 | -1): void {
     const { length } = this.operations
     this.touching ??= Array.from({ length: kinds.count * length }, () => 0)
@@ -121,7 +121,10 @@ function byKey(a: SweepPoint, b: SweepPoint): number {
   return a.at < b.at ? -1 : 1
 }
 
-/** Whether another change conflicts with this put. Mutually exclusive changes never share a branch. */
+/**
+ * Whether another change conflicts with this put. A transaction's success and failure branches are separate `Branch`
+ * objects, and neither encloses the other, so changes that cannot both run are never counted against each other.
+ */
 function hasConflict(point: SweepPoint, { ignoreValue, ignoreLease }: PutRequest): boolean {
   // Walk outward. In each branch, `position` is that of the put, or of the nested transaction that contains it.
   let { position } = point
@@ -141,6 +144,7 @@ function hasConflict(point: SweepPoint, { ignoreValue, ignoreLease }: PutRequest
   return false
 }
 
+/** Appends the sweep points of all changes in the transaction, which is at `position` in the branch `parent`. */
 function collectTxn(txn: TxnRequest, parent: Branch | undefined, position: number, points: SweepPoint[]): void {
   for (const operations of [txn.success, txn.failure]) {
     const branch = new Branch(operations, parent, position)
@@ -153,6 +157,7 @@ function collectOp(op: RequestOp, branch: Branch, position: number, points: Swee
     points.push({ at: keyText(op.key), kind: kinds.put, by: 1, branch, position, put: op })
   } else if (op?.type === 'deleteRange') {
     const { start, end } = interval(op.key, op.rangeEnd)
+    // An empty interval deletes nothing.
     if (end !== undefined && end <= start) return
 
     const deletion = {

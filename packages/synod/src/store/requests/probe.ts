@@ -1,7 +1,8 @@
 import type { LessorMember } from '../leases/lessor-ports.ts'
 
 /**
- * An empty write that tests whether the cluster makes progress. A read would not show that: PBFT reads need no primary.
+ * An empty write that tests whether the cluster makes progress. A read would not show that: under the PBFT protocol,
+ * reads succeed even while there is no working primary (leader) to order writes.
  */
 export class Probe {
   private readonly member: Pick<LessorMember, 'submit'>
@@ -11,18 +12,18 @@ export class Probe {
     this.member = member
   }
 
-  /** Calls `decided` if the write is applied. Does nothing while the previous probe is in flight. */
-  send(decided: () => void = () => {}): void {
+  /** Calls `onApplied` if the write is applied, and not if it fails. Does nothing while another probe is in flight. */
+  send(onApplied: () => void = () => {}): void {
     if (this.isInFlight) return
     this.isInFlight = true
 
-    const done = (): void => {
+    const allowNextProbe = (): void => {
       this.isInFlight = false
     }
     const applied = (): void => {
-      done()
-      decided()
+      allowNextProbe()
+      onApplied()
     }
-    this.member.submit({ type: 'nothing' }, { applied, readable: done, failed: done })
+    this.member.submit({ type: 'nothing' }, { applied, readable: allowNextProbe, failed: allowNextProbe })
   }
 }

@@ -21,6 +21,7 @@ export interface Ranged {
 export class RangeScan {
   private readonly store: Ranged
   private readonly end: Place
+  /** The keys that remain to be visited: from `from` (inclusive) to `to` (exclusive, or undefined for no bound). */
   private readonly to: Interval['end']
   private from: KeyText
   isDone = false
@@ -32,12 +33,18 @@ export class RangeScan {
     this.to = keys.end
   }
 
-  /** Visits the current change of each further key, until `visit` returns false or the step is full. */
+  /**
+   * Continues the scan. Calls `visit` with the place of the change that holds each key's value, until `visit` returns
+   * false or `pace` says that the step is full. Afterward, `isDone` tells whether the scan has reached its last key.
+   */
   advance(pace: Pace, visit: (place: Place) => boolean): void {
     const { end } = this
     const { log, tree, table } = this.store
+
+    // The last key that was visited, or 0 if the scan ran to the end of the interval.
     let stoppedAt: KeyId = 0
     const visitKey = (key: KeyId): boolean => {
+      // The place is 0 if the key did not exist before `end`. Such a key is skipped.
       const place = log.before(key, end)
       const wantsMore = place === 0 || visit(place)
       if (wantsMore && pace.spend(costs.key)) return true
@@ -46,11 +53,11 @@ export class RangeScan {
       return false
     }
 
-    // In an earlier state, keys that are deleted now may still have existed.
+    // For the current state, deleted keys can be skipped. In an earlier state, they may still have existed.
     if (end === log.end) tree.scanExisting(this.from, this.to, visitKey)
     else tree.scan(this.from, this.to, visitKey)
 
-    // Appending a zero byte gives the next possible key.
+    // The next call continues with the smallest key after `stoppedAt`, which is that key followed by a zero byte.
     this.isDone = stoppedAt === 0
     if (!this.isDone) this.from = `${table.text(stoppedAt)}\0`
   }
@@ -71,9 +78,10 @@ export function* countKeys(store: Ranged, keys: Interval, end: Place, pace: Pace
   const isScanCheaper = newest - end > 2 * count + fewChanges
   if (isScanCheaper) return yield* countOneByOne(new RangeScan(store, keys, end), pace)
 
+  // Undo the effect of the changes since `end`, a few at a time.
   for (let from = end; from < newest; from += fewChanges) {
     const to = Math.min(newest, from + fewChanges)
-    count -= growth(store, keys, from, to)
+    count -= netKeysCreated(store, keys, from, to)
     pace.spend((to - from) * costs.change)
     if (pace.endsStep()) yield
   }
@@ -93,7 +101,7 @@ function* countOneByOne(scan: RangeScan, pace: Pace): Steps<number> {
 }
 
 /** How many more keys the changes from `from` up to `to` created in the interval than they deleted. */
-function growth({ log, table }: Ranged, keys: Interval, from: Place, to: Place): number {
+function netKeysCreated({ log, table }: Ranged, keys: Interval, from: Place, to: Place): number {
   let sum = 0
   for (let place = from; place < to; place++) {
     // Version 1 creates a key, and version 0 deletes it. Other changes leave the count as it is.

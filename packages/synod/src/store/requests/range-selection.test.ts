@@ -5,11 +5,12 @@ import type { KeyValue, RangeRequest } from '../index.ts'
 // Goal: a sorted or filtered range uses memory only for its result. Method: more keys than one sort batch, with many
 // ties.
 
-// The store has 2,000 keys. Half of them are put twice, and there are only 11 different values.
+// The store has the 2,000 keys '1000' to '2999', written in a scrambled order. Half of them are put twice, and there
+// are only 11 different values.
 const store = new Store()
 for (let i = 0; i < 3000; i++) store.apply(putOf(Buffer.from(`${1000 + ((i * 7) % 2000)}`), Uint8Array.of(i % 11)))
 
-/** A request for all keys. */
+/** A request for all keys: it starts at the lowest key, and a range end of one zero byte means no upper bound. */
 const rangeWith = (options: Partial<RangeRequest>): RangeRequest =>
   rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0), ...options })
 
@@ -19,6 +20,7 @@ function pairs(options: Partial<RangeRequest>, pairsMax?: number): readonly KeyV
   return result.type === 'range' ? result.kvs : expect.unreachable(result.message)
 }
 
+// Each case has a sort target, and a function that gives the number by which a pair should be sorted.
 test.each<[keyof typeof sortTargets, (kv: KeyValue) => number]>([
   ['key', ({ key }) => Number(String.fromCharCode(...key))],
   ['version', ({ version }) => version],
@@ -48,10 +50,11 @@ test('values that differ only late, or only in length, sort bytewise', () => {
 })
 
 test('a result with more than pairsMax pairs is rejected', () => {
+  // The last argument is `pairsMax`. All 2,000 pairs fit into 2,000, but not into 1,999.
   expect(store.range(rangeWith({ sortOrder: sortOrders.descend }), 1999)).toBe(errors.tooManyPairs)
   expect(pairs({ sortOrder: sortOrders.descend }, 2000)).toHaveLength(2000)
 
-  // Only the pairs that pass the filter count.
+  // Only the pairs that pass the filter count. It selects the keys of the last ten puts.
   expect(store.range(rangeWith({ minModRevision: store.revision - 9 }), 9)).toBe(errors.tooManyPairs)
   expect(store.range(rangeWith({ minModRevision: store.revision - 9 }), 10)).toMatchObject({ count: 2000, more: false })
 

@@ -10,7 +10,10 @@ const batch = 256
 /** The rank of a value consists of this many of its first bytes, which a double holds exactly. */
 const rankedBytes = 6
 
-/** Whether the result needs sorting. Keys are already ascending. For other targets, the default order is ascending. */
+/**
+ * Whether the result needs sorting. A scan finds keys in ascending key order, so only that order needs none. Any other
+ * sort target is sorted even if the request gives no order, which then means ascending.
+ */
 export function needsSorting(request: RangeRequest): boolean {
   return request.sortTarget !== sortTargets.key || request.sortOrder === sortOrders.descend
 }
@@ -44,8 +47,9 @@ export class Selection {
   private candidates: Float64Array = new Float64Array(8)
   /** The number of array elements in use. */
   private length = 0
-  /** Whether the first `most` candidates have made a cut. Nothing that sorts after them can be selected. */
+  /** Whether a cut has left `most` sorted candidates at the front. Nothing that sorts after them can be selected. */
   private isCut = false
+  /** Counts the offered keys, which gives their rank when the sort target is the key. */
   private offered = 0
 
   constructor(log: RevisionLog, request: RangeRequest, most: number, pace: Pace) {
@@ -61,7 +65,10 @@ export class Selection {
     return this.length / 2 >= 2 * this.most + batch
   }
 
-  /** Must be called in key order, which breaks ties. Returns false if the selection is full. */
+  /**
+   * Adds a candidate. Keys must be offered in key order, which breaks ties. Returns true if there is room for more, and
+   * false if the caller must `cut` first.
+   */
   offer(place: Place): boolean {
     const at = this.length
     if (at === this.candidates.length) {
@@ -107,7 +114,10 @@ export class Selection {
     this.isCut = this.length === 2 * this.most
   }
 
-  /** Merges neighboring runs into `merged`, from where the pass has stopped. Returns false if the step ended first. */
+  /**
+   * Merges neighboring runs into `merged`, from where the pass has stopped. Returns true if the pass is complete.
+   * Returns false if the step ended first, and then saves its progress in `pass`.
+   */
   private merge(pass: MergePass, merged: Float64Array): boolean {
     const { candidates, length, pace } = this
     const { width } = pass
@@ -136,6 +146,7 @@ export class Selection {
     return true
   }
 
+  /** Whether the candidate at the array index `first` sorts strictly before the one at `second`. */
   private isBefore(candidates: Float64Array, first: number, second: number): boolean {
     const difference = (candidates[first] ?? 0) - (candidates[second] ?? 0)
     if (difference !== 0 || this.target !== sortTargets.value) return difference < 0

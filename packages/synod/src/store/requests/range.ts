@@ -23,7 +23,10 @@ export interface Moment {
   readonly end: Place
 }
 
-/** Pairs that are read in steps. The log must be held from the first pause to the last step. */
+/**
+ * Pairs that are read in steps. From the first pause to the last step, the caller must keep the revision log from
+ * reclaiming changes.
+ */
 export interface UnreadPairs {
   /** How many pairs the result is known to have so far. */
   readonly found: number
@@ -50,11 +53,15 @@ export function evaluateRange(
 
   const kvs: KeyValue[] = []
   const totals = finish(new UnreadRange(store, request, moment, pairsMax).read(kvs, new Pace()))
+  // Only an error has a `type`.
   if ('type' in totals) return totals
   return { type: 'range', revision: moment.revision, kvs, ...totals }
 }
 
-/** A range at a readable revision. Only the constructor reads the request's bytes. */
+/**
+ * A range request whose revision has been checked, and whose pairs are still to be read. Only the constructor reads the
+ * request's key bytes, so they may be overwritten afterward.
+ */
 export class UnreadRange implements UnreadPairs {
   private readonly store: Ranged
   private readonly request: RangeRequest
@@ -62,8 +69,9 @@ export class UnreadRange implements UnreadPairs {
   private readonly end: Place
   private readonly limit: number
   private readonly pairsMax: number
-  /** The keys that were visited, and those of them that are within the revision bounds. */
+  /** How many keys were visited. */
   private seen = 0
+  /** How many of them pass the request's filters on revisions. */
   private matching = 0
 
   constructor(store: Ranged, request: RangeRequest, moment: Moment, pairsMax: number) {
@@ -105,11 +113,13 @@ export class UnreadRange implements UnreadPairs {
     const { store, request, limit, pairsMax } = this
     const bounded = isBounded(request)
 
-    // Stop at the first key beyond the limit, which shows that there are more. In any other sort order, every key is a
-    // candidate. A result that exceeds `pairsMax` is an error, so there is no need to read on.
+    // `most` is the number of matching keys beyond which the scan stops. In key order, that is the limit: one further
+    // key shows that there are more. In any other order, every key is a candidate. If the limit is above `pairsMax`, a
+    // result beyond `pairsMax` is an error, so there is no need to read on.
     let most = selection === undefined ? limit : Infinity
     if (limit > pairsMax) most = pairsMax
 
+    // Returns false to interrupt the scan: because there are enough keys, or because the selection must be cut.
     const visit = (place: Place): boolean => {
       this.seen++
       if (bounded && !isWithinBounds(request, store.log, place)) return true
@@ -159,6 +169,7 @@ export function* keysFor(store: Ranged, request: RangeRequest, moment: Moment, p
 function readSingleKey(store: Ranged, request: RangeRequest, moment: Moment): RangeResult {
   const { revision } = moment
   const key = store.find(request.key)
+  // `found` is the place of the key's value at the requested revision, or 0 if it did not exist then.
   const found = key === 0 ? 0 : store.log.before(key, endFor(store, request, moment))
   if (found === 0) return { type: 'range', revision, kvs: [], more: false, count: 0 }
 
@@ -177,7 +188,7 @@ function isBounded(request: RangeRequest): boolean {
   )
 }
 
-/** The bounds are inclusive, and 0 means no bound. */
+/** Whether the change passes the request's filters on revisions. The bounds are inclusive, and 0 means no bound. */
 function isWithinBounds(request: RangeRequest, log: RevisionLog, place: Place): boolean {
   const page = log.pageOf(place)
   const modRevision = page.modRevision(place)

@@ -71,6 +71,7 @@ export class RevisionWriter {
     return this.changes > 0 ? this.firstChange : this.store.log.end
   }
 
+  /** Starts a step, after which a long deletion pauses. The step may delete up to `keysPerStep` keys. */
   beginStep(keysPerStep: number): void {
     this.keysPerStep = keysPerStep
     this.stepEnd = this.store.deletedKeys + keysPerStep
@@ -109,6 +110,7 @@ export class RevisionWriter {
     return this.store.log.pageOf(place).keyValue(place, true)
   }
 
+  /** Returns the error with which the put must be rejected, or undefined if it can be applied. */
   checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest): StoreError | undefined {
     const { store } = this
     const needsExistingKey = ignoreValue || ignoreLease
@@ -122,6 +124,7 @@ export class RevisionWriter {
     const { store } = this
     store.tally.puts++
 
+    // `before` is the place of the key's current value. If the key does not exist, it is 0 and there is no page.
     const key = store.find(request.key)
     const before = store.table.current(key)
     const page = before === 0 ? undefined : store.log.pageOf(before)
@@ -169,6 +172,7 @@ export class RevisionWriter {
   *deleteAll(toDelete: KeysToDelete, beforeDelete?: (key: KeyId) => void): Steps<void> {
     for (;;) {
       const most = this.stepEnd - this.store.deletedKeys
+      // Undefined means that `toDelete` has spent this step on preparing its keys.
       const keys = toDelete.next(most)
       for (const key of keys ?? []) {
         beforeDelete?.(key)
@@ -205,7 +209,10 @@ export class RevisionWriter {
   }
 }
 
-/** The pairs that one request has deleted. Its deletions are consecutive changes, and each links to its pair. */
+/**
+ * The pairs that one request has deleted. Its deletions are consecutive changes in the log, and the change that
+ * precedes each for the same key (`older`) has the deleted value.
+ */
 class DeletedPairs implements UnreadPairs {
   readonly found: number
   private readonly log: RevisionLog

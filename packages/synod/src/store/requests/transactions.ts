@@ -31,7 +31,10 @@ export class Transactions {
     this.writer = writer
   }
 
-  /** Runs the first two phases, which change nothing. */
+  /**
+   * Runs the first two phases, which change nothing. `moment` is the state that the transaction sees. This yields
+   * whenever `pace` says that a step is full.
+   */
   *choose(txn: TxnRequest, moment: Moment, pace: Pace): Steps<TxnPath | StoreError> {
     const path = yield* choosePath(this.store, txn, moment.end, pace)
 
@@ -58,7 +61,8 @@ export class Transactions {
       else if (op.type === 'deleteRange') response = yield* this.writer.deleteRange(op, pairBudget)
       else response = yield* this.run(op, pairBudget)
 
-      // Only this member lacks the memory for the response, so the remaining operations must still run.
+      // After the checks in `choose`, an error means only that this member has no room for the response. The other
+      // members apply the whole transaction, so the remaining operations must still run here.
       if (response.type !== 'error') responses.push(response)
     }
 
@@ -73,7 +77,10 @@ export class Transactions {
     return path.type === 'error' ? path : this.readPath(path, moment, pairBudget)
   }
 
-  /** Reads a range at a readable revision, or leaves its pairs to the budget's reader. */
+  /**
+   * Reads a range at a readable revision. If the budget has a reader, an interval's result is returned empty, and that
+   * reader fetches its pairs later.
+   */
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this
     store.tally.ranges++
@@ -89,6 +96,7 @@ export class Transactions {
     const result = pairBudget.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, pairBudget.left)
     assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
 
+    // A range that was too large marks the budget as exceeded, so that later ranges are not read.
     const pairs = result.type === 'range' ? result.kvs.length : Infinity
     return pairBudget.take(pairs) ? result : errors.tooManyPairs
   }

@@ -18,13 +18,16 @@ export type PlainOp = RangeRequest | PutRequest | DeleteRangeRequest
 /** The branches that a transaction's comparisons chose at every level, before any of its operations ran. */
 export interface TxnPath {
   readonly type: 'path'
+  /** Whether all comparisons held, so that the success branch was chosen. */
   readonly succeeded: boolean
+  /** The operations of the chosen branch, with each nested transaction replaced by its own path. */
   readonly taken: readonly (PlainOp | TxnPath)[]
 }
 
 /**
  * Evaluates a transaction's comparisons, and those of the nested transactions that it selects. They all see the state
- * before the change at `end`, a position in the revision log. This is the first phase in `Transactions`.
+ * before the change at `end`, a position in the revision log. `Transactions` calls this before it runs any operation.
+ * Comparing a large range takes long, so this yields whenever `pace` says that a step is full.
  */
 export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pace): Steps<TxnPath> {
   let succeeded = true
@@ -43,7 +46,7 @@ export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pa
   return { type: 'path', succeeded, taken }
 }
 
-/** The operations that will run, in order. */
+/** The operations that will run, in order, with nested paths flattened. They are appended to `into`. */
 export function operationsOf({ taken }: TxnPath, into: PlainOp[] = []): PlainOp[] {
   for (const op of taken) {
     if (op.type === 'path') operationsOf(op, into)
@@ -52,7 +55,10 @@ export function operationsOf({ taken }: TxnPath, into: PlainOp[] = []): PlainOp[
   return into
 }
 
-/** Copies the transaction's bytes. A command's bytes are valid only during the tick in which it is decided. */
+/**
+ * Copies a transaction together with its keys and values. A decoded transaction points into the bytes of its log entry,
+ * which are valid only during the tick of the event loop in which the entry is decided.
+ */
 export function copyTxn({ compare, success, failure }: TxnRequest): TxnRequest {
   const copy = (op: RequestOp): RequestOp => {
     if (op === undefined) return undefined

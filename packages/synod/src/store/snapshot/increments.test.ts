@@ -5,8 +5,13 @@ import { encodeOperation, putOf, ReplicatedStore, type Operation, type Store } f
 import { appendOperation } from '../operations/command.ts'
 import { Writer, type SnapshotSource } from '../../core/index.ts'
 
+// An incremental snapshot has the changes since an earlier snapshot. `increments.version` identifies the current state,
+// `increments.keepFrom(version)` makes the store keep what a later increment needs, and `increments.since(version)`
+// creates that increment.
+
 const bytes = (text: string): Uint8Array => Uint8Array.from(text, (character) => character.charCodeAt(0))
 
+/** Reads a whole snapshot, which is delivered as a series of byte arrays. */
 function piecesOf(source: SnapshotSource): Uint8Array[] {
   const pieces: Uint8Array[] = []
   for (let piece = source.next(); piece !== undefined; piece = source.next()) pieces.push(piece)
@@ -21,6 +26,11 @@ function checkpointOf({ leases }: Store, time: number, id: bigint): Operation {
 }
 
 const aKey = fc.constantFrom('a', 'b', 'c', 'd')
+/**
+ * The numbers are lease IDs (0 is no lease), except that `compactBack` compacts to that many revisions before the
+ * newest. `save` takes an incremental snapshot, `lead` is a new leader's claim to the leases, and `recover` skips
+ * revisions.
+ */
 const aStep = fc.oneof(
   { weight: 6, arbitrary: fc.record({ put: aKey, lease: fc.constantFrom(0, 0, 0, 1, 2) }) },
   { weight: 3, arbitrary: fc.record({ delete: aKey }) },
@@ -57,7 +67,8 @@ function apply(machine: ReplicatedStore, operation: Operation): void {
 }
 
 function reclaimAll(store: Store): void {
-  while (store.reclaim(9)) continue
+  const pagesPerCall = 9
+  while (store.reclaim(pagesPerCall)) continue
 }
 
 // Goal: a snapshot and its incremental snapshots give the same state as one full snapshot, whatever was reclaimed in

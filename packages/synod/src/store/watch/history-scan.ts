@@ -5,7 +5,9 @@ import type { Store } from '../store.ts'
 import { WatchEvent } from './watch-event.ts'
 import type { Watch } from './watch.ts'
 
-/** A scan stops at the end of the revision in which it reaches one of these limits. The first also sizes a step. */
+// A scan stops at the end of the revision in which it reaches one of these four limits.
+
+/** The number of changes read from the log. */
 const changesPerStep = 2048
 /** The number of events for all watches together. */
 const eventsPerScan = 50_000
@@ -38,8 +40,12 @@ export class HistoryScan {
     this.watches = watches
   }
 
-  /** Returns the last revision that was read, or undefined if the scan is in the middle of a revision. */
+  /**
+   * Reads further changes. If the scan has finished, returns the revision up to which it is complete. Returns undefined
+   * if it stopped in the middle of a revision, and must be called again. `index` finds the watches for a key.
+   */
   step(index: IntervalIndex<Watch>): number | undefined {
+    // A step may read twice a scan's limits, which usually lets it finish the revision in which it reaches them.
     const eventsMax = this.totals.events + 2 * eventsPerScan
     for (let left = 2 * changesPerStep; left > 0 && this.totals.events < eventsMax; left--) {
       if (!this.reader.next()) return this.through
@@ -73,6 +79,7 @@ export class HistoryScan {
 
     let event: WatchEvent | undefined
     index.find(keyText(page.keyView(place)), (watch) => {
+      // The index has all watches. Skip those that are not in this scan, or whose next revision is a later one.
       if (watch.state !== 'behind' || watch.next > revision || !this.watches.has(watch)) return
       const isWanted = isDeletion ? watch.deletions : watch.puts
       if (!isWanted) return
@@ -83,6 +90,7 @@ export class HistoryScan {
     })
 
     totals.changes++
+    // No watch wanted the change, so it counts toward no other limit.
     if (event === undefined) return
     totals.bytes += event.kv.key.length + event.kv.value.length
     if (revision !== this.revision) totals.revisions++

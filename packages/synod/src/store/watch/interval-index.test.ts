@@ -6,10 +6,12 @@ import type { Interval } from '../mvcc/key-text.ts'
 // Goal: after any additions and removals, the index finds the same items as a linear scan. Method: random intervals
 // over a few keys, so that many share a start, an end, or both.
 
-const text = fc.string({ unit: fc.constantFrom('\0', 'a', 'b'), maxLength: 3 })
+/** A short key. */
+const aKey = fc.string({ unit: fc.constantFrom('\0', 'a', 'b'), maxLength: 3 })
+/** An interval of exactly one key, or one between any two keys. The end is exclusive, and undefined means no bound. */
 const anInterval: fc.Arbitrary<Interval> = fc.oneof(
-  text.map((start) => ({ start, end: `${start}\0` })),
-  fc.record({ start: text, end: fc.option(text, { nil: undefined }) }),
+  aKey.map((start) => ({ start, end: `${start}\0` })),
+  fc.record({ start: aKey, end: fc.option(aKey, { nil: undefined }) }),
 )
 
 /** An item is its index in the list. All are added, and those that do not stay are then removed. */
@@ -21,7 +23,7 @@ function contains({ start, end }: Interval, key: string): boolean {
 
 test('a lookup finds exactly the items whose intervals contain the key, once each', () => {
   fc.assert(
-    fc.property(someItems, fc.array(text), (items, keys) => {
+    fc.property(someItems, fc.array(aKey), (items, keys) => {
       const index = new IntervalIndex<number>()
       for (const [item, { interval }] of items.entries()) index.add(interval, item)
       for (const [item, { interval, stays }] of items.entries()) if (!stays) index.remove(interval, item)
@@ -58,6 +60,7 @@ test('a lookup visits only a few of 5,000 intervals', () => {
   const found: number[] = []
   index.find(keyOf(2500), (item) => found.push(item))
 
+  // Interval i holds the keys i and i + 1, so two intervals contain the key.
   expect(found).toEqual([2499, 2500])
   expect(compared).toBeLessThan(200)
 })

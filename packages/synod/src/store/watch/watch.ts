@@ -9,6 +9,7 @@ export interface WatchRequest {
   readonly rangeEnd: Uint8Array
   /** The first revision to report, or 0 for the next revision. */
   readonly from: number
+  /** Whether to report puts, and whether to report deletions. */
   readonly puts: boolean
   readonly deletions: boolean
 }
@@ -33,7 +34,7 @@ export interface WatchReader {
 
 /**
  * A `live` watch receives changes as they happen. A watch that is `behind` reads the history from `next` on. A
- * `waiting` watch will do so once its reader is ready again.
+ * `waiting` watch will do so once its reader is ready again. A watch that is `over` has ended.
  */
 export type WatchState = 'live' | 'behind' | 'waiting' | 'over'
 
@@ -45,7 +46,7 @@ interface Packed {
   readonly parts: readonly Uint8Array[]
 }
 
-/** One watch. Only `Watches` modifies it. */
+/** The state of one watch: its keys, how far it has come, and its undelivered events. Only `Watches` modifies it. */
 export class Watch {
   readonly interval: Interval
   readonly puts: boolean
@@ -67,7 +68,10 @@ export class Watch {
     this.next = next
   }
 
-  /** Packs all pending events except the last, which stays so that the watch is seen to have events. */
+  /**
+   * Has the reader encode all pending events except the last. That one stays, because a watch with an empty `pending`
+   * list is taken to have no events.
+   */
   pack(): void {
     const { reader, pending, packed } = this
     const [first] = pending
@@ -75,13 +79,14 @@ export class Watch {
 
     const { from, count, parts } = packed ?? { from: first.kv.modRevision, count: 0, parts: [] }
     const added = reader.pack(pending.slice(0, -1), parts)
+    // The reader may have removed the watch during that call.
     if (this.state === 'over') return
 
     this.packed = { from, count: count + pending.length - 1, parts: [...parts, ...added] }
     this.pending = pending.slice(-1)
   }
 
-  /** Discards the undelivered events, so that they are read again. */
+  /** Discards the undelivered events, and moves `next` back to the first of them, so that they are read again. */
   rewind(): void {
     this.next = this.packed?.from ?? this.pending[0]?.kv.modRevision ?? this.next
     this.pending = []

@@ -49,7 +49,7 @@ export class Watches implements StoreObserver {
   private readonly all = new Set<Watch>()
   /** The watches that are behind, in the order in which they are served. */
   private readonly behind = new Set<Watch>()
-  /** The watches with pending events. */
+  /** The watches with pending events, which are "due" for delivery. */
   private readonly due = new Set<Watch>()
   /** How many of the due watches are behind. No further scan starts until their events are delivered. */
   private dueBehind = 0
@@ -63,6 +63,7 @@ export class Watches implements StoreObserver {
   pendingEvents = 0
   /** The total number of events delivered. */
   eventsTotal = 0
+  /** The number of watches in the `live` state. */
   liveCount = 0
 
   /** `wake` is called when there is work to do. It should schedule a call of `work`, not make one synchronously. */
@@ -84,6 +85,7 @@ export class Watches implements StoreObserver {
 
     this.all.add(watch)
     this.index.add(watch.interval, watch)
+    // A new watch starts out live, and `move` corrects the count if it is behind.
     this.liveCount++
     if (watch.next <= this.revision) this.move(watch, 'behind')
     return watch
@@ -145,11 +147,12 @@ export class Watches implements StoreObserver {
 
     for (const kv of changes) this.queueEvent(kv)
 
+    // If too many events are queued, discard them. Their watches read them from the history instead.
     if (this.pendingEvents <= pendingMax) return
     for (const watch of this.due) if (watch.state === 'live') this.move(watch, 'behind')
   }
 
-  /** Makes the watches read the large revision from the history. */
+  /** Called instead of `changed` for a revision with very many changes. The watches read it from the history. */
   changedMuch(revision: number): void {
     const seen = this.revision
     this.revision = revision
@@ -178,7 +181,10 @@ export class Watches implements StoreObserver {
     if (event !== undefined) this.dueBytes += kv.key.length + kv.value.length
   }
 
-  /** A snapshot skips revisions. Their changes are either in the snapshot's history or compacted. */
+  /**
+   * Called when a snapshot has replaced the store. The revisions in between were never reported to `changed`: they are
+   * either in the new store's history or compacted.
+   */
   restored(store: Store): void {
     const seen = this.revision
     for (const watch of this.scan?.watches ?? []) watch.rewind()
@@ -190,7 +196,8 @@ export class Watches implements StoreObserver {
   }
 
   /**
-   * Ends the watches as compacted, even those that were up to date. Their readers may have seen changes that are lost.
+   * Called when the store has skipped revisions after a recovery. Ends the watches as compacted, even those that were
+   * up to date, because their readers may have seen changes that are lost.
    *
    * @internal
    */
@@ -220,6 +227,7 @@ export class Watches implements StoreObserver {
     return this.due.size > 0 || this.behind.size > 0 || this.scan !== undefined
   }
 
+  /** Hands the pending events of up to `readersPerStep` watches to their readers. */
   private deliverEvents(): void {
     let left = readersPerStep
     for (const watch of this.due) {
@@ -239,6 +247,7 @@ export class Watches implements StoreObserver {
       watch.packed = undefined
       this.eventsTotal += pending.length + (packed?.count ?? 0)
 
+      // The reader now has every event up to this revision.
       const through = watch.state === 'live' ? this.revision : watch.next - 1
       watch.reader.take(pending, through, packed?.parts ?? noParts)
     }
@@ -320,7 +329,10 @@ export class Watches implements StoreObserver {
   }
 }
 
-/** Whether to reread the events in smaller batches. A revision is never split, and compacted ones cannot be reread. */
+/**
+ * Whether the events are so large that they should be discarded and reread in smaller batches. Never true if they are
+ * all of one revision, which cannot be split, or if they begin at a compacted revision, which cannot be reread.
+ */
 function isTooLong(events: readonly WatchEvent[], { compacted }: Store): boolean {
   const first = events[0]?.kv.modRevision ?? 0
   if (first <= compacted || first === events.at(-1)?.kv.modRevision) return false
