@@ -3,11 +3,14 @@ import type { Checksum } from './ports.ts'
 /**
  * CRC-32 (IEEE 802.3, the same as zlib's), for platforms without a native one. It uses "slicing-by-8" (Kounavis and
  * Berry 2005): each step looks up eight bytes in the eight rows of `table`, whose offsets are multiples of 256.
+ *
+ * It covers the bytes in [from, to). Pass an earlier result as `seed` to continue that checksum.
  */
 export const crc32: Checksum = (bytes, seed = 0, from = 0, to = bytes.length) => {
   let crc = ~seed | 0
   let at = from
 
+  // Eight bytes at a time. The first byte is looked up in row 7, at 7 × 256 = 1792, and the last in row 0.
   for (const end = to - 7; at < end; at += 8) {
     crc ^=
       byteAt(bytes, at) | (byteAt(bytes, at + 1) << 8) | (byteAt(bytes, at + 2) << 16) | (byteAt(bytes, at + 3) << 24)
@@ -22,6 +25,7 @@ export const crc32: Checksum = (bytes, seed = 0, from = 0, to = bytes.length) =>
       entry(byteAt(bytes, at + 7))
   }
 
+  // The remaining bytes, one at a time.
   for (; at < to; at++) crc = entry((crc ^ byteAt(bytes, at)) & 0xff) ^ (crc >>> 8)
   return ~crc >>> 0
 }

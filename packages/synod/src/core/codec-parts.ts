@@ -37,6 +37,7 @@ interface LogEntry {
   readonly membership?: Membership
 }
 
+/** What an entry holds. `nothing` is a no-op. */
 const entryKinds = { nothing: 0, command: 1, membership: 2 } as const
 
 export function writeLogEntry({ term, command, membership }: LogEntry, out: Writer): void {
@@ -89,6 +90,7 @@ export function writePlacedMemberships(list: PlacedMemberships, out: Writer): vo
 }
 
 export function readPlacedMemberships(input: Reader): PlacedMemberships {
+  // An index and an empty membership.
   const itemBytesMin = 33
   const list = readList(input, itemBytesMin, () => ({ index: input.u53(), membership: readMembership(input) }))
   if (list.length === 0) throw new Malformed('a checkpoint has no membership')
@@ -107,6 +109,7 @@ export function writePlacedMembers(list: PlacedMembers, out: Writer): void {
 }
 
 export function readPlacedMembers(input: Reader): PlacedMembers {
+  // An index and the count of an empty list.
   const itemBytesMin = 12
   return readList(input, itemBytesMin, () => ({ index: input.u53(), members: input.nodes() }))
 }

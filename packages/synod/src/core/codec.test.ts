@@ -4,6 +4,7 @@ import { Writer } from './codec.ts'
 test('text of any length is written as UTF-8, also if only its end is not ASCII', () => {
   // The writer has a fast path for ASCII, which changes its method above 64 characters.
   for (const length of [0, 63, 64, 65, 300])
+    // No suffix, a character of two bytes, one of four, and a lone surrogate.
     for (const end of ['', 'é', '🙂', '\uD800']) {
       const text = 'a'.repeat(length) + end
       const expected = new Writer(16)

@@ -58,11 +58,13 @@ export class Incompatible extends Error {
 }
 
 /**
- * A growable buffer for encoding journal records and peer messages. It has two parts: `control` is covered by the
- * checksum of the frame or record, and `payload` holds the bytes of commands, which carry their own checksums.
+ * A growable buffer for encoding journal records and peer messages. It has two parts. `control` holds the encoded
+ * fields, and is covered by the checksum of the frame or record. `payload` holds the bytes of commands, which carry
+ * their own checksums.
  */
 export class Writer {
   control: Uint8Array
+  /** How many bytes of `control` are in use. */
   length = 0
   readonly payload: Uint8Array[] = []
   payloadLength = 0
@@ -145,6 +147,7 @@ export class Writer {
    */
   private ascii(value: string, at: number): boolean {
     const { length } = value
+    // The text fits into one byte per character only if it is ASCII.
     if (length > 2 * shortText) return encoder.encodeInto(value, this.control.subarray(at, at + length)).read === length
 
     for (let i = 0; i < length; i++) {
@@ -182,6 +185,7 @@ const nothing = new Uint8Array(0)
  */
 export class Reader {
   readonly control: Uint8Array
+  /** The offset of the next byte of `control` to read, and the offset at which the input ends. */
   at: number
   end: number
   readonly payload: Uint8Array
@@ -286,6 +290,7 @@ export class Reader {
   }
 
   nodes(): NodeId[] {
+    // Each ID takes at least the four bytes of its length.
     const count = this.count(4)
     const ids: NodeId[] = []
     for (let i = 0; i < count; i++) ids.push(this.text())

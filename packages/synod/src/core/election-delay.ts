@@ -16,8 +16,8 @@ type Delay = readonly [min: Milliseconds, max: Milliseconds]
 export const earlyRetries = 4
 
 /**
- * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times, but leaves the votes
- * time to return.
+ * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times. One and a half round
+ * trips are then added, so that the votes have time to return.
  */
 export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0, roundTrip: Milliseconds = 0): Delay {
   const { electionTimeoutMin: min, electionTimeoutMax: max = 2 * min } = timeouts
@@ -37,6 +37,7 @@ export function firstElectionDelay(
   rank: number,
   roundTrip: Milliseconds,
 ): Delay {
+  // A small unit of time that scales with the timeout: 5 ms for a timeout of one second.
   const step = electionTimeoutMin / 200
   const wait = Math.min(rank * roundTrip, electionTimeoutMin)
   // Each voter draws from a range of one step, and the ranges of successive ranks are five steps apart.

@@ -3,7 +3,8 @@ import type { Writer } from './codec.ts'
 import type { Checksum } from './ports.ts'
 
 /**
- * The layout of a frame, in which a peer message travels. `control` and `payload` are the two parts of a `Writer`.
+ * The layout of a frame, in which a peer message travels. It has the two parts of a `Writer`: `control` holds the
+ * message's encoded fields, and `payload` the bytes of its commands.
  *
  * | offset | bytes | what |
  * |---|---|---|
@@ -33,6 +34,7 @@ export function sealFrame(writer: Writer, checksum: Checksum): Uint8Array[] {
   const { control, length, payload } = writer
   setU32(control, controlLengthAt, length - headerLength)
   setU32(control, payloadLengthAt, writer.payloadLength)
+  // The arguments are the bytes, the seed, and the range to cover.
   setU32(control, checksumAt, checksum(control, 0, controlLengthAt, length))
 
   const head = control.subarray(0, length)
@@ -43,13 +45,15 @@ export function sealFrame(writer: Writer, checksum: Checksum): Uint8Array[] {
 export function openFrame(frame: Uint8Array, checksum: Checksum, version?: number): Reader {
   if (frame.length < headerLength) throw new Malformed(`a frame of ${frame.length} bytes is shorter than its header`)
 
-  const control = getU32(frame, controlLengthAt)
-  const payload = getU32(frame, payloadLengthAt)
-  if (headerLength + control + payload !== frame.length) {
-    throw new Malformed(`a frame of ${frame.length} bytes announces ${headerLength} + ${control} + ${payload}`)
+  const controlLength = getU32(frame, controlLengthAt)
+  const payloadLength = getU32(frame, payloadLengthAt)
+  if (headerLength + controlLength + payloadLength !== frame.length) {
+    throw new Malformed(
+      `a frame of ${frame.length} bytes announces ${headerLength} + ${controlLength} + ${payloadLength}`,
+    )
   }
 
-  const controlEnd = headerLength + control
+  const controlEnd = headerLength + controlLength
   if (checksum(frame, 0, controlLengthAt, controlEnd) !== getU32(frame, checksumAt)) {
     throw new Malformed('checksum mismatch in a frame')
   }

@@ -7,11 +7,12 @@ import type { Index, LinkDelays, Milliseconds, NodeId } from './contract.ts'
  */
 const roundTripMin: Milliseconds = 4
 
-/** Turns a measurement into a result of `LinkDelays.roundTrip`. */
+/** Turns a measurement into a result of `LinkDelays.roundTrip`: 0 if it is too short to matter. */
 export function significantRoundTrip(measured: Milliseconds): Milliseconds {
   return measured < roundTripMin ? 0 : measured
 }
 
+/** The longest round trip to any of these peers, or 0 if none is distant or the host does not measure them. */
 export function longestRoundTrip(links: LinkDelays, peers: readonly NodeId[]): Milliseconds {
   let longest = 0
   for (const peer of peers) longest = Math.max(longest, links.roundTrip?.(peer) ?? 0)
@@ -23,7 +24,10 @@ export function isDistant(links: LinkDelays, peer: NodeId): boolean {
   return (links.roundTrip?.(peer) ?? 0) > 0
 }
 
-/** Whether bulk messages are still on their way to this peer. A copy would only queue behind them. */
+/**
+ * Whether bulk messages, such as log entries, are still on their way to this peer. Sending them again would be useless,
+ * because the copies would queue behind them.
+ */
 export function isInTransit(links: LinkDelays, peer: NodeId): boolean {
   return (links.backlog?.(peer) ?? 0) > 0
 }
@@ -39,7 +43,7 @@ interface Leader {
   readonly options: { readonly heartbeatInterval: Milliseconds }
 }
 
-/** The number of heartbeats that span the longest round trip, and one more for the peer's disk. */
+/** The number of heartbeats that span the longest round trip, plus one for the peer's disk. 0 if no peer is distant. */
 function heartbeatsAway({ env, options }: Leader, peers: readonly NodeId[]): number {
   const roundTrip = longestRoundTrip(env, peers)
   return roundTrip === 0 ? 0 : 1 + Math.ceil(roundTrip / options.heartbeatInterval)
@@ -49,6 +53,7 @@ function heartbeatsAway({ env, options }: Leader, peers: readonly NodeId[]): num
 export function rememberCommit(leader: Leader, peers: readonly NodeId[], index: Index): void {
   const { state } = leader
   const count = heartbeatsAway(leader, peers)
+  // Leave the field unset as long as no peer has been distant.
   if (count === 0 && state.earlierCommits === undefined) return
 
   const earlier = state.earlierCommits ?? []

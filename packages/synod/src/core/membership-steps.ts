@@ -29,8 +29,8 @@ export function applyMembershipSteps(membership: Membership, steps: readonly Mem
 }
 
 /**
- * Moves a member from its old lists to its new one. A member that still votes in `outgoing` becomes a learner only when
- * the joint phase ends.
+ * Moves a member from its old lists to its new one. During a joint phase, `outgoing` lists the old voters, who still
+ * vote. If one of them is demoted, it waits in `learnersNext`, and becomes a learner only when the joint phase ends.
  */
 function move(membership: Membership, step: Exclude<MembershipStep, { become: 'same' }>): Membership {
   const { id, become } = step

@@ -12,6 +12,7 @@ export function overlay<Target extends object, Added extends object>(
   added: Added,
 ): Omit<Target, keyof Added> & Added {
   const view = Object.create(Reflect.getPrototypeOf(target)) as Omit<Target, keyof Added> & Added
+  // The first definition of a name wins, so the added members replace those of the target.
   forward(view, added)
   forward(view, target)
   return view
@@ -19,6 +20,7 @@ export function overlay<Target extends object, Added extends object>(
 
 /** Defines on `view` each member of `owner` that it lacks. `source` walks up the prototype chain of `owner`. */
 function forward(view: object, owner: object, source: object | null = owner): void {
+  // Stop at `Object.prototype`, whose members the view inherits anyway.
   if (source === null || isPrototypeOf(source, Object)) return
 
   const fields = owner as Record<string, unknown>

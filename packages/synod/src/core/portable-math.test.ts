@@ -4,6 +4,7 @@ import { exp, ln, lnErfc } from './portable-math.ts'
 // Goal: the portable functions, which the φ accrual failure detector uses, are accurate. Method: compare them with
 // JavaScript's own, and with tables of erfc (Abramowitz and Stegun 7.1, and mpmath beyond that).
 
+/** Arguments from about -27 to 27, most of which are not round numbers. */
 const spread = Array.from({ length: 400 }, (_, i) => (i - 200) / 7.3)
 
 describe('elementary functions', () => {

@@ -3,7 +3,7 @@ import { assert } from './assert.ts'
 /**
  * Elementary functions that use only sums, products and quotients. ECMAScript leaves `Math.exp` and `Math.log`
  * to the implementation, and two engines may differ in the last bit. These give the same result everywhere, within a
- * few ulp of the exact value.
+ * few units in the last place of the exact value.
  */
 
 /** The part of ln 2 that `Math.LN2` cannot hold. With it, multiples of ln 2 are exact to their last digits. */
@@ -66,7 +66,7 @@ function erfOfSmall(x: number): number {
   return (2 / sqrtPi) * exp(-x * x) * sum
 }
 
-/** e^(x²) · erfc(x) by Laplace's continued fraction, from the inside. */
+/** e^(x²) · erfc(x) by Laplace's continued fraction, evaluated from its 120th level outward. */
 function scaledErfc(x: number): number {
   let fraction = x
   for (let n = 120; n > 0; n--) fraction = x + n / 2 / fraction

@@ -9,7 +9,8 @@ export type VoteResult = 'won' | 'lost' | 'pending'
 
 /**
  * The voters whose majorities are needed: a majority of `voters` and, while `outgoing` is not empty, one of `outgoing`
- * as well (C_old,new of Ongaro §4.3).
+ * as well. During a membership change, `voters` are the new voters and `outgoing` the old ones (C_old,new of Ongaro
+ * §4.3). Each of the two lists is called a _half_ below.
  */
 export type Electorate = Pick<Membership, 'voters' | 'outgoing'>
 

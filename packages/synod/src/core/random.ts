@@ -21,6 +21,7 @@ export function seeded(seed: number): RandomState {
     t = Math.imul(t, 0x735a2d97)
     return (t ^ (t >>> 15)) >>> 0
   }
+  // The set bit keeps the state from being all zeros, which the generator would never leave.
   return { x: next(), y: next(), z: next(), w: next() | 1 }
 }
 

@@ -2,6 +2,9 @@ import { runInNewContext, runInThisContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { isDirectInstance, isError, isInstance, isPlainObject } from './realms.ts'
 
+// A realm is a context of `node:vm`, with its own built-in classes. `instanceof` fails for values of another realm, and
+// these checks must not.
+
 /** Evaluates the expression in this realm and in another one. */
 function inBothRealms(expression: string): unknown[] {
   return [runInThisContext(`(${expression})`), runInNewContext(`(${expression})`)]
@@ -49,6 +52,7 @@ test.each([
   ['Promise', Promise, '() => {}'],
   ['SyntaxError', SyntaxError, ''],
 ])('a %s of any realm is told from a subclass and from a namesake', (name, builtin, parameters) => {
+  // For each realm, a pair: whether the value is an instance at all, and whether it is a direct one.
   const checks = (expression: string): boolean[][] =>
     inBothRealms(expression).map((value) => [
       isInstance<unknown>(value, builtin),

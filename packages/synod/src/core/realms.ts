@@ -37,6 +37,7 @@ export function isInstance<Instance>(value: unknown, builtin: Builtin<Instance>)
   if (typeof value !== 'object' || value === null) return false
   if (value instanceof builtin) return true
 
+  // `instanceof` is conclusive for a value of this realm. For any other, compare the names of its built-in prototypes.
   const isOfThisRealm: boolean = value instanceof Object
   return !isOfThisRealm && inheritsFrom(value, builtin.name)
 }

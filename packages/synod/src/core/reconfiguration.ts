@@ -33,6 +33,7 @@ export function planChanges(
   return { steps, result }
 }
 
+/** Returns undefined if the change is allowed. */
 function reasonToRefuse(
   membership: Membership,
   { type, id }: MembershipChange,
@@ -56,6 +57,7 @@ function stepOf({ voters }: Membership, change: MembershipChange): MembershipSte
   const { id } = change
   switch (change.type) {
     case 'addVoter':
+      // Without any voter, there is no log to catch up with.
       if (voters.length === 0) return { id, become: 'voter', contact: change.contact }
       return { id, become: 'learner', joining: true, contact: change.contact }
     case 'addLearner':
@@ -76,6 +78,7 @@ export function refuseWithoutQuorum(next: Electorate, isHeard: (id: NodeId) => b
   const heard = Object.fromEntries([...next.voters, ...next.outgoing].map((id) => [id, isHeard(id)]))
   if (voteResult(next, heard) === 'won') return undefined
 
+  // A joint membership needs a majority of both its new and its outgoing voters, so the message describes each.
   const halves = [next.voters, next.outgoing].filter((half) => half.length > 0)
   const counts = halves.map((half) => {
     const active = half.filter(isHeard)

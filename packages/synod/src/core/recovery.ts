@@ -18,6 +18,7 @@ export function isRecoveryTerm(term: Term): boolean {
   return term > 0 && term % termsPerGeneration === 0
 }
 
+/** The term for the next recovery election: the first one of the next generation. */
 export function recoveryTermAfter(term: Term): Term {
   return (generationOf(term) + 1) * termsPerGeneration
 }

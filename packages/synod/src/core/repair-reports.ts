@@ -26,6 +26,7 @@ export function awaitedPeers(
   reports: Readonly<Record<NodeId, Report>>,
 ): NodeId[] {
   const reported = Object.values(reports).map(({ memberships }) => memberships)
+  // The index of the newest membership that any peer knows to be committed. It and all later ones count as current.
   const committed = Math.max(0, ...reported.map(([first]) => first?.index ?? 0))
 
   const allMemberships = [...known, ...reported.flat()]

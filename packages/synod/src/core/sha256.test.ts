@@ -20,6 +20,7 @@ test('all lengths up to three blocks agree with the platform', () => {
 })
 
 test('digests that differ in any one word are told apart from a recent one', () => {
+  // `digestFrom` turns eight 32-bit words into hexadecimal, and caches recent results. -256 is 0xffffff00.
   for (let word = 0; word < 8; word++) {
     const words = new Int32Array(8)
     expect(digestFrom(words)).toBe('0'.repeat(64))

@@ -10,8 +10,10 @@ const smallBytes = pageBytes / 16
  */
 export class Slab {
   private page = new Uint8Array(0)
+  /** How many bytes of the current page are handed out. */
   private used = 0
 
+  /** Returns a copy of the first `length` bytes. */
   copy(bytes: Uint8Array, length: number): Uint8Array {
     if (length > smallBytes) return bytes.slice(0, length)
 

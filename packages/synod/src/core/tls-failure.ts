@@ -41,7 +41,7 @@ export function tlsFailure(error: Error): string | undefined {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : ''
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `its certificate was issued for a different host: ${error.message}`
-  // Only the side that connects gets OpenSSL's reason.
+  // On the side that connects, the message has OpenSSL's reason. A server gets only the code, which `reasons` explains.
   if (code === 'UNSPECIFIED') return `its certificate is invalid: ${error.message}`
   return tlsReason(code === 'EPROTO' ? codeIn(error.message) : code)
 }
@@ -61,7 +61,7 @@ function codeIn(message: string): string {
   return words === undefined ? '' : `ERR_SSL_${words.toUpperCase().replaceAll(/[^A-Z0-9]/g, '_')}`
 }
 
-/** Explains an error of TLS by its code. */
+/** Explains a TLS error by its code. Returns undefined for a code that is not one of TLS. */
 export function tlsReason(code: string): string | undefined {
   if (Object.hasOwn(reasons, code)) return `${reasons[code]} (${code})`
   return code.startsWith('ERR_SSL_') ? `TLS failed: ${code}` : undefined

@@ -1,7 +1,10 @@
 // Node.js runs TypeScript without checking its types. These checks catch the mistakes that would otherwise let a
 // simulation or a search pass without testing anything.
 
-/** Returns the result of the user's function `name`. Throws `TypeError` if it is a promise. */
+/**
+ * Returns the result of a user's function, and throws `TypeError` if it is a promise. `kind` and `name` identify the
+ * function in the message.
+ */
 export function notPromise<Result>(result: Result, kind: string, name: string): Result {
   if (!isPromise(result)) return result
 

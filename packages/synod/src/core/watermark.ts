@@ -1,6 +1,9 @@
 import type { Reader, Writer } from './codec.ts'
 import type { Watermark } from './ports.ts'
 
+// The encoding of a `Watermark`, which says how far a member had synced its journal. Its peers remember the latest one,
+// so that the member can tell when it was started on an older copy of its data directory.
+
 /** Stands for a member from which nothing was heard. It matches no disk. */
 export const noWatermark: Watermark = { diskId: '', epoch: 0, run: 0, position: 0 }
 

@@ -1,6 +1,8 @@
 /**
  * Keeps a released interface compatible after it has gained the members `Later`. An object that an older program builds
  * may omit them. Reading one still has the type without `undefined`, so newer programs compile too.
+ *
+ * For example, `WithLater<{ id: string; term: number }, 'term'>` accepts `{ id: 'a' }`, yet `term` reads as a number.
  */
 export type WithLater<Type, Later extends keyof Type> = Omit<Type, Later> & Omittable<Partial<Pick<Type, Later>>>
 

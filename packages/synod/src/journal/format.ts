@@ -16,7 +16,7 @@ import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writ
 
 /** A head and the records of its segment have one format version: this one, unless an earlier release wrote them. */
 export const formatVersion: number = formatVersions.highest
-/** A record stores its version, and a head's checksum starts with it, as the difference from this one. */
+/** A record stores its version minus this one. The same difference is the seed of a head's checksum. */
 const baseVersion = 3
 
 const segmentMagic = [0x53, 0x59, 0x4e, 0x4f, 0x44, 0x4a, 0x4e, 0x4c] // "SYNODJNL"
@@ -164,6 +164,7 @@ export function readHead(file: Uint8Array, id: number, checksum: Checksum): Segm
   const found = copies.map((bytes) => decodeHead(bytes, checksum)).find((head) => head?.id === id)
   if (found !== undefined) return found
 
+  // No valid head was found. If the bytes begin like heads, but only of unsupported versions, they are not just damage.
   const [version, ...others] = copies.flatMap((bytes) => versionIn(bytes) ?? [])
   if (version !== undefined && ![version, ...others].some(isSupported)) throw unknownFormat(version)
   return undefined
@@ -183,8 +184,8 @@ export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Chec
 
 /**
  * Whether the file has lost records because it was truncated. In a complete file, the copy of the head follows the last
- * record. In such a file, a record extends into the place of that copy instead. `at` is the end of the last readable
- * record that begins before that place.
+ * record. In a truncated one, a record extends into the place where that copy would be. `at` is the offset after the
+ * last readable record that begins before that place.
  */
 export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, checksum: Checksum): boolean {
   const end = file.length - head.length

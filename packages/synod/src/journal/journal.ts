@@ -58,6 +58,9 @@ const spareWritersMax = 4
  * A _flush_ is a batch of records that share one write and one sync. At most one is in progress, and records appended
  * meanwhile go into the next. When the journal becomes idle, it writes a _mark_ (see `mark`). A power loss can
  * therefore tear only the last flush and the mark before it. To _roll_ is to continue in the next segment.
+ *
+ * Each segment begins with a _head_, which holds a _checkpoint_: a record with the consensus engine's state apart from
+ * its log. A copy of the head ends the file. An _epoch_ is the number of a startup.
  */
 export class Journal<Durable> {
   readonly disk: Disk
@@ -130,6 +133,7 @@ export class Journal<Durable> {
   /**
    * Reads the journal without changing anything on the disk. The caller restores the engine from the items, then calls
    * `begin`. `expected` is a position that is known to have been synced, or `Infinity` if the files are an older copy.
+   * `names` lists the files in the directory. `run` may pause between the steps of the scan, and by default does not.
    */
   open(
     names: readonly string[],
@@ -171,6 +175,7 @@ export class Journal<Durable> {
     this.offset = found.offset
     this.synced = Math.max(found.synced, found.lost)
     this.epoch = found.epoch + 1
+    // What was read may be only in the page cache, so the file counts as unsynced.
     this.dirty = true
     this.planRewrites(files, found, last)
     this.segments.restore(found.segments, files, found.fileBytes)
@@ -205,6 +210,7 @@ export class Journal<Durable> {
 
   /** The damaged files stay as they are, so that the loss is found again until the next segment has recorded it. */
   private abandonLastSegment(files: readonly SegmentFile[]): void {
+    // No record fits at this offset, so the next flush rolls.
     this.offset = Infinity
     this.isHeadUnsynced = false
     this.segments.skipTo(Math.max(...files.map(({ id }) => id)))
@@ -348,13 +354,16 @@ export class Journal<Durable> {
     return this.position - this.segments.start
   }
 
-  /** Records never go into a segment of an earlier version. The next segment's head keeps the earlier release out. */
+  /**
+   * Whether the record can go into the last segment. It never can if that has an earlier format version: the journal
+   * must roll first, so that a release which cannot read the new records finds a head that it refuses.
+   */
   private fits(body: Writer): boolean {
     if (this.segments.inUse.at(-1)?.version !== formatVersion) return false
     return this.offset + recordLength(body.length, body.payloadLength) <= this.segments.endOffset
   }
 
-  /** Returns false if the write failed, after calling `failed`. */
+  /** Writes one record without syncing it. Returns false if the write failed, after calling `failed`. */
   private write(body: Writer): boolean {
     const length = recordLength(body.length, body.payloadLength)
     if (length > this.buffer.length) this.buffer = new Uint8Array(Math.max(length, this.buffer.length * 2))
@@ -441,6 +450,7 @@ export class Journal<Durable> {
     assert(out.payloadLength === 0, 'a checkpoint carries no commands')
 
     const last = this.segments.inUse.at(-1)
+    // The first segment's checksums get a random 32-bit seed, and each later seed is derived from the one before.
     const seed = last === undefined ? Math.floor(this.options.random() * 0x1_0000_0000) : seedOf(id, last)
     const checkpoint = out.control.slice(0, out.length)
     return { version: formatVersion, id, start: this.position, index, seed, epoch: this.epoch, checkpoint }
@@ -457,5 +467,6 @@ export class Journal<Durable> {
 interface Flush {
   readonly body: Writer
   records: number
+  /** Whether its write has begun, after which it takes no more records. */
   writing: boolean
 }

@@ -4,9 +4,13 @@ import { segmentFileName } from './segments.ts'
 
 // Goal: a journal whose newest file is short or missing never looks like one that simply ends there. Method: write
 // numbered records, truncate a file, and scan again. The length `undefined` removes the file.
+//
+// A `Bench` is a virtual disk with segments of 16 KiB. `write(bench, journal, first, last, bytes)` appends the records
+// with those numbers. `values` lists the numbers that a scan has found, with 'hole' for each loss.
 
 const count = 20
 
+/** A journal of `count` records, which fill more than one segment, and the name of its newest file. */
 function written(): { bench: Bench; newest: string } {
   const bench = new Bench()
   bench.formatted()
@@ -19,6 +23,7 @@ test('truncating the newest segment at any length either loses no record or leav
   const { bench, newest } = written()
   const intact = bench.disk.copy()
 
+  // Collect the last item of each scan, for lengths all over the file.
   const ends = new Set<unknown>()
   for (let length = 0; length < 16_384; length += 60) {
     bench.disk.revert(intact)
@@ -35,6 +40,7 @@ test.each([undefined, 0, 4096, 6000])(
     for (let steps = 0; steps < 12; steps++) {
       const { bench, newest } = written()
       bench.disk.truncate(newest, length)
+      // Make the truncated state the one that survives a power failure.
       bench.disk.revert(bench.disk.copy())
 
       const interrupted = bench.journal()
@@ -55,6 +61,7 @@ test.each([undefined, 0, 4096, 6000])(
 
 test.each([undefined, 0, 9000])('a damaged spare segment is not a loss (length %s)', (length) => {
   const { bench } = written()
+  // The file with the highest number is preallocated for the next segment, and holds no records yet.
   const spare = [...bench.disk.files.keys()].toSorted().at(-1) ?? ''
   bench.disk.truncate(spare, length)
 
@@ -67,7 +74,9 @@ test.each([false, true])(
   'a segment that was truncated within a block is not written again (bad block: %s)',
   (isBad) => {
     const { bench, newest } = written()
+    // The disk's blocks have 4096 bytes, so this cuts the last one, which holds the copy of the segment's head.
     bench.disk.truncate(newest, 16_001)
+    // The block at this offset holds records, and becomes unreadable.
     if (isBad) bench.disk.spoil(newest, 9000)
 
     const { journal } = bench.opened()

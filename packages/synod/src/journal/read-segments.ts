@@ -26,6 +26,7 @@ export function readSegments(
 ): void {
   const files: SegmentFile[] = []
   const readNext = (): void => {
+    // One file is added for each ID, so their count is the position of the next ID.
     const id = ids[files.length]
     if (id === undefined) return done(files)
 
@@ -89,10 +90,11 @@ function readAround(
   readHalf({ from, to: middle }, () => readHalf({ from: middle, to }, () => done(undefined)))
 }
 
-/** The parts of this range that could be read, as they were read. */
+/** Returns the writes that store this range of the file again, unchanged. They skip the parts that were unreadable. */
 export function readablePatches({ id, bytes, unreadable }: SegmentFile, { from, to }: ByteRange): Patch[] {
   const patches: Patch[] = []
   let at = from
+  // The empty gap at the end makes the loop include the part after the last unreadable range.
   for (const gap of [...unreadable, { from: to, to }]) {
     const end = Math.min(gap.from, to)
     if (end > at) patches.push({ file: segmentFileName(id), offset: at, bytes: bytes.slice(at, end) })
@@ -103,7 +105,7 @@ export function readablePatches({ id, bytes, unreadable }: SegmentFile, { from, 
 
 /**
  * Returns the writes that repair a file's unreadable parts: the head where it belongs, and zeros elsewhere. They cover
- * whole blocks, so nothing has to be read first.
+ * whole blocks, so nothing has to be read first. `head` is undefined if the file is not a segment in use.
  */
 export function unreadablePatches(file: SegmentFile, head: SegmentHead | undefined, checksum: Checksum): Patch[] {
   const { id, bytes, unreadable } = file

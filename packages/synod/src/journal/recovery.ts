@@ -33,7 +33,7 @@ export interface Scan<Durable> {
   /** Where the next record goes: position, and offset in the last segment. */
   readonly position: number
   readonly offset: number
-  /** The greatest epoch seen. */
+  /** The greatest epoch seen. An epoch is the number of the startup that wrote a record. */
   readonly epoch: number
   /** Number of torn bytes after `position`. They were never known to be synced, so nothing relied on them. */
   readonly torn: number
@@ -60,6 +60,9 @@ export interface Scan<Durable> {
 /**
  * A live record, an invalid range (`records` is undefined), or a lost mark (`records` is empty). `from` and `to` are
  * positions in the whole journal, and `offset` is in the segment's file.
+ *
+ * A _mark_ is a record without data, which an idle journal writes to state that everything before it is synced. A
+ * record is _live_ if it belongs to the journal, and is not left over from a reused file or a truncated tail.
  */
 interface Piece<Durable> extends ByteRange {
   readonly records: readonly Durable[] | undefined
@@ -78,6 +81,7 @@ interface Piece<Durable> extends ByteRange {
  *
  * A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is
  * the end of a journal whose newest file is truncated or missing, or that does not reach the position `expected`.
+ * `expected` is a position that is known to have been synced, or `Infinity` if the files are known to be an older copy.
  */
 export function* scanInSteps<Durable>(
   files: readonly SegmentFile[],
@@ -89,6 +93,7 @@ export function* scanInSteps<Durable>(
   const segments: SegmentHead[] = []
   const pieces: Piece<Durable>[] = []
   const state: Scanning = { synced: 0, epoch: 0, files }
+  // Where the previous segment ended. It is undefined until the first segment in use is found.
   let position: number | undefined
   let checkpoint: Item<Durable> | undefined
   let fileBytes = 0
@@ -102,6 +107,7 @@ export function* scanInSteps<Durable>(
     // The segment was never started, or it is entirely lost, which shows as a gap before the next one.
     if (head === undefined) continue
 
+    // A head that had to be reconstructed has no checkpoint, and `checkpointLost` as its index.
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
     if (position === undefined) {
       // The segment was released, and its file has not been used again or removed yet.
@@ -111,7 +117,7 @@ export function* scanInSteps<Durable>(
       cutAt(pieces, head.start)
       const gap = { from: position, to: head.start, offset: 0, isUnreadable: false }
       if (head.start > position) pieces.push({ ...gap, records: undefined })
-      // After a hole this restores the hard state that may have been in the hole.
+      // After a hole, the checkpoint restores the term and vote that may have been in the hole.
       if (record !== undefined) pieces.push({ ...gap, from: head.start, records: [record] })
     }
 
@@ -127,7 +133,8 @@ export function* scanInSteps<Durable>(
   const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
 
   if (expected !== Infinity) state.synced = Math.max(state.synced, expected)
-  // The true length is unknown. Any gap before the next segment shows the loss to later startups.
+  // How much is lost is unknown, so pretend that at least one more byte was synced. The next segment then starts after
+  // a gap, which shows the loss to later startups.
   if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
   return { ...cutTornTail(checkpoint, pieces, segments, state, end, fileBytes), lostEnd }
 }
@@ -147,7 +154,8 @@ function whyEndIsLost(
   if (lastFile !== undefined && isCutShort(lastFile, last, last.length + end - last.start, checksum))
     return `${segmentFileName(last.id)} is truncated to ${lastFile.length} bytes`
 
-  // A file is prepared only when the segment before it is started.
+  // A segment's file is prepared only when the segment before it is started. If a file beyond the next one exists, the
+  // next segment was therefore in use.
   if (files.some(({ id }) => id > last.id + 1)) {
     const name = segmentFileName(last.id + 1)
     if (next === undefined) return `${name} is missing`
@@ -256,7 +264,7 @@ function* scanSegment<Durable>(
 ): Steps<number> {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
 
-  // The rest is the copy of the head.
+  // The file ends with a copy of the head, where no records can be.
   const end = file.length - head.length
   const positionOf = (offset: number): number => head.start + offset - head.length
 

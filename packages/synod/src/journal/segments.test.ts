@@ -5,6 +5,7 @@ import { Segments } from './segments.ts'
 const segmentBytes = 16 * 1024 * 1024
 const ignored = (): void => undefined
 
+// The files of released segments are normally kept for reuse, but only up to 512 MiB in total.
 test('compaction immediately frees the space of a backlog beyond 512 MiB', () => {
   const removed: string[] = []
   const disk: Partial<Disk> = {
@@ -15,12 +16,14 @@ test('compaction immediately frees the space of a backlog beyond 512 MiB', () =>
     syncDirectory: (done) => done(undefined),
   }
 
+  // A backlog of 200 segments, or 3200 MiB. Each began at the log index `index`, and the other fields do not matter.
   const segments = new Segments(disk as Disk, segmentBytes, { ready: ignored, room: ignored, failed: ignored })
   const head = { version: 3, seed: 0, epoch: 1, length: 4096, checkpoint: new Uint8Array(0) }
   const heads = Array.from({ length: 200 }, (_, i) => ({ ...head, id: i + 1, index: i, start: i * segmentBytes }))
   segments.restore(heads, [], segmentBytes)
   segments.nextReady = true
 
+  // Compacting the log through index 198 releases all but the last two segments.
   segments.cut(198)
 
   const filesLeft = heads.length + 1 - removed.length // Including the next segment's file.

@@ -5,10 +5,11 @@ const pattern = /^journal-\d{10}$/
 const temporaryName = 'journal-aside'
 /**
  * The files of released segments are reused, because overwriting a file needs no new space or zero-filling, and avoids
- * the disk stalls of allocation and deletion. At least this many are kept, and more while there are at most `filesMax`
- * files in total.
+ * the disk stalls of allocation and deletion. At least this many released files are kept, and more while there are at
+ * most `filesMax` files in total.
  */
 const keptFilesMin = 2
+/** The initial and lowest value of `Segments.filesMax`. */
 const filesMaxAtFirst = 8
 /** A journal longer than this had a backlog, and the excess space is freed immediately. */
 const keptBytesMax = 512 * 1024 * 1024
@@ -57,7 +58,7 @@ export class Segments {
   private nextBytes = 0
   /** The size that the next segment needs. It exceeds the usual size only if the checkpoint is very large. */
   private neededBytes = 0
-  /** Set by `skipTo`. */
+  /** The lowest ID that the next segment may have. Set by `skipTo`. */
   private nextIdMin = 0
   /** The cache of `file`. */
   private fileId = 0
@@ -95,6 +96,7 @@ export class Segments {
     return this.fileName
   }
 
+  /** The value with which the checksums of the last segment's records begin. */
   get seed(): number {
     return present(this.inUse.at(-1), 'a segment is in use').seed
   }
@@ -114,7 +116,10 @@ export class Segments {
     return this.inUse[0]?.start ?? 0
   }
 
-  /** The smallest index to which a log may be compacted so that the journal then fits in `bytes`. */
+  /**
+   * The smallest index to which a log may be compacted so that the journal, which ends at `position`, then fits in
+   * `bytes`. A segment's `index` is the last log index when it began, or `checkpointLost` if its head was unreadable.
+   */
   indexWithin(bytes: number, position: number): number {
     const known = this.inUse.filter((segment) => segment.index !== checkpointLost)
     for (const segment of known) if (position - segment.start <= bytes) return segment.index
@@ -146,7 +151,7 @@ export class Segments {
     this.reusable = [...beyond, ...before].map(({ id }) => segmentFileName(id))
   }
 
-  /** Leaves out the numbers and the files between the last segment and `id`. A later startup reuses those files. */
+  /** Makes the next segment's ID at least `id`. The files in between are left alone until a later startup. */
   skipTo(id: number): void {
     this.nextIdMin = id
     this.reusable = this.reusable.filter((name) => name < this.file || name >= segmentFileName(id))
@@ -162,7 +167,7 @@ export class Segments {
     return false
   }
 
-  /** Begins the segment that was prepared. */
+  /** Begins the segment that was prepared. `bytes` is its encoded head. Returns the error if writing that fails. */
   advance(head: SegmentHead, bytes: Uint8Array): DiskError | undefined {
     this.inUse.push(head)
     this.fileBytes = this.nextBytes
@@ -191,7 +196,7 @@ export class Segments {
   cut(index: number): void {
     const first = this.inUse.findLastIndex((segment) => segment.index <= index)
     if (first > 0) {
-      // The next snapshot may come a third later than this one did.
+      // Keep enough files for a third more segments than this snapshot needed, and for the preallocated next one.
       const wanted = Math.ceil((4 / 3) * this.inUse.length) + 1
       this.filesMax = Math.max(filesMaxAtFirst, Math.min(wanted, keptBytesMax / this.segmentBytes))
 
@@ -228,6 +233,7 @@ export class Segments {
   private onPrepared(error: DiskError | undefined): void {
     this.maintaining = false
 
+    // A lack of a resource, such as space, is not fatal. It is reported once, and `maintain` can try again.
     if (error?.lacks !== undefined) {
       if (!this.low) this.dependencies.room('low', error)
       this.low = true
@@ -246,7 +252,8 @@ export class Segments {
   /** Renames an old file for the next segment. A file of another size is removed, and another one is tried. */
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
-      if (typeof size === 'object') return done(size)
+      const isError = typeof size === 'object'
+      if (isError) return done(size)
 
       if (size !== this.segmentBytes && old === name) {
         // Replace the file in one step, because recovery concludes from the names whether a segment is missing.

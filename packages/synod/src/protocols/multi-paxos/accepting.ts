@@ -30,7 +30,8 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
     return
   }
 
-  // Each recovery from a reverted majority begins a new generation of rounds.
+  // After most members have lost records, a recovery election may discard values. It begins a new generation of rounds,
+  // so a later generation means that this member took no part in it.
   const missedRecovery = generationOf(ballot.round) > generationOf(state.promised.round)
   recognizeLeader(paxos, ballot, from)
   // A learner may have decided values that the recovery has discarded. Its host checks that before the next message.
@@ -44,9 +45,11 @@ export function onAccept(paxos: MultiPaxosContext, message: Accept, from: NodeId
   if (isChanging(paxos)) reportDecided(paxos)
 
   const slots = message.proposals.map(({ slot }) => slot)
-  // A member under repair has its decisions only in memory, so they must not count toward ending a change.
+  // A member under repair has its decisions only in memory, so they must not count toward ending a membership change.
+  // It reports at most `claimed`, the decided slot in its journal.
   const reported = state.repair === undefined ? state.decided : Math.min(state.decided, state.claimed)
   env.send(from, { type: 'accepted', ballot, slots, decided: reported, round })
+  // The response to this heartbeat waits for a slow disk, so tell the leader now that this member is alive.
   if (slots.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, ballot.round, round)
 
   state.stable = Math.max(state.stable, message.stable)

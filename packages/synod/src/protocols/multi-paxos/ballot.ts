@@ -1,6 +1,9 @@
 import type { Term } from '../../core/index.ts'
 import type { Ballot } from './messages.ts'
 
+// A ballot is a round number and the ID of the member that campaigns in it. A _repair_ (repair.ts) is how a member
+// recovers after it has lost journal records, and with them perhaps a promise.
+
 /** Lower than every ballot of a member. */
 export const noBallot: Ballot = { round: 0, id: '' }
 
@@ -10,7 +13,10 @@ export const roundStepMax = 100
 /** A repair that cannot ask every peer skips this many rounds, to get past any promise that it has forgotten. */
 export const skippedRounds: number = 10 * roundStepMax
 
-/** A member that has promised this refuses every candidate in the round, but still follows the round's leader. */
+/**
+ * The lowest ballot of a round, which belongs to no member. A member promises only once per round, so one that has
+ * promised this refuses every candidate in the round. It still accepts values from the round's leader.
+ */
 export function startOfRound(round: Term): Ballot {
   return { round, id: '' }
 }

@@ -57,6 +57,7 @@ export const multiPaxosCodec: Codec<Message, Durable> = {
   attachment: (message) => (message.type === 'installSnapshot' ? message.snapshot : undefined),
 }
 
+/** Whether the message may be large, so that heartbeats and other urgent messages should overtake it. */
 function isBulk(message: Message): boolean {
   if (message.type === 'promise') return isLarge(message)
   return (message.type === 'accept' && message.proposals.length > 0) || message.type === 'chosen'

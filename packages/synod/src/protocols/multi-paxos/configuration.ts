@@ -36,6 +36,7 @@ export function electorateAt({ memberships }: Configured, slot: Index, alpha: nu
   const first = firstNonEmpty(memberships)
   for (let i = memberships.length - 1; i >= first; i--) {
     const placed = present(memberships[i], 'the loop stays inside the list')
+    // Use the newest membership that is in force. If none is, the oldest known one applies, with its outgoing voters.
     const isInForce = slot >= placed.index + alpha
     if (!isInForce && i > first) continue
 
@@ -125,8 +126,9 @@ export function membershipAt(state: Configured, index: Index, alpha: number): Me
 }
 
 /**
- * The membership that this member uses. Like `membershipAt`, but it stays joint until a quorum of the new voters knows
- * that the old ones are no longer needed.
+ * The membership that this member uses. Like `membershipAt`, but it stays joint until a quorum of the new voters has
+ * decided the last slot of the old ones. `state.stable` is how far that quorum has decided. In the result, `settled`
+ * means that the old voters are no longer needed.
  */
 export function activeMembership(
   state: Configured & Pick<MultiPaxosState, 'stable'>,
@@ -143,8 +145,8 @@ export function activeMembership(
 }
 
 /**
- * After a change, the leader fills slots with no-ops up to this one. That is far enough to supersede any snapshot taken
- * before the change took effect.
+ * After a change of voters, the leader fills slots with no-ops up to this one. It is 0 if the voters did not change. A
+ * snapshot taken in the α slots before the change takes effect is joint for α more slots, which makes 2α in all.
  */
 export function noOpsThrough({ memberships }: Configured, alpha: number): Index {
   const newest = memberships.at(-1) ?? noMembers
@@ -157,6 +159,7 @@ export function noOpsThrough({ memberships }: Configured, alpha: number): Index 
 /** The new voters, and the old ones until they are no longer needed. */
 function joint(before: Membership, after: Membership): Membership {
   const outgoing = before.voters
+  // A voter that is demoted still votes in the old half, so it becomes a learner only afterwards.
   const staged = after.learners.filter((id) => outgoing.includes(id))
   const members = new Set([...membersOf(after), ...outgoing])
   const contacts = Object.entries({ ...before.contacts, ...after.contacts }).filter(([id]) => members.has(id))

@@ -19,6 +19,7 @@ describe("the outcome is the same as Raft's with Pre-Vote and CheckQuorum, withi
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const { worst, seconds } = worstOf(fault)
 
+    // The first column of Raft's table is for both options.
     expect(worst).toBe(promisedIn(readmeOfRaft, fault)[0])
     expect(seconds).toBeLessThanOrEqual(4)
   })
@@ -31,6 +32,7 @@ test('the only member that reaches a quorum leads within two election timeouts, 
   expect(seconds).toBeLessThanOrEqual(2)
 })
 
+/** The worst outcome of five runs, and the longest time that one took to settle. `outcomes` goes from best to worst. */
 function worstOf(fault: LinkFault): { worst: Outcome | undefined; seconds: number } {
   const seeds = [1, 2, 3, 4, 5]
   const runs = seeds.map((seed) => new FaultyCluster(multiPaxosParts(), fault, seed).outcome())

@@ -11,7 +11,9 @@ import { initialState, type MultiPaxosState } from './state.ts'
 // - The journal consists of segments, and old ones are deleted. Each begins with a _head_: a checkpoint record with all
 //   persistent state except the log.
 // - `state.claimed` is the highest slot that the records say is decided.
-// - A gap sets `state.repair`, and repair.ts recovers the rest from the peers.
+// - A gap sets `state.repair`, and repair.ts recovers the rest from the peers. `repair.through` is the last slot in
+//   which the member may have accepted a value.
+// - Every record carries the promised ballot and the decided slot. A `hard` record has nothing else.
 
 /** A repair that has learned nothing yet. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
@@ -59,8 +61,8 @@ function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRec
     state.memberships = [{ index: snapshot.index, membership: snapshot.membership }, ...later]
   }
 
-  // Keep two memberships from before the compacted slot, because the older one applies for α slots after the newer one
-  // was chosen.
+  // Keep two memberships from before the compacted slot, because the older one still applies for α (`options.alpha`)
+  // slots after the newer one was chosen.
   while ((state.memberships[2]?.index ?? Infinity) <= through) state.memberships.shift()
 
   if (state.repair === undefined) state.claimed = Math.max(state.claimed, snapshot.index)
@@ -72,7 +74,8 @@ function isFresh(state: MultiPaxosState): boolean {
 }
 
 function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, repair }: CheckpointRecord): void {
-  // Compaction is never undone, so a writer whose log ended before it had lost its snapshot and started a new log.
+  // Compaction is never undone. If the head's log ends before the slots that are compacted already, the member that
+  // wrote it had lost its snapshot and started a new log.
   if (repair !== undefined && last < state.compacted) {
     giveUpLog(state)
     state.repair = {
@@ -108,6 +111,7 @@ export function restore(state: MultiPaxosState, record: Durable): void {
   if (record.type === 'repaired' && record.digest === digestOf(state) && hasSlotsThrough(state, record.decided))
     return fold(state, record)
 
+  // Otherwise only its promise is used.
   fold(state, record.type === 'repaired' ? { ...record, type: 'hard' } : record)
   // Keep the results of an earlier recovery, if this record has them.
   const { through, members } = state.repair ?? repair
@@ -118,7 +122,10 @@ export function restore(state: MultiPaxosState, record: Durable): void {
   }
 }
 
-/** The digest skips empty slots, so it does not show that the record of an installed snapshot was lost. */
+/**
+ * Whether the log has every slot from the snapshot up to `through`. The digest alone cannot show that the record of an
+ * installed snapshot was lost, because it skips empty slots.
+ */
 function hasSlotsThrough(state: MultiPaxosState, through: Index): boolean {
   for (let slot = positionOf(state.snapshot).index + 1; slot <= through; slot++)
     if (acceptedAt(state, slot) === undefined) return false
@@ -136,6 +143,7 @@ export function loseSnapshot(state: MultiPaxosState): void {
   state.snapshot = undefined
 }
 
+/** Discards the log, and begins a repair that must recover all of its slots. */
 function giveUpLog(state: MultiPaxosState): void {
   const through = Math.max(state.repair?.through ?? 0, lastIndex(state), state.claimed)
   state.repair = { ...blankRepair, through }

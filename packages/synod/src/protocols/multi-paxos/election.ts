@@ -28,6 +28,9 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
 //
 // The canvass is like Raft's Pre-Vote: it asks who would promise, and binds nobody. A _round_ is the number in a
 // ballot. repair.ts and recovery.ts have the rules for members that have lost records.
+//
+// The _electors_ are the voters of all slots that may be open, which during a membership change are both the old and
+// the new ones. A candidate needs a majority of each such set (an _electorate_).
 
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
@@ -56,13 +59,14 @@ function awaitDisk(paxos: MultiPaxosContext): void {
 }
 
 /**
- * Stops protecting the leader, and brings the next election forward. Members that still hear the leader ignore the
- * canvass, so a wrong suspicion changes nothing.
+ * Called when the leader has probably failed. This member stops ignoring other candidates, and brings its own election
+ * forward. If the suspicion is wrong, the members that still hear the leader ignore the canvass, and nothing changes.
  */
 export function suspectLeader({ state, env, options }: MultiPaxosContext): void {
   if (state.role === 'leader' || state.role === 'candidate') return
 
   state.heardFromLeader = false
+  // The next few election timeouts are shortened. One more, because the first attempt also decrements the count.
   state.earlyRetriesLeft = earlyRetries + 1
 
   // The remaining voters take turns in the order of their IDs, so that they do not compete.
@@ -99,13 +103,14 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // A leader that asks for a later round has stepped down.
   if (from === state.leader && round > state.promised.round) becomeFollower(paxos, undefined)
   if (hasLiveLeader(paxos)) return
-  // Another ballot would have to start the transfer over.
+  // This member is still sending a large promise to a candidate. Another ballot would make it start over.
   if (state.isSendingPromise === true) return
 
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // A repair relies on a quorum knowing roughly the highest round in use, even if the candidate is never heard again.
-  // A recovery round is exempt, because no forgotten promise can hide a value from a candidate that hears every voter.
+  // A member that has forgotten its promise bounds it by asking a quorum. So no candidate may get more than
+  // `roundStepMax` rounds ahead of a quorum, and a larger step is persisted here before it is supported. A recovery
+  // election is exempt, because no forgotten promise can hide a value from a candidate that hears every voter.
   if (granted && round > state.promised.round + roundStepMax && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
     promise(paxos, startOfRound(round - 1))
@@ -160,7 +165,10 @@ export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from:
   if (isInvited && mayCampaign(paxos) && !isTooFarBeyond(paxos, ballot.round)) campaign(paxos, true)
 }
 
-/** Phase 1a. The ballot is made durable before it is sent, so that it is never reused. */
+/**
+ * Phase 1a. The ballot is made durable before it is sent, so that it is never reused. `transfer` is true if the leader
+ * has asked this member to take over. The others then promise even though they still hear from that leader.
+ */
 export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
   const { state, env, options } = paxos
   assert(state.role !== 'leader', 'a leader does not campaign')
@@ -225,7 +233,7 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
   const reported = Math.max(before?.through ?? 0, state.decided)
   if (before?.complete === true || message.from > reported + 1) return
 
-  // An empty part only keeps a candidate waiting for the next values. See `sendPromise`.
+  // An empty part announces that a large one is on its way, and only keeps a candidate from timing out (`sendPromise`).
   const isEmpty = message.through === message.from - 1
   if (isEmpty && (state.role === 'leader' || message.from <= (before?.through ?? 0))) return
 
@@ -241,6 +249,7 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
     adopt(paxos, slot, { ballot, value })
   }
 
+  // `through` is the last slot of this part if more parts follow, and undefined in the final part.
   const { through } = message
   state.promises[from] = { through: through ?? 0, complete: through === undefined }
   if (through !== undefined) {
@@ -277,7 +286,8 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
 
-  // Only a repair demands such a step. No other leader exists, so waiting for a timeout would just prolong the outage.
+  // A leader is refused with so distant a round only when a member under repair demands a new election. No other leader
+  // exists then, so waiting for a timeout would just prolong the outage.
   if (wasLeader && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
 }
 
@@ -299,6 +309,7 @@ function checkQuorum(paxos: MultiPaxosContext): void {
     }
   }
 
+  // The first electorate is that of the next slot to decide.
   const [electorate] = openElectorates(state, options.alpha)
   if (electorate === undefined || voteResultOfAll([electorate], active) !== 'won') becomeFollower(paxos, undefined)
   else env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)

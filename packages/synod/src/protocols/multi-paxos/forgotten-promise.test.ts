@@ -5,7 +5,11 @@ import { skippedRounds } from './ballot.ts'
 import type { Ballot, Value } from './messages.ts'
 
 // Goal: a promise that a member has forgotten can neither choose a second value nor elect a second leader. Method: the
-// test plays the peers of one member, a.
+// test plays the peers of one member, a. `prepare(from, round)` and `accept(from, round, valuesBySlot)` deliver their
+// requests, and `take(type)` removes and returns the messages that a has sent.
+//
+// A member that has lost records is under _repair_, and asks its peers to report their promises. If one stays silent,
+// it sends `refused` to the others, to demand an election `skippedRounds` later than any promise that it knows of.
 
 const three = ['a', 'b', 'c']
 const five = ['a', 'b', 'c', 'd', 'e']
@@ -14,7 +18,8 @@ const five = ['a', 'b', 'c', 'd', 'e']
 function forgetful(voters: readonly NodeId[]): OneMember {
   const member = new OneMember(voters)
   member.prepare('b', 1)
-  member.restart(1)
+  const unreadableRecords = 1
+  member.restart(unreadableRecords)
   member.sent = []
   return member
 }
@@ -30,6 +35,7 @@ function learn(member: OneMember, ballot: Ballot, value: Value): void {
   member.receive(ballot.id, { type: 'chosen', first, values: [{ ballot, value }], decided: first })
 }
 
+/** Fires the repair timer, at which the member asks again. After two timeouts it gives up on a silent peer. */
 function wait(member: OneMember, timeouts: number): void {
   for (let count = 0; count < timeouts; count++) member.timeout('repair')
 }
@@ -46,6 +52,7 @@ test('a ballot that the repair has adopted gets no promise, because another one 
 })
 
 describe('with a silent peer', () => {
+  // The peers report promises in round 1.
   const demanded = 1 + skippedRounds
 
   function afterQuorum(): OneMember {
@@ -135,7 +142,7 @@ describe('a step beyond skipped rounds', () => {
 })
 
 describe('a removed member', () => {
-  /** d's removal is in slot 2, so it governs the slots from 10 on. */
+  /** A member that has decided this many slots. d's removal is in slot 2 and α is 8, so d votes up to slot 9. */
   function afterRemovalOfD(decided: number): OneMember {
     const member = new OneMember(['a', 'b', 'c', 'd'])
     for (let slot = 1; slot <= decided; slot++)
@@ -143,6 +150,7 @@ describe('a removed member', () => {
     return member
   }
 
+  /** Asks the member for a report, and returns the members that the report names. */
   function namedBy(member: OneMember): NodeId[] {
     member.receive('b', { type: 'askPromise' })
     return member.take('tellPromise').flatMap(({ memberships }) => memberships.flatMap(({ members }) => members))
@@ -155,7 +163,7 @@ describe('a removed member', () => {
 
   test('gets no promise from a peer that has omitted it, even after that peer restarts', () => {
     const member = afterRemovalOfD(9)
-    namedBy(member)
+    namedBy(member) // The report omits d.
     member.restart()
 
     member.receive('d', { type: 'prepare', ballot: ballotOf(2, 'd'), from: 2, transfer: false })

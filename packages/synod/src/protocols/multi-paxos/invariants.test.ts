@@ -7,6 +7,9 @@ import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-mem
 // Goal: the invariants notice every difference between two values of a slot, and accept equal ones. Method: b and c
 // accept a membership in slot 2, so it is chosen. A later leader, a, then proposes either the same value there or
 // another one.
+//
+// Each node is a separate `OneMember`, whose peers the test plays. `accept(from, round, valuesBySlot)`,
+// `prepare(from, round)` and `promise(from, reportedBySlot)` deliver their messages to it.
 
 /** A node with this member's state, all of which is durable. */
 function nodeOf(id: string, { state, options: { alpha } }: OneMember): MultiPaxosNode {
@@ -25,14 +28,15 @@ function violationIn(nodes: readonly MultiPaxosNode[]): string | undefined {
   return undefined
 }
 
+/** A member that has accepted the initial membership in slot 1, and `value` in slot 2. */
 function acceptorOf(value: Value): OneMember {
   const member = new OneMember()
   member.accept('b', 1, { 1: { term: 0, membership: simpleMembership(['a', 'b', 'c']) }, 2: value })
   return member
 }
 
-const four: Membership = { ...simpleMembership(['a', 'b', 'c']), learners: ['d'], contacts: { d: '{"v":1}' } }
-const change: Value = { term: 1, membership: four }
+const withLearner: Membership = { ...simpleMembership(['a', 'b', 'c']), learners: ['d'], contacts: { d: '{"v":1}' } }
+const change: Value = { term: 1, membership: withLearner }
 
 /** The nodes b and c, which have accepted `value` from b, and the next leader a, which has found it in phase 1. */
 function afterNewLeader(value: Value): MultiPaxosNode[] {
@@ -48,6 +52,7 @@ function afterNewLeader(value: Value): MultiPaxosNode[] {
   })
   a.settle()
 
+  // b promises the new ballot, so that the leader's promises are on the disks of a quorum.
   b.timeout('lease')
   b.prepare('a', a.state.promised.round)
   return [nodeOf('b', b), nodeOf('c', c), nodeOf('a', a)]
@@ -65,14 +70,15 @@ describe('a membership that is chosen', () => {
     const nodes = afterNewLeader(change)
 
     expect(violationIn(nodes)).toBe(undefined)
+    // The leader's value in slot 2.
     expect(nodes[2]?.state.log[1]?.value).toEqual(change)
   })
 
   test.each([
-    ['another learner', { ...four, learners: ['e'], contacts: {} }],
-    ['another contact', { ...four, contacts: { d: '{"v":1,"name":"d"}' } }],
-    ['a voter instead', simpleMembership(['a', 'b', 'c', 'd'], four.contacts)],
-    ['a learner that is joining', { ...four, joining: ['d'] }],
+    ['another learner', { ...withLearner, learners: ['e'], contacts: {} }],
+    ['another contact', { ...withLearner, contacts: { d: '{"v":1,"name":"d"}' } }],
+    ['a voter instead', simpleMembership(['a', 'b', 'c', 'd'], withLearner.contacts)],
+    ['a learner that is joining', { ...withLearner, joining: ['d'] }],
   ])('differs from one with %s', (_, membership) => {
     expect(violationIfLeaderProposes({ term: 1, membership })).toMatch(
       /^P2c: in slot 2 members a b c of term 1 was chosen/,
@@ -80,7 +86,7 @@ describe('a membership that is chosen', () => {
   })
 
   test('equals a copy of itself, such as one that was read from a disk', () => {
-    const copy: Value = { term: 1, membership: { ...four, contacts: { ...four.contacts } } }
+    const copy: Value = { term: 1, membership: { ...withLearner, contacts: { ...withLearner.contacts } } }
 
     expect(violationIfLeaderProposes(copy)).toBe(undefined)
   })

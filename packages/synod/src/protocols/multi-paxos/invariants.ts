@@ -11,6 +11,9 @@ import type { MultiPaxosState } from './state.ts'
 // An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
 // called after each event with the node that handled it, and returns a description of the violation or undefined. The
 // `precondition` says whether a bug could violate the invariant in this state, which the simulator counts.
+//
+// A slot's _electorate_ is the set of voters whose majority chooses its value. A membership that is chosen in slot i
+// becomes the electorate from slot i + α on.
 
 /** One member as the invariants see it. */
 export interface MultiPaxosNode {
@@ -71,6 +74,7 @@ function trackNewlyAccepted(
       if (broken !== undefined) return broken
     }
 
+    // Forget the decided slots, which later calls skip.
     const settled = Math.min(state.decided, lastIndex(state))
     for (; before.from <= settled; before.from++) before.ballots.delete(before.from)
     return undefined
@@ -113,6 +117,7 @@ export const p2c: Invariant<MultiPaxosNode> = {
       chosen: Accepted | undefined
     }
     const slots = new Map<Index, Slot>()
+    // On disk, `claimed` is the decided slot.
     const visitNew = trackNewlyAccepted(({ durable: { log, compacted, claimed } }) => ({
       log,
       compacted,
@@ -216,6 +221,7 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   name: 'durable quorum',
   precondition: ({ state }) => state.role === 'leader' && state.decided > 0,
   watch: () => {
+    /** The last slot that was checked, and the last that any member has decided. */
     let checked = 0
     let decidedAnywhere = 0
     const seen = new Set<NodeId>()
@@ -288,6 +294,7 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
       const holds = ({ durable }: MultiPaxosNode): boolean =>
         durable.repair !== undefined || !isLower(durable.promised, state.promised)
       const promised = nodes.filter((node) => holds(node)).map((node) => node.id)
+      // An electorate that lacks a quorum of promises, if there is one.
       const missing = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promised))
       if (missing === undefined) return undefined
       return `${id} leads ${ballotText(state.promised)} with promises from ${promised.join(', ')}, which is not a quorum of ${missing.voters.join(', ')}`

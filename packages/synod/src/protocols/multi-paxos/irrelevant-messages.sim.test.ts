@@ -18,6 +18,7 @@ class CheckedMember extends MultiPaxos {
   private readonly found: Set<string>
 
   constructor(env: MultiPaxosEnvironment, options: MultiPaxosOptions, found: Set<string>) {
+    // Count each access to a function of the environment as an effect.
     const effects = { times: 0 }
     const counted = new Proxy(env, {
       get: (target, name: keyof MultiPaxosEnvironment) => {
@@ -42,6 +43,7 @@ class CheckedMember extends MultiPaxos {
     assert(isDeepStrictEqual(this.state, before) && this.effects.times === times, `${message.type} does nothing`)
 
     this.found.add(message.type)
+    // Each remembered message is checked again at every event, so keep only a few.
     if (this.irrelevant.length < 50) this.irrelevant.push({ message, from })
     return undefined
   }
@@ -70,6 +72,7 @@ test('an acceptance of an earlier ballot does not hurry a hand-over', () => {
   member.timeout('lease')
   member.campaign()
   member.promise('b')
+  // b accepts c's command and the new no-op, and then reports that it has decided both.
   member.accepted('b', [2, 3])
   const { promised: ballot, round, decided } = member.state
   member.receive('b', { type: 'accepted', ballot, slots: [], decided, round })

@@ -27,7 +27,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
       return message.first + message.values.length - 1 <= lastDecided(state)
     case 'installSnapshot':
       return message.snapshot.index <= lastDecided(state)
-    // These requests always get a response, which is a refusal if their ballot is lower.
+    // These may have an effect or get a response at any time, if only a refusal.
     case 'canvass':
     case 'prepare':
     case 'accept':
@@ -38,7 +38,10 @@ export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosSt
   }
 }
 
-/** A new election uses a higher ballot, and only the current ballot's candidate can become its leader. */
+/**
+ * Whether this member will never lead in `ballot`, or has stopped doing so. A new election uses a higher ballot, and
+ * only the current ballot's candidate can become its leader.
+ */
 function isOver(ballot: Ballot, { promised, role }: MultiPaxosState): boolean {
   if (!isSame(ballot, promised)) return isLower(ballot, promised)
   return role !== 'candidate' && role !== 'leader'

@@ -12,7 +12,9 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 // (`decideThrough`). If it lacks a value, it sends `learn` to a member that is ahead, which responds with `chosen` or
 // with a snapshot.
 //
-// `state.claimed` is the highest decided slot that this member has written to its journal.
+// `state.claimed` is the highest decided slot that this member has written to its journal, which it does with a `hard`
+// record. `state.stable` is the slot up to which a quorum of the newest voters has decided. `state.learning` is true
+// while a `learn` request is unanswered. α is `options.alpha`, the number of slots after which a membership applies.
 
 /** How often the timeout of a `learn` request is doubled at most. */
 const learnBackoffMax = 3
@@ -118,13 +120,15 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
   const { state, env, options } = paxos
   if (first > state.decided) return
 
-  // The leader's heartbeats have overtaken these values. If they are lost, the member accepts a later one and asks
-  // again. That does not apply to a member which ignores them because it has lost records.
+  // On the leader: if the requested values are still queued on the link, a heartbeat has overtaken them, so send no
+  // copies. Should they be lost, the member accepts a later one and asks again. A member that has lost records ignores
+  // proposals and so is not accepting. It always gets the values.
   const progress = state.progress[from]
   const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
   if (isAccepting && first > progress.accepted && isInTransit(env, from)) return
 
-  // A candidate does not back off, and the previous response may still be on its way.
+  // If earlier messages are still queued for the member, the previous response may be among them. Check that here,
+  // because a candidate repeats its request without backing off.
   const queuedFor = (env.backlog?.(from) ?? 0) - (env.roundTrip?.(from) ?? 0)
   if (state.role !== 'leader' && queuedFor > options.heartbeatInterval) return
 
@@ -148,6 +152,7 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
 export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: Chosen, from: NodeId): void {
   const { state, env } = paxos
   const last = first + values.length - 1
+  // Ignore values that would leave a gap after the decided slots, or that are all decided already.
   if (first > state.decided + 1 || last <= state.decided) return
 
   // A member must not hold a value whose ballot is higher than its promise.

@@ -80,7 +80,10 @@ export function isSameValue(a: Value, b: Value): boolean {
   )
 }
 
-/** Whether a decided value is void: it was first proposed in an older term than a value that is decided before it. */
+/**
+ * Whether a decided value is _void_, and so counts as a no-op: it was first proposed in an older term than a value that
+ * is decided before it. `decidedTerm` is the highest term among those. Term 0 marks a no-op that only fills a slot.
+ */
 export function isVoid({ term }: Value, decidedTerm: Term): boolean {
   return term > 0 && term < decidedTerm
 }
@@ -103,7 +106,7 @@ export function compactThrough(state: Log, through: Index): void {
   state.compacted = through
 }
 
-/** The position of a snapshot's last slot. */
+/** The position of a snapshot's last slot. Without a snapshot, it is the position before the first slot. */
 export function positionOf(snapshot: SnapshotId | undefined): Pick<SnapshotId, 'index' | 'term'> {
   return snapshot ?? { index: 0, term: 0 }
 }

@@ -104,8 +104,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { state, options } = this
     restore(state, record)
 
-    // Use the decided slot that `start` will find. A segment head may name a later membership, and with that one, the
-    // members that were added in between would look removed once `start` goes back.
+    // The host may read the membership before `start`, so compute it for the decided slot that `start` will find. A
+    // segment's checkpoint may name a later membership. If that were shown first, the members that it adds would look
+    // removed when `start` returns to the earlier one.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)
@@ -246,6 +247,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'accept':
         return onAccept(this, message, from)
       case 'accepted':
+        // An acceptance for another ballot is ignored, and must not trigger anything else.
         if (!onAccepted(this, message, from)) return undefined
         proceedWithReads(this)
         proceedWithMembership(this)
@@ -258,6 +260,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'learn':
         return onLearn(this, message, from)
       case 'chosen':
+        // The new decisions may let a leader propose further slots, or a candidate complete phase 1.
         onChosen(this, message, from)
         proceed(this)
         return lead(this)

@@ -17,6 +17,7 @@ export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
   }
 
   const accepted = within(all, options.maxMessageBytes)
+  // The last slot of this part if more parts follow, or undefined if the promise is complete.
   const through = accepted.length < all.length ? accepted.at(-1)?.slot : undefined
   return { type: 'promise', ballot: state.promised, from: first, through, accepted, decided: state.decided }
 }
@@ -29,8 +30,9 @@ export function isLarge({ accepted }: Promise): boolean {
 }
 
 /**
- * A large promise may take longer than an election timeout to arrive. It is sent once, as a bulk message, and an empty
- * part overtakes it. The candidate responds to that with another prepare, so both keep resetting their timers.
+ * Sends the promise from slot `first` on. A large one may take longer than an election timeout to arrive. It is sent as
+ * a bulk message, unless the link still carries one, and is followed by a part without values, which overtakes it. The
+ * candidate responds to that empty part with another prepare, so both keep resetting their timers during the wait.
  */
 export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
   const { state, env } = paxos
@@ -40,7 +42,8 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
   if (!isInTransit(env, to)) {
     env.send(to, message)
     const { round } = state.promised
-    // The previous copy was dropped, for example because the candidate's disk is full. Let its ballot time out.
+    // If this part was sent before and the link is idle again, the candidate has dropped it, for example because its
+    // disk is full. Send no empty part then, so that its ballot times out.
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
   }
@@ -49,7 +52,10 @@ export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index):
   state.isSendingPromise = true
 }
 
-/** Keeps the reported value with the highest ballot, as P2c requires, rather than the most frequent one. */
+/**
+ * Notes a value that a promise reports, for the leader to propose again. Of several for one slot it keeps that with the
+ * highest ballot, rather than the most frequent one ("Paxos Made Simple", P2c). It ignores decided and proposed slots.
+ */
 export function adopt({ state }: MultiPaxosContext, slot: Index, reported: Accepted): void {
   if (slot <= state.decided || (state.role === 'leader' && slot < state.nextSlot)) return
 

@@ -24,7 +24,10 @@ import type { Progress } from './state.ts'
 // The leader's side of phase 2. It proposes values (`proceed`, `proposeNew`), sends those again that seem lost
 // (`sendHeartbeats`), counts the acceptances (`onAccepted`), and announces what is decided (`tellDecided`).
 //
-// - A slot is _open_ from its proposal until it is decided. At most α slots are open at a time.
+// - A slot is _open_ from its proposal until it is decided. At most α (`options.alpha`) slots are open at a time.
+// - A slot's _electorate_ is the set of voters whose majority chooses its value.
+// - A value's `term` is the ballot round in which it was first proposed, or 0 for a no-op that only fills a slot.
+// - `state.termStart` is the slot of the no-op with which this leader's own values begin, or 0 until that is proposed.
 // - An _adopted_ value is one that phase 1 found, and that this leader must propose again.
 // - `state.round` counts heartbeats, and responses echo it. It is unrelated to the ballot's round,
 //   `state.promised.round`.
@@ -76,6 +79,7 @@ export function trackMembers({ state, env }: MultiPaxosContext): void {
   }
 }
 
+/** `accepted` is the last slot that will not be sent to the member, because it was proposed before now. */
 function newProgress(accepted: Index): Progress {
   return {
     recentActive: false,
@@ -104,7 +108,7 @@ function mayPropose(paxos: MultiPaxosContext, slot: Index): boolean {
   return voteResult(electorateAt(state, slot, options.alpha), promisers(paxos)) === 'won'
 }
 
-/** The highest slot for which phase 1 found a value that is not proposed yet. */
+/** The highest slot for which phase 1 found a value that is not proposed yet, or 0 if there is none. */
 function lastAdopted({ state }: MultiPaxosContext): Index {
   let last = 0
   for (const slot in state.adopted) last = Math.max(last, Number(slot))
@@ -193,6 +197,10 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
   }
 }
 
+/**
+ * Sends proposals along with the decided slot. Without proposals, the message is a heartbeat. The host may hold a
+ * `deferrable` message back briefly, in case another follows.
+ */
 export function sendAccept(
   paxos: MultiPaxosContext,
   to: NodeId,
@@ -231,6 +239,7 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
   proceed(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
 
+  // The open slots that were last sent before the previous heartbeat.
   const late = Object.keys(state.open)
     .map(Number)
     .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
@@ -262,10 +271,11 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
  * stored the value, unless the heartbeat overtook the value on the link.
  */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
-  // Where links are not measured, messages may be lost at any time, so an early copy is worth its cost.
+  // A host that does not measure its links may lose messages at any time, so an early copy is worth its cost.
   if (paxos.env.backlog === undefined) return false
 
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
+  // The latest heartbeat that the member has answered may have overtaken this value, so that response proves nothing.
   if (round <= overtakingRound && slot > accepted) return true
   return round <= (paxos.state.open[slot]?.sent ?? 0)
 }
@@ -290,6 +300,7 @@ function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[])
 function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
   const { state, env } = paxos
   const progress = progressOf(paxos, to)
+  // After resending, wait until the member has accepted a value that was sent behind the copies.
   if (progress.accepted < (progress.resentBefore ?? 0)) return
 
   const skipped: Index[] = []
@@ -366,8 +377,8 @@ function stableIndex({ state }: MultiPaxosContext): Index {
 
 /**
  * Announces decisions, so that a member with waiting clients need not wait for a heartbeat. While values are in flight
- * to the member, the announcement waits for its response, because the member may not have those slots yet. That
- * would take too long for a distant member.
+ * to the member, the announcement waits until it has accepted them, because it may not have those slots yet. A distant
+ * member is told at once, because that wait would take too long.
  */
 function tellDecided(paxos: MultiPaxosContext, to: NodeId): void {
   const { state } = paxos

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest'
 import { OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
-// Goal: the shortcuts for reads never confirm a read too early. Method: a new leader gets responses one by one.
+// Goal: a leader confirms no read too early. It has two shortcuts: a follower's request counts as a confirmation if the
+// two are a quorum (`isConfirmedBy`), and with distant followers several rounds of heartbeats may be in flight. Method:
+// the test plays the peers of a, one of three members. `accepted(from, slots, ballot, round)` delivers a response.
 
-/** A leader whose first slot is not decided yet. */
+/** A leader whose first slot is not decided yet. b has supported it and promised. */
 function newLeader(): OneMember {
   const member = new OneMember()
   member.campaign()
@@ -22,13 +24,16 @@ test("a leader confirms a follower's read only once its first slot is decided", 
 
 test('with distant followers, a read does not join the round that is in flight', () => {
   const member = newLeader()
-  member.paxos.env.roundTrip = () => 50
+  member.paxos.env.roundTrip = () => 50 // Milliseconds, which makes every follower distant.
   member.accepted('b', [1])
-  member.paxos.read(1)
+  const earlierRead = 1
+  const laterRead = 2
+  member.paxos.read(earlierRead)
   const firstRound = member.state.round
 
-  member.paxos.read(2)
+  // b responds only to the round that began before the later read.
+  member.paxos.read(laterRead)
   member.accepted('b', [], member.state.promised, firstRound)
 
-  expect([...member.readable.keys()]).toEqual([1])
+  expect([...member.readable.keys()]).toEqual([earlierRead])
 })

@@ -15,6 +15,9 @@ import { followers, sendAccept } from './proposing.ts'
  * Begins a linearizable read, or returns false if this member cannot serve one. A read may be served once everything
  * decided at its arrival is applied, and a quorum has responded to a _round_ of heartbeats that started after its
  * arrival. Those responses prove that none of these members had promised a higher ballot.
+ *
+ * `state.termStart` is the slot of this leader's first own value, which follows all that phase 1 found. It is 0 until
+ * that value is proposed.
  */
 export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
   const { state } = paxos
@@ -30,8 +33,11 @@ export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
 }
 
 /**
- * Called after any event that may have confirmed leadership or decided a slot. One round is in flight at a time, shared
- * by all waiting reads, unless a member is distant.
+ * Answers the reads that are confirmed, and begins a round for those that have none. Called after any event that may
+ * have confirmed leadership or decided a slot.
+ *
+ * Normally one round is in flight at a time, and the reads that arrive meanwhile share the next one. If any follower
+ * has a long round trip, that wait would be too long, so rounds may overlap.
  */
 export function proceedWithReads(paxos: MultiPaxosContext): void {
   const { state } = paxos
@@ -46,6 +52,7 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
   const needsRound = state.reads.some((pending) => pending.round === 0)
   if (!needsRound) return
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
+  // The longest round trip counts as 0 if all followers are near.
   if (isRoundInFlight && longestRoundTrip(paxos.env, followers(paxos)) === 0) return
 
   state.round++
@@ -60,6 +67,7 @@ export function proceedWithReads(paxos: MultiPaxosContext): void {
 function answerConfirmed(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const electorate = electorateAt(state, state.decided + 1, options.alpha)
+  // `committedIndex` finds the highest number that a quorum has reached. Here the numbers are rounds.
   const confirmed = committedIndex(electorate, (id) => confirmedRound(paxos, id))
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
@@ -75,6 +83,7 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   }
 }
 
+/** The latest round that a member has answered, by a response or a sign of life. Undefined if it is not tracked. */
 function confirmedRound({ state, env }: MultiPaxosContext, id: NodeId): number | undefined {
   if (id === env.self) return state.round
   const progress = state.progress[id]

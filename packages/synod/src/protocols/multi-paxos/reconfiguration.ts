@@ -33,6 +33,7 @@ export function change(
   const { decided, termStart } = state
   if (state.role !== 'leader') return refused('not-leader', 'only a leader changes the membership')
   if (state.transfer !== undefined) return refused('not-leader', `leadership is being handed to ${state.transfer}`)
+  // `termStart` is the slot of this leader's first own value, or 0 until that is proposed.
   if (termStart === 0 || decided < termStart) {
     return refused(
       'too-early',
@@ -49,13 +50,17 @@ export function change(
   if (next.voters.length === 0) return refused('no-voters', 'it would leave no voter')
   const refusal = refuseIfQuorumLost(paxos, membership, next)
   if (refusal !== undefined) return refusal
+  // Only the value's size matters to `canPropose`, so its term is left at 0.
   if (!canPropose(paxos, { term: 0, membership: next }))
     return refused('pending', `all ${options.alpha} proposal slots are in use: try again shortly`)
 
   return { index: proposeMembership(paxos, next) }
 }
 
-/** Whether the last change has taken effect, and its old voters are no longer needed. */
+/**
+ * Whether the last change has taken effect, and its old voters are no longer needed. Its slot (`changedAt`) must be
+ * decided, and a quorum of the new voters must have decided (`stable`) the no-ops that follow it.
+ */
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable, changedAt, activeMembership } = state
   return (

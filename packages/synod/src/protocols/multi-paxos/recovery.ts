@@ -9,6 +9,10 @@ import type { MultiPaxosState } from './state.ts'
 // operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
 // candidate needs every voter's promise, and a special round marks it. election.ts calls these rules wherever the two
 // kinds differ. "A reverted majority" in the README has the argument.
+//
+// `state.recovery` is undefined without that consent. With it, the member starts ordinary elections (`allowed`), no
+// elections until it knows which kind is needed (`waiting`), or only recovery elections (`due`). `state.repair` is set
+// while this member lacks lost records, and `repair.through` is the last slot in which it may have accepted a value.
 
 /** The round in which this member would campaign. */
 export function nextRound({ state }: MultiPaxosContext): Term {

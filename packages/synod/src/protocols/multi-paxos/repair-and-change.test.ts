@@ -6,6 +6,11 @@ import { MultiPaxos } from './multi-paxos.ts'
 import { commandOf, OneMember } from '../../../test/fixtures/multi-paxos/one-member.ts'
 
 // Rare orders of events during repairs, membership changes and startups. Each test describes its own.
+//
+// `OneMember` is member a, whose peers the test plays. `campaign()` and `promise(from)` make it the leader.
+// `accept(from, round, valuesBySlot, decidedSlot)` and `accepted(from, slots)` deliver messages, `settle()` delivers
+// its own, and `take(type)` removes and returns those that it has sent. Other tests apply journal records directly,
+// with `fold` or, as at startup, `restore`. `state.claimed` is the decided slot according to those records.
 
 const { membership } = new OneMember().state.activeMembership
 /** The fields that every record has. */
@@ -104,7 +109,7 @@ test('the rest of a partial promise is requested from the first undecided slot',
   member.accepted('b', [1, 2])
   expect(member.state.decided).toBe(2)
 
-  member.take('prepare')
+  member.take('prepare') // Discards the earlier requests.
   member.timeout('heartbeat')
   const [request] = member.take('prepare')
   expect(request).toMatchObject({ to: 'c', from: 3 })
@@ -135,8 +140,9 @@ test('during a membership change, a follower reports a decision only once it is 
   const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
   member.accept('b', 1, { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) } }, 0)
   member.accept('b', 1, { 3: { term: 0 } }, 2)
-  member.take('accepted')
+  member.take('accepted') // Discards the responses so far.
 
+  // From now on, the disk waits for `sync()`.
   member.quick = false
   member.accept('b', 1, {}, 3)
   expect(member.take('accepted')).toEqual([])
@@ -151,12 +157,14 @@ test('a member under repair does not report its decisions', () => {
   const member = new OneMember(['a', 'b', 'c'], { alpha: 2 })
   const proposals = { 1: { term: 1 }, 2: { term: 1, membership: simpleMembership(['a', 'b']) }, 3: { term: 0 } }
   member.accept('b', 1, proposals, 0)
-  member.restart(1)
+  const unreadableRecords = 1
+  member.restart(unreadableRecords)
+  // Both peers report, so a accepts values again. Their logs are longer, so its repair is not over.
   for (const id of ['b', 'c'])
     member.receive(id, { type: 'tellPromise', promised: { round: 1, id: 'b' }, lastIndex: 9, memberships: [] })
   expect(member.state.repair).toMatchObject({ known: true })
 
-  member.take('accepted')
+  member.take('accepted') // Discards the responses so far.
   member.accept('b', 1, proposals, 0)
   member.accept('b', 1, {}, 3)
   expect(member.state.decided).toBe(3)

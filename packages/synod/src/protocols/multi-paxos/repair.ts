@@ -8,12 +8,16 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { promisedRecoveryRound } from './recovery.ts'
 import type { MultiPaxosState } from './state.ts'
 
-// A member that has lost records has two ways to make sure that what it has forgotten cannot matter. "Repair" in the
-// README has the argument.
+// The repair of a Multi-Paxos member that has lost journal records, and so may have forgotten promises and accepted
+// values. It sends `askPromise` to its peers. Each responds with a _report_ (`tellPromise`) of its promise and its last
+// slot. `repair.told` lists the peers that have reported, and `repair.awaiting` the others.
 //
-// - All peers report their promises and their last slots (`known`). The member adopts the highest promise, and learns
-//   those slots.
-// - If a peer stays silent, the others elect a leader in a round that is beyond any forgotten promise (`round`).
+// There are two ways to make sure that what was forgotten cannot matter. "Repair" in the README has the argument.
+//
+// - All peers report, which sets the flag `repair.known`. The member adopts the highest promise, and learns the slots
+//   up to the highest reported one, `repair.through`.
+// - If a peer stays silent, the member picks a round that is beyond any forgotten promise, `repair.round`, and makes
+//   the others elect a leader in a later one.
 
 /** How often a silent peer is asked again once a quorum has reported. Giving up on it costs an election. */
 const silentTimeoutsMax = 2
@@ -85,7 +89,7 @@ function withoutLeavingVoters({ index, membership }: PlacedMembership): PlacedMe
   return { index, members: [...voters, ...learners, ...learnersNext] }
 }
 
-/** Repeated until the member knows its latest promise, or is repaired. */
+/** Asks the peers for their reports. The `repair` timer repeats this until all have reported, or the repair ends. */
 export function askPromises(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   if (state.repair?.known !== false) return
@@ -134,7 +138,10 @@ function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMember
 
 // The first way: all peers report
 
-/** A peer cannot hold this member's promise for a ballot above its own, and this member alone cannot choose a value. */
+/**
+ * Records a report. Together, the reports of all peers bound what was forgotten. No peer can hold this member's promise
+ * for a ballot above its own promise. And no value was chosen beyond their last slots, since that takes a peer too.
+ */
 export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, from: NodeId): void {
   const { state, env } = paxos
   const { repair } = state
@@ -158,7 +165,10 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 
 // The second way: a later round
 
-/** No candidate is `skippedRounds` ahead of a whole quorum, so a quorum's reports bound every forgotten promise. */
+/**
+ * Sets `repair.round` if a quorum has reported and the rest stay silent. No candidate is ever `skippedRounds` ahead of
+ * a whole quorum, so that round is beyond every forgotten promise.
+ */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   const { state } = paxos
   if (repair.round !== undefined || !hasQuorumReported(paxos)) return
@@ -170,7 +180,10 @@ function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   record(paxos, { type: 'repairing', ...hardState(state), repair: { ...repair, round } })
 }
 
-/** Reports do not say who votes, so this member must first have learned the memberships that they name. */
+/**
+ * Whether a quorum has reported. Reports do not say which members vote, so this is false until this member has decided
+ * the memberships that they name.
+ */
 function hasQuorumReported({ state, options }: MultiPaxosContext): boolean {
   const reports = Object.entries(state.reports ?? {})
   const named = reports.flatMap(([, { memberships }]) => memberships)

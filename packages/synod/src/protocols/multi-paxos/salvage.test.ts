@@ -2,16 +2,25 @@ import { expect, test } from 'vitest'
 import { salvage } from './salvage.ts'
 import { initialState } from './state.ts'
 
+// `salvage` extracts the commands from a member's log for disaster recovery. A command is _void_, and is never applied,
+// if a value of a later term precedes it.
+
 const command = (sequence: number) => ({ origin: 'a', sequence, checksum: 0, bytes: new Uint8Array(0) })
-const accepted = (term: number, sequence: number) => ({
+const accepted = ({ term, sequence }: { term: number; sequence: number }) => ({
   ballot: { round: term, id: 'a' },
   value: { term, command: command(sequence) },
 })
 
 test('salvaging skips void commands, and stops at the first empty slot', () => {
-  // The second command is void, because one of a later term precedes it.
-  const log = [accepted(2, 1), accepted(1, 2), accepted(2, 3), undefined, accepted(2, 5)]
+  const log = [
+    accepted({ term: 2, sequence: 1 }),
+    accepted({ term: 1, sequence: 2 }), // Void.
+    accepted({ term: 2, sequence: 3 }),
+    undefined, // An empty slot.
+    accepted({ term: 2, sequence: 5 }), // Omitted.
+  ]
 
+  // `claimed` is the last slot that the journal records as decided.
   expect(salvage({ ...initialState(), log, claimed: 1 })).toEqual({
     commands: [command(1), undefined, command(3)],
     decided: 1,

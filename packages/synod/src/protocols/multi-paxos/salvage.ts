@@ -6,6 +6,10 @@ import type { MultiPaxosState } from './state.ts'
 /**
  * The accepted commands after the snapshot, for disaster recovery. They end at the first empty slot: another member may
  * have accepted a value there, and the commands after it may depend on that value.
+ *
+ * A no-op yields undefined, and so does a _void_ command: one that follows a value of a later term, and is therefore
+ * never applied. `decided` is the last slot that the journal records as decided, and `omitted` counts the values after
+ * the first empty slot.
  */
 export function salvage(state: MultiPaxosState): SalvagedLog {
   connectLogToSnapshot(state)

@@ -1,4 +1,5 @@
 import { playMultiPaxosScript } from '../../../test/fixtures/multi-paxos/multi-paxos-script.ts'
 import { testScripts } from '../../../test/fixtures/scripts/test-scripts.ts'
 
+// Each file in testdata/ is one test: a script of commands for a cluster, each followed by its expected output.
 testScripts(new URL('testdata/', import.meta.url), playMultiPaxosScript)

@@ -12,7 +12,7 @@ export function snapshotAt({ state, options }: MultiPaxosContext, index: Index):
   return { index, term: termThrough(state, index), membership: membershipAt(state, index, options.alpha) }
 }
 
-/** The snapshot is durable here, so the slots that it covers may be dropped. */
+/** Called once the snapshot is durable. Drops the slots up to `through`, unless a newer snapshot is recorded. */
 export function compact(paxos: MultiPaxosContext, snapshot: SnapshotId, through: Index): void {
   const { state } = paxos
   assert(snapshot.index <= state.decided && through <= snapshot.index, 'only what a snapshot covers is compacted')

@@ -34,6 +34,7 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.decided
   }
 
+  /** Every journal record carries the decided slot. */
   readonly remembersDecided = true
 
   get lastIndex(): Index {

@@ -15,10 +15,12 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
     return false
 
   state.transfer = target
+  // Beyond an election timeout, allow for a slow link: its round trips, and the time that its queued messages need.
   const roundTrip = env.roundTrip?.(target) ?? 0
   const backlog = env.backlog?.(target) ?? 0
   const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
   env.setTimer('transfer', timeout, timeout)
+  // On slow disks, the host extends the timer by the time of this many syncs.
   env.allowForSyncs?.('transfer', transferSyncs)
 
   informSuccessor(paxos, target)
@@ -26,7 +28,7 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   return true
 }
 
-/** The voter to hand leadership to. */
+/** The active voter that has decided the most, to hand leadership to. Undefined if no other voter is active. */
 export function mostCaughtUp(paxos: MultiPaxosContext): NodeId | undefined {
   let best: NodeId | undefined
   for (const follower of followers(paxos)) {

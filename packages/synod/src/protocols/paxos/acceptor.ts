@@ -4,7 +4,8 @@ import { armRetry } from './proposer.ts'
 import { broadcast, remember, type Replica } from './replica.ts'
 
 // Paxos's safety rests on the acceptor's durable state. Even after a crash, an acceptor never takes part in a ballot
-// lower than one that it promised, and never forgets the last proposal that it accepted.
+// lower than one that it promised, and never forgets the last proposal that it accepted. `remember` writes a record,
+// and `env.send` holds a message back until that record is durable.
 
 /** Phase 1b: promises to ignore lower ballots, and reports the last accepted proposal. */
 export function onPrepare(paxos: Replica, { ballot }: Prepare, from: NodeId): void {
@@ -23,6 +24,7 @@ export function onAccept(paxos: Replica, { ballot, value }: Accept, from: NodeId
   remember(paxos, { type: 'accepted', ballot, value })
   if (options.acceptedTo === 'everybody') broadcast(paxos, { type: 'accepted', ballot, value })
   else env.send(from, { type: 'accepted', ballot, value })
+  // If this node never hears which value was chosen, the timer makes it start a ballot to find out.
   armRetry(paxos)
 }
 

@@ -23,6 +23,7 @@ const record: fc.Arbitrary<Durable> = fc.oneof(
   fc.record({ type: fc.constantFrom('accepted' as const, 'chosen' as const), ballot, value }),
 )
 
+/** The two parts that a `Reader` takes: the encoded fields, and the bytes of the commands. */
 function bytesOf(out: Writer): [Uint8Array, Uint8Array] {
   const payload = new Uint8Array(out.payloadLength)
   let at = 0

@@ -5,6 +5,7 @@ import type { Ballot, Proposal } from './messages.ts'
 import { initialState, type PaxosState } from './state.ts'
 
 // Goal: each invariant detects its violation. Method: constructed states that violate it, and states that do not.
+// In the messages, `2.a` is a's ballot in round 2, and `x/1` is the value x. A null promise reports no accepted value.
 
 /** A node with these differences from the initial state, in memory and on disk. */
 function node(
@@ -75,21 +76,21 @@ test('promises are kept', () => {
 })
 
 test('ballots are never reused', () => {
-  // a has begun `round`, while its disk has the round `durable`.
-  const begins = (round: number, durable: number, incarnation: number, id = 'a'): PaxosNode[] => [
-    node(
-      'a',
-      { attempt: { ballot: ballot(round, id), promises: {}, value: undefined } },
-      { round: durable },
-      incarnation,
-    ),
+  // a has begun `round` in its run number `run`, with a ballot that names `id`. Its disk has the round `onDisk`.
+  type Beginning = { round: number; onDisk: number; run: number; id?: string }
+  const begins = ({ round, onDisk, run, id = 'a' }: Beginning): PaxosNode[] => [
+    node('a', { attempt: { ballot: ballot(round, id), promises: {}, value: undefined } }, { round: onDisk }, run),
   ]
+  const name = 'ballots are new'
+  const durable = begins({ round: 3, onDisk: 3, run: 1 })
+  const notDurable = begins({ round: 3, onDisk: 2, run: 1 })
+  const sameAfterRestart = begins({ round: 3, onDisk: 3, run: 2 })
 
-  expect(violationOf('ballots are new', begins(3, 3, 1), begins(3, 3, 2))).toContain('a begins round 3 again')
-  expect(violationOf('ballots are new', begins(3, 3, 1), begins(2, 3, 1))).toContain('a begins round 2 again')
-  expect(violationOf('ballots are new', begins(3, 3, 1, 'b'))).toContain('a uses the ballot 3.b')
-  expect(violationOf('ballots are new', begins(3, 2, 1), begins(3, 3, 2))).toBe(undefined)
-  expect(violationOf('ballots are new', begins(3, 3, 1), begins(4, 4, 2))).toBe(undefined)
+  expect(violationOf(name, durable, sameAfterRestart)).toContain('a begins round 3 again')
+  expect(violationOf(name, durable, begins({ round: 2, onDisk: 3, run: 1 }))).toContain('a begins round 2 again')
+  expect(violationOf(name, begins({ round: 3, onDisk: 3, run: 1, id: 'b' }))).toContain('a uses the ballot 3.b')
+  expect(violationOf(name, notDurable, sameAfterRestart)).toBe(undefined)
+  expect(violationOf(name, durable, begins({ round: 4, onDisk: 4, run: 2 }))).toBe(undefined)
 })
 
 test('durable before sent', () => {

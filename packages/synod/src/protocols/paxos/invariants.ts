@@ -32,6 +32,7 @@ const p2c: Invariant<PaxosNode> = {
       const { attempt } = node.state
       if (attempt?.value === undefined) return undefined
 
+      // A promise is null if its acceptor had accepted nothing.
       const { ballot, value, promises } = attempt
       const reports = Object.values(promises).filter((report) => report !== null)
       const lower = Object.keys(promises).flatMap((id) => accepted.below(ballot, id))
@@ -63,7 +64,10 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
 const ballotsAreNew: Invariant<PaxosNode> = {
   name: 'ballots are new',
   watch: () => {
-    /** For each proposer: the last round that it began, and the highest such round that was seen on its disk. */
+    /**
+     * For each proposer: the last round that it began since it started, or 0 (`begun`), and the highest round that it
+     * began and that was seen on its disk (`lastDurable`).
+     */
     const last = new Map<
       NodeId,
       { readonly lastDurable: number; readonly begun: number; readonly incarnation: number }
@@ -175,6 +179,7 @@ class Acceptances {
     if (accepted !== undefined && !known.some(({ ballot }) => isSame(ballot, accepted.ballot))) known.push(accepted)
   }
 
+  /** The proposals that acceptor `id` has accepted in ballots below this one. */
   below(ballot: Ballot, id: NodeId): Proposal[] {
     return (this.seen.get(id) ?? []).filter((accepted) => isLower(accepted.ballot, ballot))
   }

@@ -11,17 +11,21 @@ import type { Votes } from './state.ts'
  */
 export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: NodeId): void {
   const { state, quorums, options } = paxos
+  // Ignore the message if this acceptor's vote for the same or a higher ballot is already counted.
   if (state.votes.some((votes) => votes.from.includes(from) && !isLower(votes.ballot, ballot))) return
 
-  // Move this acceptor's vote from its earlier ballot to this one.
+  // `state.votes` has one element for each ballot, in ascending order, with the acceptors that voted in it. Move this
+  // acceptor's vote from its earlier ballot to this one.
   const rest = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
   const same = rest.find((votes) => isSame(votes.ballot, ballot))
   const votes: Votes = { ballot, value, from: [...(same?.from ?? []), from].toSorted() }
   const others = rest.filter((other) => other !== same)
   state.votes = [...others, votes].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
 
+  // Without a quorum, keep waiting, with a timer in case the other acceptances are lost.
   if (votes.from.length < quorums.accept) return armRetry(paxos)
   learn(paxos, { ballot, value })
+  // If acceptors respond only to the proposer, the other nodes depend on it for the outcome.
   if (options.acceptedTo === 'proposer') announceChosen(paxos, { ballot, value })
 }
 
@@ -40,6 +44,7 @@ export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   state.votes = []
 
   env.clearTimer('retry')
+  // Single-decree Paxos decides only one value, which it reports as index 1.
   env.decide(1, ballot.round, value)
 }
 

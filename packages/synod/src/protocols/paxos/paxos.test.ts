@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest'
 import { paxosWorld, value } from '../../../test/fixtures/paxos/paxos-script.ts'
 
 // Goal: the documented behavior that the pitfall tests do not cover. Method: small, manually driven clusters.
+// `paxosWorld('abc')` has one node for each letter. `ask(id, action)` calls a method of that node, `deliverAll(filter)`
+// delivers the messages that pass the filter, and `decided` lists the decisions of all nodes.
 
 describe('a fault-free decision takes the documented number of messages between nodes', () => {
   test.each([3, 4, 5, 7])('%i participants', (n) => {
@@ -19,6 +21,8 @@ describe('a fault-free decision takes the documented number of messages between 
       return messages
     }
 
+    // Prepare, promise and accept each take n - 1 messages. Then either every acceptor tells every other node, or the
+    // acceptors tell the proposer, which tells the others.
     expect(countMessages('everybody')).toBe(3 * (n - 1) + n * (n - 1))
     expect(countMessages('proposer')).toBe(5 * (n - 1))
   })
@@ -43,6 +47,7 @@ test('a phase 2 quorum need not be a majority', () => {
 
 test('a proposer without a value abandons its ballot if no acceptor reports one', () => {
   const world = paxosWorld('abc')
+  // c hears of an acceptance that no acceptor really has. Its timer then starts a ballot to learn the outcome.
   const accepted = { type: 'accepted', ballot: { round: 1, id: 'b' }, value: value('x') } as const
   world.ask('c', (learner) => learner.receive(accepted, 'b'))
 

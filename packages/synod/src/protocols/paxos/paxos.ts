@@ -32,6 +32,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
 
   start(): void {
     const { chosen, accepted } = this.state
+    // The one decision has the index 1. A node that has accepted a value but not learned the outcome asks later.
     if (chosen !== undefined) this.env.decide(1, chosen.ballot.round, chosen.value)
     else if (accepted !== undefined) armRetry(this)
   }
@@ -49,6 +50,7 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
     if (this.state.chosen !== undefined) return this.replyWithChosen(message, from)
 
     switch (message.type) {
+      // Another node has forwarded a value for this one to propose.
       case 'wish':
         return onPropose(this, message.value)
       case 'prepare':

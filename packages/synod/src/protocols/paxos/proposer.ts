@@ -5,7 +5,7 @@ import type { Attempt } from './state.ts'
 
 // The proposer's role ("Paxos Made Simple", §2.2). It begins a ballot, collects a quorum of promises, and then asks the
 // acceptors to accept a value. `state.attempt` is the ballot in progress, and `state.wish` the value that it was asked
-// to propose. A refusal or a timeout leads to a higher ballot.
+// to propose. A refusal or a timeout leads to a higher ballot. `options.patience` is the shortest such timeout.
 
 /** Handles a request to propose a value. Only the first request has an effect. */
 export function onPropose(paxos: Replica, value: Command): void {
@@ -13,6 +13,7 @@ export function onPropose(paxos: Replica, value: Command): void {
   if (state.wish !== undefined || state.chosen !== undefined) return
 
   state.wish = value
+  // If one node is the distinguished proposer, the others forward their values to it and do not compete.
   const { distinguished = env.self } = options
   if (distinguished === env.self) {
     beginBallot(paxos)
@@ -38,6 +39,7 @@ export function onRetry(paxos: Replica): void {
 /** Phase 1a, with a ballot higher than any that this node knows. The round is durable before the prepare is sent. */
 function beginBallot(paxos: Replica): void {
   const { state, env, options } = paxos
+  // `state.round` is the last round that this node began, and `state.heard` the highest that a refusal has named.
   const round = Math.max(state.round, state.promised.round, state.heard) + 1
   remember(paxos, { type: 'began', round })
 
@@ -52,6 +54,7 @@ function beginBallot(paxos: Replica): void {
 export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: NodeId): void {
   const { state, quorums } = paxos
   const { attempt } = state
+  // Ignore a promise for another ballot, or one that arrives after phase 2 has begun with a value.
   if (attempt === undefined || !isSame(ballot, attempt.ballot) || attempt.value !== undefined) return
 
   assert(
@@ -59,6 +62,7 @@ export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: 
     'a promise reports only a proposal from a lower ballot',
   )
 
+  // `null` records a promise from an acceptor that has accepted nothing.
   attempt.promises[from] = accepted ?? null
   if (Object.keys(attempt.promises).length < quorums.prepare) return
 
@@ -94,6 +98,7 @@ export function onRefused(paxos: Replica, { ballot, promised }: Refused): void {
   state.heard = Math.max(state.heard, promised.round)
   state.attempt = undefined
   state.refusals++
+  // The longest delay doubles with each of the first four refusals.
   env.setTimer('retry', options.backOff, options.backOff * 2 ** Math.min(state.refusals, 4))
 }
 

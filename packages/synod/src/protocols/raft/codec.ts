@@ -52,6 +52,7 @@ export const raftCodec: Codec<Message, Durable> = {
   readMessage,
   record: writeRecord,
   readRecord,
+  // Appends with entries are bulk messages, which votes and heartbeats may overtake.
   urgency: (message) => (message.type === 'appendEntries' && message.entries.length > 0 ? 'bulk' : 'urgent'),
   attachment: (message) => (message.type === 'installSnapshot' ? message.snapshot : undefined),
 }

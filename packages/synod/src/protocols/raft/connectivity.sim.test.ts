@@ -48,6 +48,7 @@ describe("the README's table has the measured outcome for each setting", () => {
   test.each([...linkFaults, constrainedAndBehind].map((fault) => [fault.name, fault] as const))('%s', (_, fault) => {
     const measured = settings.map(({ preVote, checkQuorum }) => {
       const met = new Set(seeds.map((seed) => clusterWith(fault, preVote, checkQuorum, seed).outcome().outcome))
+      // `outcomes` is ordered from best to worst.
       return outcomes.findLast((outcome) => met.has(outcome))
     })
 
@@ -55,6 +56,7 @@ describe("the README's table has the measured outcome for each setting", () => {
   })
 })
 
+// Here and below, `clusterWith(fault, true, true, seed)` turns both options on. The election timeout is 1000 ms.
 describe('with Pre-Vote and CheckQuorum, if some member reaches a quorum and has every committed entry', () => {
   test.each(linkFaults.map((fault) => [fault.name, fault] as const))(
     '%s: a stable leader within ten election timeouts',
@@ -102,6 +104,7 @@ describe('the constrained scenario, where the only member that reaches a quorum 
     expect(decided() > before + 10).toBe(resumes)
   })
 
+  /** `drive` runs the cluster under load for that many milliseconds, and `decided` says how much it has decided. */
   function constrained(): { world: FaultyRaft['world']; drive: (time: number) => void; decided: () => number } {
     const cluster = clusterWith(constrainedAndBehind, true, true, 1)
     return { world: cluster.world, drive: (time) => cluster.drive(time), decided: () => cluster.decided }

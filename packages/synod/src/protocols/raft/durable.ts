@@ -25,6 +25,8 @@ import { initialState, type RaftState } from './state.ts'
 // - A record _attaches_ if the log has the entry, by index and term, that the record continues from.
 // - A gap sets `state.repair`, which later records may narrow down or clear. Once a startup has written the loss to the
 //   journal, it is `noted`, and records after that no longer prove anything about the gap. repair.ts does the rest.
+// - In a repair, `through` is the index that the lost log is known to have reached, and the flag `bounded` says that it
+//   reached no further. The flag `hardState` says that the _hard state_, the latest term and vote, is known.
 
 /** Applies a record to the state. The record must attach to the log, which `restore` checks during recovery. */
 export function fold(state: RaftState, record: Durable): void {
@@ -63,6 +65,7 @@ function foldEntries(state: RaftState, { prevIndex, prevTerm, entries }: Entries
   if (prevIndex < state.compacted.index) {
     // The journal starts at a later segment, and either these entries were still queued when its head was written, or a
     // new leader truncated the log to before the head. A head records the latest committed membership. If that is later
+    // A membership placed at index 0 stands for that unknown one.
     // than these entries, the members are unknown until `placeSnapshot` takes them from the snapshot.
     const isKnown = state.memberships.some((placed) => placed.index <= prevIndex)
     const placed = { index: isKnown ? prevIndex : 0, membership: membershipAt(state, prevIndex) }
@@ -143,7 +146,8 @@ export function restore(state: RaftState, written: Durable): void {
       fold(state, record)
   }
 
-  // Records written after the loss was found only repeat what was known then, which may omit a lost vote.
+  // Every record carries the term and vote, so one that follows a gap restores them. That does not hold once the loss
+  // is `noted`: such records only repeat what the member knew then, which may omit a lost vote.
   const { repair } = state
   if (repair !== undefined && !repair.noted) state.repair = { ...repair, hardState: true }
 }

@@ -22,11 +22,17 @@ import { record, type RaftContext } from './raft-context.ts'
 // timer fires, and for vote requests and votes.
 //
 //   follower --timeout--> preCandidate --quorum of pre-votes--> candidate --quorum of votes--> leader
+// A _pre-vote_ asks who would vote for this member, without raising any term. With _CheckQuorum_, a leader steps down
+// if it no longer hears from a quorum. In return, members that have recently heard from it ignore other candidates.
+//
 //
 // Any role becomes a follower again when it sees a later term. The rules for members that have lost records, and for
 // the recovery election after most have, are in repair.ts and recovery.ts.
 
-/** Sets a random timeout (by default in [T, 2T)), so that split votes are rare and resolved quickly (§5.2). */
+/**
+ * Sets a random election timeout, so that split votes are rare and resolved quickly (§5.2). By default it is between
+ * `electionTimeoutMin` and twice that. After `suspectLeader`, the next `earlyRetriesLeft` timeouts are shorter.
+ */
 export function awaitElection(raft: RaftContext): void {
   const { earlyRetriesLeft } = raft.state
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(raft.env, membershipOf(raft.state).voters)
@@ -41,14 +47,16 @@ function awaitVotes(raft: RaftContext): void {
 }
 
 /**
- * Stops protecting the leader, and brings the next election forward. Members that still hear the leader ignore the
- * pre-vote, so a wrong suspicion changes nothing. That takes both Pre-Vote and CheckQuorum.
+ * Called when the leader has probably failed. This member stops ignoring other candidates, and brings its own election
+ * forward. If the suspicion is wrong, the members that still hear the leader ignore the pre-vote, and nothing changes.
+ * That holds only with both Pre-Vote and CheckQuorum, so without them this function does nothing.
  */
 export function suspectLeader(raft: RaftContext): void {
   const { state, env, options } = raft
   if (state.role === 'leader' || state.role === 'candidate' || !options.preVote || !options.checkQuorum) return
 
   state.heardFromLeader = false
+  // One more, because the first attempt also decrements the count.
   state.earlyRetriesLeft = earlyRetries + 1
 
   // The remaining voters take turns in the order of their IDs, so that they do not split the vote.
@@ -98,6 +106,7 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
   state.earlyRetriesLeft = undefined
   state.heardFromLeader = true
   awaitElection(raft)
+  // When this timer fires, `heardFromLeader` is cleared, and this member considers other candidates again.
   env.setTimer('lease', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 
@@ -113,9 +122,11 @@ export function onElectionTimeout(raft: RaftContext): void {
   if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(raft)
 
+  // An ineligible member must not lead, for example because its disk is full.
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
 
+  // A recovery election always begins with a pre-vote, even if the option is off.
   if (options.preVote || state.recovery === 'due') startPreVote(raft)
   else campaign(raft, false)
 }
@@ -144,7 +155,8 @@ function startPreVote(raft: RaftContext): void {
 
 /**
  * Begins an election (§5.2). The new term and the member's vote for itself are durable before any member, itself
- * included, learns of them.
+ * included, learns of them. `transfer` is true if the leader has asked this member to take over. The voters then
+ * consider it even though they still hear from that leader.
  */
 export function campaign(raft: RaftContext, transfer: boolean): void {
   const { state, env } = raft
@@ -176,6 +188,7 @@ function requestVotes(raft: RaftContext, request: Pick<RequestVote, 'term' | 'pr
 /** RequestVote RPC, receiver (Figure 2). */
 export function onRequestVote(raft: RaftContext, message: RequestVote, from: NodeId): void {
   const { state, env } = raft
+  // A candidate must not disturb a live leader, unless that leader is handing over to it.
   if (message.term > state.currentTerm && !message.transfer && hasLiveLeader(raft)) return
 
   const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
@@ -225,6 +238,7 @@ function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVot
  */
 function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
   const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
+  // The open memberships are the latest committed one and all later ones. `state.memberships` also has older ones.
   if (openMemberships(state).some(namesCandidate)) return false
   if (state.memberships.some(namesCandidate)) return true
 
@@ -237,6 +251,7 @@ function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: Reques
 export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   const { state } = raft
   const isPreVote = message.preVote && state.role === 'preCandidate'
+  // Ignore a response to an earlier attempt. A granted pre-vote names the term that it was requested for.
   if (message.preVote) {
     if (!isPreVote || (message.granted && message.term !== nextTerm(state))) return
   } else if (message.term < state.currentTerm || state.role !== 'candidate') return

@@ -5,6 +5,11 @@ import type { AppendEntries, RequestVote, TellTerm } from './messages.ts'
 
 // Goal: a member that may have forgotten a vote acknowledges nothing until that vote can elect nobody. Method: b loses
 // the end of its journal, and the test plays its peers.
+//
+// b asks its peers for _reports_ of their terms and log lengths. In its `repair` state, `hardState` becomes true once a
+// forgotten vote cannot matter, `awaiting` lists the peers that have not reported, and `through` is how far the lost
+// log reached, at most if `bounded` is true. `world.partition(group)` connects only the members of that group, and
+// `world.run` takes milliseconds.
 
 /** A cluster in which a has committed two entries. b has lost its last record, and is running but isolated. */
 function withDamagedB(members: string): World {
@@ -21,12 +26,16 @@ function withDamagedB(members: string): World {
   return world
 }
 
-/** A peer's response to b's question about terms and log lengths. `members` has one letter for each. */
+/**
+ * A peer's report. By default it is in term 1 and has two entries. `members` has one letter for each member, and is
+ * ignored if `fields` gives the memberships.
+ */
 function report(members: string, fields: Partial<TellTerm> = {}): TellTerm {
   const memberships = [{ index: 1, members: members.split('') }]
   return { type: 'tellTerm', term: 1, lastIndex: 2, memberships, ...fields }
 }
 
+/** A heartbeat that announces this commit index. Its round is arbitrary. */
 function heartbeat(leaderCommit: number, term = 1): AppendEntries {
   return { type: 'appendEntries', term, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit, round: 9 }
 }
@@ -40,6 +49,7 @@ describe('with a silent peer', () => {
     const world = withDamagedB('abcde')
 
     for (const peer of ['a', 'c', 'd']) world.raft('b').receive(report('abcde'), peer)
+    // The leader has committed nothing beyond the two entries that it reported.
     world.raft('b').receive(heartbeat(2), 'a')
 
     expect(world.state('b').repair).toMatchObject({ hardState: false, awaiting: ['e'] })
@@ -68,6 +78,7 @@ describe('with a silent peer', () => {
 
     world.raft('b').receive(report('abcde'), 'a')
     world.raft('b').receive(report('abcde', { lastIndex: 50 }), 'a')
+    // Index 40 is beyond the first report, although not beyond the second.
     world.raft('b').receive(heartbeat(40), 'a')
 
     expect(mayAcknowledge(world)).toBe(true)
@@ -100,6 +111,7 @@ test('a leader without disk space writes nothing for a report, unless the member
   world.raft('a').persistDecided()
   world.propose('a', 1)
   world.deliver()
+  // This is how the host tells Raft that the disk is full.
   world.raft('a').setEligible(false)
   const records = journal.length
 
@@ -156,6 +168,7 @@ describe('a removed member', () => {
     expect(new Set(questions.map(({ to }) => to))).toEqual(new Set(['a', 'c', 'd']))
   })
 
+  /** The log has two entries: the leader's no-op, and the committed removal of d. */
   function afterRemovalOfD(): World {
     const world = new World({ members: ['a', 'b', 'c', 'd'] })
     world.elect('a')
@@ -164,6 +177,7 @@ describe('a removed member', () => {
     return world
   }
 
+  /** Whether c votes for a candidate whose log ends at `lastLogIndex`. Undefined if c does not respond. */
   function isGranted(world: World, candidate: NodeId, lastLogIndex: number): boolean | undefined {
     const request: RequestVote = {
       type: 'requestVote',
@@ -171,6 +185,7 @@ describe('a removed member', () => {
       lastLogIndex,
       lastLogTerm: 1,
       preVote: false,
+      // Without this flag, c would ignore the request, because it still hears from its leader.
       transfer: true,
     }
     world.raft('c').receive(request, candidate)

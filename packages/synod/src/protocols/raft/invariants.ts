@@ -20,6 +20,9 @@ import type { RaftNode, WatchedState } from './watched-state.ts'
 // An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
 // called after each event with the node that handled it, and returns a description of the violation or undefined. The
 // `precondition` says whether a bug could violate the invariant in this state, which the simulator counts.
+//
+// A node's `state` is its memory, and `durable` is what its disk would restore. `incarnation` counts its starts.
+// `repair` is set while it is recovering journal records that it has lost.
 
 /**
  * Compares entries of two nodes, which are different objects: each node has read its own from its disk or from a
@@ -223,6 +226,7 @@ export const leaderCompleteness: Invariant<RaftNode> = {
   watch: () => {
     const { known, learn } = committedEntries()
     const elected = new Map<NodeId, { incarnation: number; leaderTerm: Term }>()
+    /** Checks a leader's log once, at the first event in which it leads. */
     const checkNewLeader = ({ id, state, incarnation }: RaftNode): string | undefined => {
       if (state.role !== 'leader') return undefined
 
@@ -290,6 +294,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
   name: 'one vote a term',
   precondition: ({ durable }, nodes) => durable.votedFor !== undefined && nodes.length > 1,
   watch: () => {
+    /** For each member: the term on its disk at the previous check, and the vote that it has cast in each term. */
     const seen = new Map<NodeId, { term: Term; readonly votes: Map<Term, NodeId> }>()
     const leaders = new Map<Term, NodeId>()
     /** The members that are being repaired, and whose disks have no vote. */
@@ -298,6 +303,7 @@ export const oneVoteATerm: Invariant<RaftNode> = {
     return ({ id, state, durable: { votedFor, currentTerm, repair } }) => {
       if (state.role === 'leader') leaders.set(state.currentTerm, id)
 
+      // `delete` says whether the member was in the set at the previous check. It is added back if it still belongs.
       const hadLostVote = withoutVote.delete(id)
       if (repair !== undefined && votedFor === undefined) withoutVote.add(id)
       const isRepairEnd = underRepair.delete(id) && repair === undefined
@@ -341,6 +347,7 @@ export const durableQuorum: Invariant<RaftNode> = {
   name: 'durable quorum',
   precondition: ({ state }) => state.role === 'leader' && state.commitIndex > 0,
   watch: () => {
+    /** The highest commit index that was checked. */
     let checked = 0
     /** Each node's membership at the previous check. */
     const inForce = new Map<NodeId, PlacedMembership>()
@@ -498,6 +505,7 @@ function changesVoters({ memberships }: WatchedState): boolean {
   return before.length > 0 && before.join() !== after.join()
 }
 
+/** Whether `after` may directly follow `before`, by the rules of `stepByStep`. */
 function isStep(before: Membership, after: Membership): boolean {
   const same = (some: readonly NodeId[], others: readonly NodeId[]): boolean => some.join() === others.join()
   if (isJoint(after) && !isJoint(before)) return same(after.outgoing, before.voters)
@@ -570,6 +578,7 @@ export const snapshotMembership: Invariant<RaftNode> = {
     const checked = new Map<NodeId, SnapshotId>()
     return ({ id, state }) => {
       for (const { index, membership } of state.memberships) {
+        // Count only memberships whose index is exact: those still in the log, and the cluster's initial one.
         const isEntry = index > state.compacted.index || (index === 0 && membership.voters.length > 0)
         if (isEntry && index <= state.commitIndex && !decided.has(index)) decided.set(index, fullText(membership))
       }

@@ -10,6 +10,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: RaftState): 
   const { currentTerm, role } = state
   switch (message.type) {
     case 'vote':
+      // A granted pre-vote is of use only for a term that this member has not entered yet.
       if (message.preVote) return message.granted && message.term <= currentTerm
       // A member that campaigns again does so in a later term.
       if (message.term !== currentTerm) return message.term < currentTerm
@@ -20,7 +21,7 @@ export function isIrrelevant(message: Message, from: NodeId, state: RaftState): 
       return role !== 'leader' && role !== 'candidate'
     case 'timeoutNow':
       return message.term < currentTerm
-    // A request from an earlier term gets a response with the current term.
+    // These may matter at any time. Even a request from an earlier term gets a response, with the current term.
     case 'requestVote':
     case 'appendEntries':
     case 'installSnapshot':

@@ -4,7 +4,8 @@ import { World } from '../../../test/fixtures/raft/world.ts'
 import type { Durable } from './messages.ts'
 
 // Goal: after its first segments were deleted, a journal still restores a log that continues from the snapshot. Method:
-// b is started on a hand-written journal, which begins with a segment head at index 10.
+// b is started on a hand-written journal. It begins with a segment's _head_: a checkpoint, which says that the log had
+// reached index 10 when the segment began. `compacted` in the status is the index after which the log begins.
 
 describe('a journal that begins at a later segment', () => {
   const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
@@ -19,6 +20,7 @@ describe('a journal that begins at a later segment', () => {
     repair: undefined,
   }
 
+  /** Starts b on these records, all of them synced. The snapshot at index 12 is available on its disk. */
   function started(...journal: Durable[]): World {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.member('b').journal = journal
@@ -29,6 +31,7 @@ describe('a journal that begins at a later segment', () => {
   }
 
   test('restores entries from before its head, if a new leader truncated the log there', () => {
+    // The entries 8 to 15 replace the end of the old log. The snapshot then compacts the log through index 11.
     const world = started(
       head,
       {
@@ -67,6 +70,7 @@ describe('a journal that begins at a later segment', () => {
       entries: [{ term: 2 }],
     })
 
+    // b gives up its log, and knows that it must recover exactly the entries through index 11.
     expect(world.raft('b').status).toMatchObject({ lastIndex: 0, compacted: 0, decided: 0, repairing: true })
     expect(world.state('b').repair).toMatchObject({ through: 11, bounded: true })
   })

@@ -127,12 +127,13 @@ export function beginAfter(state: RaftState, base: Position, membership: PlacedM
   state.memberships = [membership]
 }
 
-/** The position of a snapshot's last entry. */
+/** The position of a snapshot's last entry. Without a snapshot, it is the position before the first entry. */
 export function positionOf(snapshot: SnapshotId | undefined): Position {
   return snapshot === undefined ? { index: 0, term: 0 } : { index: snapshot.index, term: snapshot.term }
 }
 
 const noMembers = simpleMembership([])
+/** Stands in for the membership until the first record is restored. */
 const unplaced: PlacedMembership = { index: 0, membership: noMembers }
 
 /** The membership in effect, with its index. It is the latest one in the log, even if uncommitted (Ongaro §4.1). */

@@ -5,6 +5,7 @@ import type { Progress } from './state.ts'
 /**
  * Whether the oldest unacknowledged append to a follower was lost. The leader asks this after each response
  * (`onAppended`), and sends the entries again if so. A wrong answer costs bandwidth or time, but never safety.
+ * `answered` is the round that the response echoes.
  *
  * Appends have no timer of their own. The leader compares _rounds_ instead: a counter that it increments for each
  * heartbeat and for each batch of reads. Every request carries the current round, and the response echoes it.

@@ -9,6 +9,9 @@ import {
 } from '../../core/index.ts'
 
 // Pure functions that compute the next membership (Ongaro §4). reconfiguration.ts decides when the leader appends it.
+//
+// A change of several voters goes through a _joint phase_, in which decisions need a majority of the new `voters` and
+// one of the old ones, `outgoing`. An old voter that is demoted waits in `learnersNext` until that phase ends.
 
 /** The reason why a change would not result in a valid membership. */
 export interface Impossible {
@@ -60,6 +63,7 @@ export function leaveJoint(membership: Membership): NextMembership {
 
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
   const left = { ...membership, learners, outgoing: [], learnersNext: [], autoLeave: false }
+  // Applying no steps still normalizes the membership, which drops the contacts of the removed members.
   return checked(applyMembershipSteps(left, []))
 }
 

@@ -37,5 +37,6 @@ export function hardState(state: RaftState): HardState {
  */
 export function record(raft: RaftContext, durable: Durable): void {
   fold(raft.state, durable)
+  // Flag each record that is written during a repair, so that a later startup does not take the log to be complete.
   raft.env.persist(raft.state.repair === undefined ? durable : { ...durable, repairing: true })
 }

@@ -4,6 +4,10 @@ import { World } from '../../../test/fixtures/raft/world.ts'
 import { defaultRaftOptions } from './options.ts'
 import { Raft } from './raft.ts'
 
+// A `World` is a simulated cluster with an election timeout of 1000 ms. `elect` starts it with the given leader, whose
+// no-op has index 1. `propose(id, number)` and `read(id, readId)` return whether the member accepted the request.
+// `run(ms)` lets time pass, and `deliver()` only delivers messages. `cut.add('a>b')` drops the messages from a to b.
+
 describe('the constructor rejects', () => {
   const { env } = new World({ members: ['a'] }).raft('a')
 
@@ -31,6 +35,7 @@ describe('a leader that transfers its leadership', () => {
     expect(world.raft('a').transfer('b')).toBe(true)
     expect(world.propose('a', 1)).toBe(false)
 
+    // The transfer times out after one election timeout.
     world.run(1001)
     expect(world.propose('a', 1)).toBe(true)
   })
@@ -73,6 +78,7 @@ describe('a leader that transfers its leadership', () => {
     expect(world.raft('a').transfer('x')).toBe(false)
     expect(world.raft('a').transfer('a')).toBe(false)
     expect(world.raft('b').transfer('c')).toBe(false)
+    // A single member has nobody to hand over to.
     expect(new World({ members: ['a'] }).raft('a').transfer()).toBe(false)
   })
 })
@@ -103,11 +109,13 @@ test('each change of term or leader is reported once', () => {
   world.run(1000)
 
   world.raft('a').resign()
+  // b does not lead, so this changes nothing.
   world.raft('b').resign()
 
   const reports = world.happenings.flatMap((event) =>
     event.type === 'led' && event.node === 'a' ? [[event.by, event.term]] : [],
   )
+  // As pairs of leader and term: a campaigns, wins, and resigns.
   expect(reports).toEqual([
     [undefined, 1],
     ['a', 1],
@@ -121,7 +129,8 @@ test('entries that a compaction keeps survive a restart, and decisions continue 
   for (let i = 1; i <= 9; i++) world.propose('a', i)
   world.deliver()
 
-  world.compact('a', 3)
+  const entriesKept = 3
+  world.compact('a', entriesKept)
   expect(world.raft('a').status).toMatchObject({ compacted: 7, snapshot: { index: 10, term: 1 } })
 
   world.deliver()
@@ -135,11 +144,11 @@ test('a membership takes effect when it is appended, and is undone when its entr
   const world = new World({ members: ['a', 'b', 'c'] })
   world.startAll()
   const membership = simpleMembership(['a', 'b', 'c', 'd'])
-  const head = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
+  const append = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
 
-  world.raft('b').receive({ ...head, term: 1, entries: [{ term: 1 }, { term: 1, membership }] }, 'a')
+  world.raft('b').receive({ ...append, term: 1, entries: [{ term: 1 }, { term: 1, membership }] }, 'a')
   expect(world.raft('b').status.membership).toEqual(membership)
 
-  world.raft('b').receive({ ...head, term: 2, entries: [{ term: 1 }, { term: 2 }] }, 'c')
+  world.raft('b').receive({ ...append, term: 2, entries: [{ term: 1 }, { term: 2 }] }, 'c')
   expect(world.raft('b').status.membership).toEqual(simpleMembership(['a', 'b', 'c']))
 })

@@ -151,6 +151,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
           proceedWithMembership(this)
           continueTransfer(this)
           break
+        // No leader was heard from for a minimum election timeout, so consider other candidates again.
         case 'lease':
           this.state.heardFromLeader = false
           break
@@ -249,6 +250,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
         return endRepair(this)
       case 'appended':
         this.adoptTerm(message.term)
+        // The response only reports the sender's term, and acknowledges nothing.
         if (isTermNotice(message)) return undefined
         onAppended(this, message, from)
         proceedWithReads(this)
@@ -271,8 +273,9 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   }
 
   /**
-   * Returns false if this member cannot acknowledge the message, or if it is from an older term. In the latter case the
-   * sender gets a rejection.
+   * Follows the sender as the leader and returns true, if its message is to be processed. Returns false if the message
+   * is from an older term, in which case the sender is told the current one. Also returns false, and sends nothing,
+   * while this member has lost records and does not know its latest term and vote.
    */
   private acceptsLeader({ term }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
     const { state, env } = this

@@ -19,14 +19,18 @@ export function read(raft: RaftContext, id: ReadId): boolean {
     'the id of a read is never used twice',
   )
 
+  // `termStart` is the index of this leader's first entry. It follows everything that earlier leaders have committed.
   state.reads.push({ id, index: Math.max(state.commitIndex, state.termStart), round: 0 })
   proceedWithReads(raft)
   return true
 }
 
 /**
- * Called after any event that may have confirmed leadership or advanced the commit index. One round is in flight at a
- * time, shared by all waiting reads, unless a member is distant.
+ * Answers the reads that are confirmed, and begins a round for those that have none. Called after any event that may
+ * have confirmed leadership or advanced the commit index.
+ *
+ * Normally one round is in flight at a time, and the reads that arrive meanwhile share the next one. If any follower
+ * has a long round trip, that wait would be too long, so rounds may overlap.
  */
 export function proceedWithReads(raft: RaftContext): void {
   const { state } = raft
@@ -39,6 +43,7 @@ export function proceedWithReads(raft: RaftContext): void {
   const needsRound = state.reads.some((pending) => pending.round === 0)
   if (!needsRound) return
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
+  // The longest round trip counts as 0 if all followers are near.
   if (isRoundInFlight && longestRoundTrip(raft.env, followers(raft)) === 0) return
 
   state.round++

@@ -22,12 +22,17 @@ import { mostCaughtUp } from './transfer.ts'
  * Cluster membership changes (Ongaro §4), on the leader. A membership takes effect as soon as it is appended. A new one
  * is therefore appended only after both the previous one and an entry from the leader's own term are committed.
  * Otherwise two leaders could change one membership into two with disjoint quorums (the bug in §4.1, found in 2015).
+ *
+ * Returns the index of the appended membership, or the reason for refusing the change. A change of several voters goes
+ * through a _joint_ membership, which needs majorities of both the old and the new voters (Ongaro §4.3). If that has
+ * `autoLeave` set, the leader ends the joint phase by itself.
  */
 export function change(raft: RaftContext, changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {
   const { state } = raft
   const { currentTerm, commitIndex, termStart } = state
   if (state.role !== 'leader') return refused('not-leader', 'only a leader changes the membership')
   if (state.transfer !== undefined) return refused('not-leader', `leadership is being handed to ${state.transfer}`)
+  // `termStart` is the index of this leader's first entry.
   if (commitIndex < termStart) {
     return refused(
       'too-early',
@@ -67,6 +72,7 @@ function nextMembership(
 
   const next = simpleChange(membership, plan.steps)
   const several = isImpossible(next) && next.impossible === 'several-voters'
+  // `true` sets `autoLeave`.
   return refuseIfImpossible(several ? enterJoint(membership, true, plan.steps) : next)
 }
 
@@ -96,6 +102,7 @@ function describeLag(raft: RaftContext, id: NodeId): string | undefined {
 /** Refuses a change if the leader cannot reach a quorum of the new voters, because it could then commit nothing. */
 function refuseIfQuorumLost(raft: RaftContext, membership: Membership, next: Membership): ChangeRefused | undefined {
   const { state, env } = raft
+  // If the voters stay the same, so does the quorum.
   if (difference(membership.voters, next.voters).length === 0) return undefined
   return refuseWithoutQuorum(next, (id) => {
     const progress = state.progress[id]
@@ -129,7 +136,7 @@ export function proceedWithMembership(raft: RaftContext): void {
   appendMembership(raft, next)
 }
 
-/** Promotes one learner at a time, by a simple change. */
+/** Promotes one `joining` learner, which was added as a voter, if it has caught up and the host does not object. */
 function promoteNext(raft: RaftContext, membership: Membership): void {
   const id = membership.joining.find((joining) => isCaughtUp(raft, joining) && raft.env.mayPromote?.(joining) !== false)
   if (id === undefined) return

@@ -20,7 +20,8 @@ export function persistCommitIndex(raft: RaftContext): void {
 
 /**
  * The commit index at startup. The recorded one is used only if the log has that exact entry, in which case it also has
- * all earlier committed entries (Log Matching, Figure 3). A log that lost records may have different entries.
+ * all earlier committed entries (Log Matching, Figure 3). A log that lost records may have different entries, and then
+ * only the snapshot is known to be committed.
  */
 export function recordedCommitIndex(state: RaftState): Index {
   const base = positionOf(state.snapshot).index
@@ -33,5 +34,6 @@ export function recordedCommitIndex(state: RaftState): Index {
 export function salvage(state: RaftState): SalvagedLog {
   connectLogToSnapshot(state)
   const entries = state.log.slice(positionOf(state.snapshot).index - state.compacted.index)
+  // A Raft log has no empty slots, so no command has to be omitted.
   return { commands: entries.map(({ command }) => command), decided: recordedCommitIndex(state), omitted: 0 }
 }

@@ -7,6 +7,10 @@ import type { RaftState } from './state.ts'
 // operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
 // candidate needs every vote, and a special term marks it. election.ts calls these rules wherever the two kinds differ.
 // "A reverted majority" in the README has the argument.
+//
+// `state.recovery` is undefined without that consent. With it, the member starts ordinary elections (`allowed`), no
+// elections until it knows which kind is needed (`waiting`), or only recovery elections (`due`). `state.repair` is set
+// while this member lacks lost records, and `repair.through` is the index that its log is known to have reached.
 
 /** The term in which this member would campaign. */
 export function nextTerm({ currentTerm, recovery }: RaftState): Term {
@@ -14,8 +18,9 @@ export function nextTerm({ currentTerm, recovery }: RaftState): Term {
 }
 
 /**
- * Whether a repair or a recovery keeps this member from campaigning. A member that knows of entries beyond its log is
- * damaged rather than reverted. If all were, a recovery could discard far more than the operator expects.
+ * Whether a repair or a recovery keeps this member from campaigning. A member under repair may start only a recovery
+ * election, and only if it knows of no entries beyond its log. If it knows of some, its journal is damaged, and not
+ * just an older copy. A recovery among such members could discard far more than the operator expects.
  */
 export function mustNotCampaign(state: RaftState): boolean {
   const { recovery, repair } = state

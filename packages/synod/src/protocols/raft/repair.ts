@@ -6,13 +6,19 @@ import { persistCommitIndex, recordedCommitIndex } from './recorded-commit.ts'
 import { appendAsLeader } from './replication.ts'
 import type { RaftState } from './state.ts'
 
-// A member that has lost records recovers in three steps, of which its readable records may spare it the first two.
-// "Repair" in the README has the argument.
+// The repair of a Raft member that has lost journal records, and so may have forgotten a term, a vote or entries that
+// it had acknowledged. It sends `askTerm` to its peers. Each responds with a _report_ (`tellTerm`) of its term, the
+// length of its log and its members. "Repair" in the README has the argument.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter (`Repair.hardState`). Until then, it acknowledges
-//    nothing.
-// 2. It learns how far the lost log can have reached (`bounded` and `through`).
+// `state.repair` tracks three steps. The member skips the first two if its readable records already settle them.
+//
+// 1. It makes sure that a forgotten vote or term cannot matter, and then sets the flag `repair.hardState`. Until then,
+//    it acknowledges nothing.
+// 2. It learns the highest index that the lost log can have reached. That index is `repair.through`, and the flag
+//    `repair.bounded` says that it is final.
 // 3. It gets those entries from the leader. Only then does it vote again.
+//
+// A _recovery election_ (recovery.ts) is the exception for a cluster in which most members have lost records.
 
 /** Whether the member may have acknowledged entries that it no longer has. It neither votes nor starts elections. */
 export function isRepairing(raft: RaftContext): boolean {
@@ -55,20 +61,25 @@ export function beginRepair(raft: RaftContext): void {
   const known = knownMembers(state)
   const awaiting = state.repair.hardState ? [] : awaitedPeers(env.self, known, {})
   const term = state.repair.term ?? state.currentTerm
+  // `noted` says that the loss is in the journal. `awaiting` and `told` are the peers that have not reported and that
+  // have. `committed` is part of the record's format, but is not used.
   const repair = { ...state.repair, term, noted: true, awaiting, told: [], known, committed: 0 }
   record(raft, { type: 'repairing', ...hardState(state), repair })
 
   askTerms(raft)
 }
 
-/** The members according to the log. If an added member has lost its whole log, those named after the gap. */
+/**
+ * The members according to the log. The log names none if this member was added later and has lost all of it. In that
+ * case, returns the members that the readable records after the loss name.
+ */
 function knownMembers({ memberships, repair }: RaftState): readonly PlacedMembers[] {
   const inLog = placedMembers(memberships)
   const namesMembers = inLog.some(({ members }) => members.length > 0)
   return namesMembers ? inLog : (repair?.known ?? inLog)
 }
 
-/** Repeated until the member may acknowledge entries. */
+/** Asks the peers for their reports. The `repair` timer repeats this until step 1 is done. */
 export function askTerms({ state, env, options }: RaftContext): void {
   if (state.repair?.hardState !== false) return
 
@@ -98,7 +109,10 @@ export function onAskTerm(raft: RaftContext, from: NodeId): void {
   if (isIdleLeader(state)) appendAsLeader(raft, { term: state.currentTerm })
 }
 
-/** A leader that is handing over appends nothing, and an ineligible one may have no disk space. */
+/**
+ * Whether this member leads, has committed its whole log, and may append to it. It may not while it hands over its
+ * leadership, or while it is ineligible to lead, which can mean that its disk is full.
+ */
 function isIdleLeader(state: RaftState): boolean {
   if (state.role !== 'leader' || state.transfer !== undefined || state.ineligible === true) return false
   return state.commitIndex === lastIndex(state)
@@ -107,8 +121,9 @@ function isIdleLeader(state: RaftState): boolean {
 // Learning what was lost
 
 /**
- * The first way: all peers have reported. None of them can hold this member's vote for a term above its own, because it
- * persisted that term before requesting the vote. This member has already adopted the highest of those terms.
+ * Stores a report, and completes steps 1 and 2 once all peers have reported. No peer can hold this member's vote for a
+ * term above the one that it reports, because a candidate persists its term before requesting votes. This member has
+ * already adopted the highest of the reported terms.
  */
 export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): void {
   const { state, env } = raft
@@ -117,6 +132,7 @@ export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): 
 
   const reports = withReport(state.reports ?? {}, message, from)
   state.reports = reports
+  // With step 1 done, only the log's length is missing, and `learnLossFromLeader` takes it from the leader's report.
   if (repair.hardState) return
 
   const awaiting = awaitedPeers(env.self, repair.known, reports)
@@ -128,7 +144,8 @@ export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): 
 }
 
 /**
- * Keeps the length that a peer first reported in each term. A busy leader's commit index could never pass the latest.
+ * Adds a report, but keeps the log length that the peer first reported in that term. `learnLossFromLeader` waits for
+ * the commit index to pass that length, which might never happen if each report of a busy leader raised it.
  */
 function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: NodeId): Record<NodeId, TellTerm> {
   const earlier = reports[from]
@@ -137,9 +154,11 @@ function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: N
 }
 
 /**
- * The second way, which needs only a leader. Its log has every entry that this member can have helped to commit. If it
- * commits a later entry while this member is silent, a quorum of the others has an entry from after the loss. A
- * candidate with a forgotten vote lacks that entry, and cannot win.
+ * Completes steps 1 and 2 with the leader's report alone, so that a silent peer cannot block the repair.
+ *
+ * The leader's log has every entry that this member can have helped to commit. If the leader commits a later entry
+ * while this member is silent, a quorum of the others has an entry from after the loss. A candidate with a forgotten
+ * vote lacks that entry, and cannot win.
  */
 export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
   const { state, env } = raft

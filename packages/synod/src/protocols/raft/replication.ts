@@ -34,8 +34,16 @@ import type { Progress } from './state.ts'
 //
 // A follower's _window_ limits its unacknowledged appends. A _round_ numbers the leader's heartbeats, and each response
 // echoes the round of its request. A _distant_ follower has a round trip of several milliseconds or more.
+//
+// The leader treats each follower in one of three modes (`Progress.mode`):
+//
+// - `probe`: it does not know where the logs diverge, and sends one append (a _probe_) at a time to find out.
+// - `replicate`: it sends entries without waiting for acknowledgements, as far as the window allows.
+// - `snapshot`: the follower needs entries that were compacted, and is offered a snapshot instead.
+//
+// `env.send` holds a message back until earlier records are durable, and `env.sendAhead` does not wait for the disk.
 
-/** A new leader's initial view of a member (Figure 2): no entry is known to match, but all are assumed to. */
+/** A new leader's initial view of a member (Figure 2). No entry is known to match, and it probes from the log's end. */
 export function newProgress(raft: RaftContext): Progress {
   return {
     mode: 'probe',
@@ -138,7 +146,8 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
     if (progress.mode === 'replicate') progress.nextIndex = last + 1
   }
 
-  // A follower with waiting clients gets the commit index immediately, not with the next heartbeat.
+  // If nothing is in flight and the follower has not been told the latest commit index, announce it now. Its clients
+  // would otherwise wait for the next regular heartbeat.
   const idle = progress.mode === 'replicate' && progress.inflight.length === 0
   if (idle && progress.toldCommit < state.commitIndex)
     sendHeartbeat(raft, to, noClientWaits(raft, to, progress.toldCommit))
@@ -161,6 +170,7 @@ function announceCommit(raft: RaftContext, to: NodeId, before: Index): void {
  * announcement is then _deferrable_: the host may hold it back briefly, in case new entries follow.
  */
 function noClientWaits({ state }: RaftContext, to: NodeId, toldCommit: Index): boolean {
+  // Compacted entries cannot be inspected, so assume that a client waits for one of them.
   if (toldCommit < state.compacted.index) return false
 
   for (let index = toldCommit + 1; index <= state.commitIndex; index++) {
@@ -227,6 +237,7 @@ export function sendHeartbeats(raft: RaftContext): void {
     sendHeartbeat(raft, follower)
     const progress = progressOf(raft, follower)
 
+    // If appends are still queued on the link, this heartbeat overtakes them. Its response then proves no loss.
     if (isInTransit(raft.env, follower)) progress.overtakingRound = raft.state.round
     if (progress.mode === 'snapshot') offerSnapshot(raft, follower, progress)
 
@@ -291,12 +302,14 @@ export function onAppendEntries(raft: RaftContext, message: AppendEntries, from:
   const rejection = conflictWith(raft, message)
   if (rejection === undefined) {
     mergeEntries(raft, message)
+    // `verified` is the index up to which this log is known to match the current leader's.
     state.verified = Math.max(state.verified, message.prevLogIndex + message.entries.length)
     // Commit only as far as our log is known to match the leader's. Later entries may differ.
     advanceCommitIndex(raft, Math.min(message.leaderCommit, state.verified))
   }
 
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection, round })
+  // The response to this heartbeat waits for a slow disk, so tell the leader now that this member is alive.
   if (message.entries.length === 0 && env.isSyncSlow?.() === true) env.sendSignOfLife?.(from, term, round)
 }
 
@@ -312,7 +325,10 @@ export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, r
   progress.round = Math.max(progress.round, round)
 }
 
-/** The consistency check (§5.3). Returns undefined if the logs match up to `prevLogIndex`, as committed entries do. */
+/**
+ * The consistency check (§5.3). Returns the rejection to send, or undefined if the logs match up to `prevLogIndex`. A
+ * committed entry always matches, even if it is compacted and its term is no longer known.
+ */
 function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEntries): Rejection | undefined {
   const { state } = raft
   const localTerm = termAt(state, prevLogIndex)
@@ -396,8 +412,8 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
     oldest = progress.inflight[0]
   }
 
-  // A heartbeat that overtakes a probe must not end it. Rejections of earlier appends may still follow, and each would
-  // resend the whole window.
+  // A heartbeat may overtake a probe on a slow link, and its response must not end the probing. Rejections of earlier
+  // appends may still follow, and in the mode `replicate` each would resend the whole window.
   const isOvertaken = progress.mode === 'probe' && progress.inflight.length > 0 && isInTransit(raft.env, follower)
   const matched = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1 && !isOvertaken
   const caughtUp = progress.mode === 'snapshot' && progress.matchIndex >= state.compacted.index

@@ -17,9 +17,11 @@ export function snapshotAt(raft: RaftContext, index: Index): SnapshotId {
 }
 
 /**
- * Called when a snapshot is durable, so that the entries it covers can be dropped. The log after the previous snapshot
- * is kept for a follower that is still fetching that snapshot, which could otherwise need one snapshot after another
- * forever. A follower that is fetching an even older one is offered the latest, which limits how much is kept.
+ * Called when a snapshot is durable. Drops the entries up to `through`, which the snapshot covers.
+ *
+ * A leader drops fewer if an active follower is still fetching the previous snapshot. That follower needs the entries
+ * after it, or it could need one snapshot after another forever. A follower that is silent, or is fetching an even
+ * older snapshot, is offered the new one instead, which limits how much of the log is kept.
  */
 export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index): void {
   const { state } = raft
@@ -27,6 +29,7 @@ export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index)
     snapshot.index <= state.commitIndex && through <= snapshot.index,
     'only what a snapshot covers is compacted (§7)',
   )
+  // A newer snapshot is already recorded.
   if (snapshot.index < positionOf(state.snapshot).index) return
 
   let until = Math.max(through, state.compacted.index)
@@ -60,6 +63,7 @@ export function onInstallSnapshot(raft: RaftContext, { snapshot, term, round }: 
     }
   }
 
+  // `verified` is the index up to which this log is known to match the leader's.
   state.verified = Math.max(state.verified, snapshot.index)
   assert(state.verified <= lastIndex(state), 'a snapshot, or the log, reaches what is verified')
   env.send(from, { type: 'appended', term, matchIndex: state.verified, rejection: undefined, round })

@@ -99,13 +99,13 @@ export interface RaftState {
   earlyRetriesLeft?: number | undefined
   /** Set while this member must not become the leader, for example because its disk is full. */
   ineligible?: boolean
-  /** Set if the operator accepts a recovery from a reverted majority. */
+  /** Set if the operator allows an election among members that have lost records (recovery.ts). */
   recovery?: RecoveryStage | undefined
   /** The index of the last entry known to be committed. */
   commitIndex: Index
   /** On a follower, the index up to which its log is known to match the current leader's. */
   verified: Index
-  /** The peers' responses since this member started with lost records. */
+  /** What each peer has reported about its term and log since this member started with lost records (repair.ts). */
   reports?: Record<NodeId, TellTerm>
   /** Set once this process has voted for another member in a recovery election, while it was under repair. */
   votedInRecovery?: true

@@ -27,7 +27,7 @@ export class RaftStatus implements EngineStatus {
     return this.raft.state.commitIndex
   }
 
-  /** False for a journal that an earlier release wrote. */
+  /** Whether the journal has a record of the commit index. One from a release that did not write these has none. */
   get remembersDecided(): boolean {
     return this.raft.state.committed !== undefined
   }
@@ -69,6 +69,6 @@ export class RaftStatus implements EngineStatus {
     return repairWaitsFor(this.raft.state)
   }
 
-  /** A member that knows no peer is repaired by the leader that contacts it. */
+  /** Never true in Raft: even a member that has no log and knows no peer is repaired once a leader contacts it. */
   readonly unrepairable = false
 }

@@ -11,9 +11,12 @@ export function termNotice(term: Term): Appended {
 }
 
 /**
- * A leader must ignore a term notice, even one with its own term: it responds to a request that the member sent in an
- * earlier term, perhaps before a restart. Earlier releases put that request's round into the notice. Rounds start at 0
- * in each process, so the leader would take it for the response to a round that has not begun, and confirm reads alone.
+ * Whether a response is a term notice. A leader must otherwise ignore it, even if it has the leader's own term: it
+ * responds to a request that the leader sent in an earlier term, perhaps before a restart.
+ *
+ * Its `round`, the number of the heartbeat that it answers, is especially dangerous. `termNotice` sends 0, but a peer
+ * that runs an older release echoes the old request's round. Rounds start at 0 in each process, so the leader could
+ * take it for the response to a round that has not begun, and serve reads without having heard from a quorum.
  */
 export function isTermNotice({ rejection }: Appended): boolean {
   return rejection?.prevLogIndex === 0

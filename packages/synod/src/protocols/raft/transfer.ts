@@ -15,10 +15,12 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   if (target === undefined || target === env.self || !membershipOf(state).voters.includes(target)) return false
 
   state.transfer = target
+  // Beyond an election timeout, allow for a slow link: its round trips, and the time that its queued messages need.
   const roundTrip = env.roundTrip?.(target) ?? 0
   const backlog = env.backlog?.(target) ?? 0
   const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
   env.setTimer('transfer', timeout, timeout)
+  // On slow disks, the host extends the timer by the time of this many syncs.
   env.allowForSyncs?.('transfer', transferSyncs)
 
   sendEntries(raft, target)
@@ -26,7 +28,11 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   return true
 }
 
-/** The voter to hand leadership to. Just after a quorum check, no voter may have responded again yet. */
+/**
+ * The voter to hand leadership to, or undefined if no other voter has responded lately. It prefers those that have
+ * responded since the last periodic quorum check (`recentActive`). Just after a check there may be none, so it falls
+ * back to those that responded in the period before (`wasActive`).
+ */
 export function mostCaughtUp(raft: RaftContext): NodeId | undefined {
   return mostCaughtUpOf(raft, 'recentActive') ?? mostCaughtUpOf(raft, 'wasActive')
 }

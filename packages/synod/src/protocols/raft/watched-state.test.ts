@@ -5,9 +5,10 @@ import { newProgress } from './replication.ts'
 import { initialState, type RaftState } from './state.ts'
 import { WatchedStateChanges, type WatchedState } from './watched-state.ts'
 
-// Goal: no invariant misses a change because the comparison overlooked it. Method: everything that an invariant can
-// read is changed, one field at a time.
+// Goal: the simulator checks its invariants only after `WatchedStateChanges` has detected a change in a member's state,
+// so the detector must overlook none. Method: everything that an invariant can read is changed, one field at a time.
 
+/** The state of a leader with three entries, of which the second adds the member c. */
 function leading(): RaftState {
   const state: RaftState = {
     ...initialState(),
@@ -70,6 +71,7 @@ describe.each(Object.entries(changes))('%s', (_, ways) => {
     for (const change of ways) {
       const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
       const detector = new WatchedStateChanges()
+      // The first call has nothing to compare with, and always reports a change.
       expect(detector.changed(node)).toBe(true)
       expect(detector.changed(node)).toBe(false)
 
@@ -83,7 +85,7 @@ describe.each(Object.entries(changes))('%s', (_, ways) => {
 test('a restart is detected even if the state is the same', () => {
   const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
   const detector = new WatchedStateChanges()
-  detector.changed(node)
+  detector.changed(node) // Remembers the state.
 
   expect(detector.changed({ ...node, incarnation: 2 })).toBe(true)
 })
@@ -91,7 +93,7 @@ test('a restart is detected even if the state is the same', () => {
 test('a heartbeat and its response do not count as a change', () => {
   const node = { id: 'a', incarnation: 1, state: leading(), durable: leading() }
   const detector = new WatchedStateChanges()
-  detector.changed(node)
+  detector.changed(node) // Remembers the state.
 
   const { state } = node
   state.round++

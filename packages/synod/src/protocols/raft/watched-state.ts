@@ -46,7 +46,10 @@ export class WatchedStateChanges {
   private readonly live = new LastSeen()
   private readonly disk = new LastSeen()
 
-  /** The first call returns true. Pass `sameDisk` if no record was applied to `durable` since the last call. */
+  /**
+   * Whether the member differs from what it was at the last call. The first call returns true. Pass `sameDisk` to skip
+   * the comparison of `durable`, if no record was applied to it since the last call.
+   */
   changed({ state, durable, incarnation }: RaftNode, sameDisk = false): boolean {
     const restarted = incarnation !== this.incarnation
     this.incarnation = incarnation
@@ -76,7 +79,7 @@ class LastSeen {
   private transfer: NodeId | undefined
   private reads = 0
   private readonly memberships: (PlacedMembership | undefined)[] = []
-  /** The log's entry at the index of each membership. */
+  /** For each of `memberships`, the membership in the log's entry at that index, or undefined if it has none. */
   private readonly entries: (Membership | undefined)[] = []
   /** The leader's `progress`, as three parallel lists. */
   private readonly tracked: NodeId[] = []
@@ -129,6 +132,7 @@ class LastSeen {
     return true
   }
 
+  /** Whether the memberships, or the log entries that carry them, have changed. Remembers them for the next call. */
   private differInMemberships({ memberships, compacted, log }: WatchedState): boolean {
     let differ = this.memberships.length !== memberships.length
     if (differ) this.memberships.length = memberships.length
@@ -146,6 +150,7 @@ class LastSeen {
     return differ
   }
 
+  /** Whether the leader's view of any member has changed. Remembers it for the next call. */
   private differInProgress(progress: WatchedState['progress']): boolean {
     let differ = false
     let i = 0
@@ -164,6 +169,7 @@ class LastSeen {
     }
 
     if (this.tracked.length === i) return differ
+    // The leader tracks fewer members than at the last call.
     this.tracked.length = i
     return true
   }

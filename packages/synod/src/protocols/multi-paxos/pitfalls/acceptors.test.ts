@@ -1,17 +1,23 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
+// Each test plays the peers of member a. `prepare(from, round)` and `accept(from, round, valuesBySlot, decidedSlot)`
+// deliver their requests, and `take(type)` removes and returns the messages that a has sent. a ignores candidates after
+// hearing from a leader, until its `lease` timer fires.
+
 // Goal: an acceptor that has lost records promises nothing until its peers have repaired it, and accepts nothing until
 // all of them have reported what it may have promised. Method: one member that loses its last accepted value.
 describe('pitfall A8: a forgetful acceptor is silent', () => {
   function forgetful(): OneMember {
     const member = new OneMember()
     member.accept('b', 1, { 1: commandOf('x') })
-    member.take('accepted')
-    member.restart(1)
+    member.take('accepted') // Discards the response.
+    const unreadableRecords = 1
+    member.restart(unreadableRecords)
     return member
   }
 
+  /** Delivers a peer's report that it has promised b's ballot in `round`, and has a value in slot 1. */
   function reportPromise(member: OneMember, from: string, round: number): void {
     const memberships = [{ index: 0, members: ['a', 'b', 'c'] }]
     member.receive(from, { type: 'tellPromise', promised: ballotOf(round, 'b'), lastIndex: 1, memberships })
@@ -25,6 +31,7 @@ describe('pitfall A8: a forgetful acceptor is silent', () => {
     member.accept('c', 2, { 1: commandOf('y', 2) })
     member.timeout('election')
 
+    // It may still ask for decided values.
     expect(member.sent.filter(({ message }) => message.type !== 'learn')).toEqual([])
   })
 
@@ -68,8 +75,8 @@ describe('pitfall C1: a promise is checked and durable', () => {
   test('a proposal below the promise is refused, even from the previous leader', () => {
     const member = new OneMember()
     member.accept('b', 1, { 1: commandOf('x') })
+    // The first prepare is ignored, because the lease has to end before another candidate is considered.
     member.prepare('c', 2)
-    // The lease has to end before another candidate is considered.
     member.timeout('lease')
     member.prepare('c', 2)
 

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
+// Each test plays the peers of member a. `accept(from, round, valuesBySlot, decidedSlot)` delivers a leader's request,
+// and `accepted(from, slots, ballot)` a follower's response. `take(type)` removes and returns the messages that a has
+// sent. `commandOf(name, term)` is a command, and `member.decided` lists the decided names, with undefined for a no-op.
+
 // Goal: a value is chosen only when a quorum has accepted it in the same ballot. Method: the leader gets a duplicate
 // acceptance and one from an older ballot. A follower is told of a decision in a slot that it accepted from another
 // leader.
@@ -49,6 +53,7 @@ describe('pitfall own: announcing a decision', () => {
     return announcements.map(({ to, decided }) => [to, decided])
   }
 
+  /** a leads, and has proposed its no-op in slot 1. The messages with that proposal are discarded. */
   function leaderOfThree(): OneMember {
     const member = new OneMember()
     member.campaign()
@@ -71,10 +76,11 @@ describe('pitfall own: announcing a decision', () => {
   test('a follower that is sent the next value learns of the decision with it, and gets no other announcement', () => {
     const member = leaderOfThree()
     member.accepted('b', [1])
-    takeAnnouncements(member)
+    takeAnnouncements(member) // Discards the announcement to b.
 
     member.paxos.propose({ origin: 'a', sequence: 1, checksum: 1, bytes: new Uint8Array(1) })
     member.settle()
+    // Both followers get one message, with slot 1 as decided and one proposal.
     expect(member.take('accept').map(({ to, decided, proposals }) => [to, decided, proposals.length])).toEqual([
       ['b', 1, 1],
       ['c', 1, 1],
@@ -100,6 +106,7 @@ describe('pitfall own: void commands', () => {
   test('a command is not void if only a filled hole precedes it', () => {
     const member = new OneMember()
 
+    // A value without a command is a no-op. One that fills a hole has the term 0.
     member.accept('b', 5, { 1: { term: 0 }, 2: commandOf('old', 2), 3: { term: 5 } }, 3)
 
     expect(member.decided).toEqual([undefined, 'old', undefined])

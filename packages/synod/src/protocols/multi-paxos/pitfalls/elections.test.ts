@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { ballotOf, commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
+// Each test plays the peers of member a. `campaign()` takes a through the canvass, in which it asks for support, into
+// phase 1. `promise(from, reportedBySlot)`, `prepare(from, round)` and `accept(from, round, valuesBySlot)` deliver
+// messages to a, and `take(type)` removes and returns those that it has sent. a ignores candidates after hearing from a
+// leader, until its `lease` timer fires.
+
 // Goal: a new leader proposes the reported value with the highest ballot, not the most frequent one (P2c). Method: in a
 // cluster of five, a, b and c have accepted one value in round 1, and d another one in round 2. The candidate a needs
 // only two promises besides its own, so d's value wins exactly if d's promise is among the first two.
@@ -41,6 +46,7 @@ describe('pitfall C3: holes are filled', () => {
 
     const values = member.proposed()
     expect(Object.keys(values)).toEqual(['1', '2', '3', '4', '5'])
+    // A no-op that fills a hole has the term 0. `termStart` is the slot of the leader's own no-op.
     expect([2, 3].map((slot) => values[slot])).toEqual([{ term: 0 }, { term: 0 }])
     expect(values[5]).toMatchObject({ term: member.state.promised.round })
     expect(member.state.termStart).toBe(5)
@@ -58,7 +64,7 @@ describe('pitfall C3: holes are filled', () => {
 })
 
 // Goal: a ballot consists of round and server id, and is never used again, not even after a restart ("Paxos Made
-// Live"). Method: a candidate that loses power before and after its ballot is durable.
+// Live"). Method: a candidate restarts after its ballot is durable. With `quick` off, its disk waits for `sync()`.
 describe('pitfall C4: ballots survive restarts', () => {
   test('a ballot is sent only once it is durable, and the next one after a restart is higher', () => {
     const member = new OneMember()

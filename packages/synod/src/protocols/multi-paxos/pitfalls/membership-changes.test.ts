@@ -3,6 +3,12 @@ import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-
 import { present, simpleMembership } from '../../../core/index.ts'
 import { electorateAt, membershipAt } from '../configuration.ts'
 
+// A membership that is chosen in slot i governs the slots from i + α on. While both sets of voters matter, a membership
+// has the new ones in `voters` and the old ones in `outgoing`.
+//
+// `OneMember` is member a, and the test plays its peers. `campaign()` and `promise(from)` make it the leader, with a
+// no-op in slot 1. `accepted(from, slots)` delivers a peer's response, and `settle()` the leader's own.
+
 // Goal: a member that installs a snapshot needs at least the same voters for each later slot as one that has the log.
 // Method: slot 10 holds a change, which governs the slots from 14 on. Snapshots are taken before, during and after
 // that.
@@ -19,6 +25,7 @@ describe('pitfall C8: snapshots carry their membership', () => {
     const membership = membershipAt({ memberships, decided: index }, index, alpha)
     expect(membership).toMatchObject({ voters: after.voters, outgoing: before.voters })
 
+    // For every later slot, a member that has only the snapshot must require the voters that the full log names.
     const installed = { memberships: [{ index, membership }], decided: index }
     for (let slot = index + 1; slot < 20; slot++) {
       const { voters, outgoing } = electorateAt(installed, slot, alpha)

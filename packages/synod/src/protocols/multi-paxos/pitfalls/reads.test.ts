@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { commandOf, OneMember } from '../../../../test/fixtures/multi-paxos/one-member.ts'
 
+// Each test plays the peers of member a. `campaign()` and `promise(from, reportedBySlot)` make it the leader.
+// `accepted(from, slots, ballot, round)` delivers a response, where `round` is the number of the heartbeat that it
+// answers. `read(id)` begins a read, and `readable` maps the ID of each confirmed read to the slot that it must see.
+
 // Goal: reads never rely on a lease, which could outlive the leadership (unlike in "Paxos Made Live", §5.2). Method: a
 // leader that was confirmed a moment ago gets another read, which must wait for a new round of heartbeats.
 describe('pitfall C7: no leases', () => {
@@ -33,6 +37,7 @@ describe('pitfall D1: reads wait for what phase 1 reported', () => {
 
     expect(member.paxos.read(1)).toBe(true)
 
+    // Slot 1 is a hole, and slot 3 has the leader's no-op. Rounds 9 and 10 are beyond any that the read can have.
     member.accepted('b', [1, 3], member.state.promised, 9)
     expect(member.readable.size).toBe(0)
 
@@ -64,6 +69,7 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
   })
 
   test('a read that new voters confirm includes the last slots of the old ones, which a later leader may have decided', () => {
+    // a leads five voters, and removes d and e in slot 2. With α = 4, the old voters still decide the slots up to 5.
     const member = new OneMember(['a', 'b', 'c', 'd', 'e'], { alpha: 4 })
     member.campaign()
     member.receive('c', { type: 'support', round: 1, granted: true, promised: member.state.promised, decided: 0 })

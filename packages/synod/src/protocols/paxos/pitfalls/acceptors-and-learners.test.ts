@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { paxosWorld, value, type PaxosWorld } from '../../../../test/fixtures/paxos/paxos-script.ts'
 
+// `paxosWorld('abc')` has one node for each letter. `ask(id, action)` calls a method of that node, and `underWay` holds
+// the messages that were sent and not delivered. With 'by hand', a node's disk waits for `sync(id)`.
+
 // Goal: an acceptor rechecks its promise in phase 2, and its promises and acceptances are durable before it responds.
 // Method: competing proposals, and manually synced disks.
 describe('pitfall C1: a promise is checked and durable', () => {

@@ -5,27 +5,31 @@ import { paxosSubject } from '../../../lab/paxos/paxos-subject.ts'
 
 // Goal: dueling proposers eventually reach a decision. Method: check the backoff after each refusal, start five
 // proposers at once without other faults, and crash the distinguished proposer.
+//
+// `paxosWorld('abc')` has one node for each letter. `ask(id, action)` calls a method of that node, and
+// `wait(id, timer)` returns the range of that timer's delay.
 
 test('a refused proposer uses randomized exponential backoff', () => {
   const world = paxosWorld('abc', { backOff: 100 })
   world.ask('a', (proposer) => proposer.propose(value('x')))
 
-  const waits: unknown[] = []
+  const delays: unknown[] = []
   for (let refusals = 1; refusals <= 5; refusals++) {
     const { attempt } = world.node('a').state
     const promised = { round: 10 * refusals, id: 'b' }
     world.ask('a', (proposer) =>
       proposer.receive({ type: 'refused', ballot: attempt?.ballot ?? promised, promised }, 'b'),
     )
-    waits.push(world.wait('a', 'retry'))
+    delays.push(world.wait('a', 'retry'))
     world.fire('a', 'retry')
     expect(world.node('a').state.attempt?.ballot.round).toBe(10 * refusals + 1)
   }
 
-  expect(waits).toEqual([200, 400, 800, 1600, 1600].map((max) => ({ min: 100, max })))
+  expect(delays).toEqual([200, 400, 800, 1600, 1600].map((max) => ({ min: 100, max })))
 })
 
 test.each([1, 2, 3, 4])('five dueling proposers reach a decision (seed %i)', (seed) => {
+  // A simulation without faults, in which a client of each node proposes its own value at the same moment.
   const plan = drawPlan(paxosSubject, seed, { nodes: 5, without: 'all', duration: 400 })
   const operations = plan.nodes.map((node) => ({ at: 10, client: node, node, operation: { ask: `of ${node}` } }))
 
@@ -40,6 +44,7 @@ test('nodes forward values to the distinguished proposer, and take over if it cr
 
   world.ask('b', (proposer) => proposer.propose(value('y')))
   world.ask('c', (proposer) => proposer.propose(value('z')))
+  // A `wish` message forwards a value.
   expect(world.underWay.map(({ to, message }) => `${message.type} ${to}`)).toEqual(['wish a', 'wish a'])
 
   world.crash('a')

@@ -2,6 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { paxosWorld, value } from '../../../../test/fixtures/paxos/paxos-script.ts'
 import { present } from '../../../core/index.ts'
 
+// `paxosWorld('abc')` has one node for each letter. `ask(id, action)` calls a method of that node, `underWay` holds the
+// messages that were sent, and `deliverAll(filter)` delivers those that pass the filter. With 'by hand', a node's disk
+// waits for `sync(id)`.
+
 // Goal: a proposer picks the value with the highest reported ballot, not the most common or the first one. Method:
 // three of five acceptors report x, x and y in every order, and y has the highest ballot.
 describe('pitfall C2: the highest ballot wins, not the majority', () => {
@@ -17,7 +21,7 @@ describe('pitfall C2: the highest ballot wins, not the majority', () => {
         const proposal = present(reports[i], 'each acceptor has a report')
         world.ask(id, (acceptor) => acceptor.receive({ type: 'accept', ...proposal }, id))
       }
-      world.underWay.length = 0
+      world.underWay.length = 0 // Loses the acceptances, so that no node learns a value.
 
       // e's first ballot is below y's, so it is refused.
       world.ask('e', (proposer) => proposer.propose(value('z')))

@@ -6,6 +6,10 @@ import { commandOf } from '../../../lab/log-engine/suite/engine-world.ts'
 import { quorumReached } from '../log.ts'
 import { initialState } from '../state.ts'
 
+// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
+// time pass, `deliver()` only delivers messages, and `fire(id, timer)` fires one timer. `propose(id, number)` proposes
+// a numbered command. `partition(['a'])` isolates a. `sync` and `syncOf` give the range of a disk sync in milliseconds.
+
 // Goal: an entry of an older term is not committed just because a majority has it (§5.4.2, Figure 8; see also
 // testdata/figure-8.txt). Method: a and b have two old entries, and a becomes the leader. The test then sends b's
 // acknowledgements by hand.
@@ -21,7 +25,7 @@ describe('pitfall B1: entries of an older term', () => {
         prevTerm: 0,
         entries: [{ term: 1 }, { term: 2 }],
       })
-      world.member(id).synced = 2
+      world.member(id).synced = 2 // The initial checkpoint and this record.
     }
 
     world.startAll()
@@ -48,16 +52,20 @@ describe('pitfall B4: only verified entries are committed', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.startAll()
     const old = [{ term: 1 }, { term: 1 }, { term: 1 }]
-    const head = { type: 'appendEntries', round: 1 } as const
-    world.raft('b').receive({ ...head, term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: old, leaderCommit: 0 }, 'a')
+    const append = { type: 'appendEntries', round: 1 } as const
+    world.raft('b').receive({ ...append, term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: old, leaderCommit: 0 }, 'a')
 
-    world.raft('b').receive({ ...head, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [], leaderCommit: 3 }, 'c')
+    // c has committed index 3, but b's log is known to match c's only up to index 1.
+    world.raft('b').receive({ ...append, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [], leaderCommit: 3 }, 'c')
     expect(world.state('b').commitIndex).toBe(1)
+
+    // c replaces the other two entries.
     const entries = [{ term: 2 }, { term: 2 }]
-    world.raft('b').receive({ ...head, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries, leaderCommit: 2 }, 'c')
+    world.raft('b').receive({ ...append, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries, leaderCommit: 2 }, 'c')
     expect(world.state('b').commitIndex).toBe(2)
 
-    world.raft('b').receive({ ...head, term: 2, prevLogIndex: 3, prevLogTerm: 2, entries: [], leaderCommit: 9 }, 'c')
+    // A commit index beyond b's log commits only what b has.
+    world.raft('b').receive({ ...append, term: 2, prevLogIndex: 3, prevLogTerm: 2, entries: [], leaderCommit: 9 }, 'c')
     expect(world.state('b').commitIndex).toBe(3)
   })
 })
@@ -91,6 +99,7 @@ describe('pitfall B5: acknowledgements that do not count', () => {
     world.raft('a').resign()
 
     world.heal()
+    // Once their leases end, b and c consider candidates again.
     for (const id of ['b', 'c']) world.fire(id, 'lease')
     world.fire('a', 'election')
     world.reach(() => world.state('a').role === 'leader')
@@ -170,6 +179,7 @@ describe('pitfall own: announcing a commit', () => {
       to === 'b' && message.type === 'appendEntries' && message.entries.length > 0 ? 10 : 0
 
     const before = world.now
+    // The command comes from a client of b, so b waits for its commit.
     world.raft('a').propose(commandOf('b', 7))
     const { commitIndex } = world.state('a')
     world.reach(() => world.state('a').commitIndex > commitIndex)

@@ -3,6 +3,9 @@ import { chaos } from '../../../../test/fixtures/raft/chaos.ts'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import type { Durable } from '../messages.ts'
 
+// A `World` is a simulated cluster. `sync` is the range of a disk sync's duration, and `run` lets time pass, both in
+// milliseconds. `deliver()` only delivers messages, `sent(type)` lists those sent, and `crash` cuts the power.
+
 // Goal: a vote or a vote request is sent only once it is on disk (Figure 2, "before responding to RPCs"). Method: a
 // sync takes 50 ms, and the tests look just before and after that. The last test cuts the power and asks for the vote
 // again.
@@ -64,7 +67,8 @@ describe('pitfall A1: a vote is durable before it is sent', () => {
 // run with elections and crashes, check that once a record has a vote, all later records of that term repeat it.
 describe('pitfall A2: term and vote are one record', () => {
   test('every record repeats the vote of its term', () => {
-    const { world } = chaos(5)
+    const seed = 5
+    const { world } = chaos(seed)
 
     let votesCast = 0
     const kinds = new Set<Durable['type']>()
@@ -95,6 +99,8 @@ describe('pitfall A3: a vote survives its term', () => {
 
     world.raft('a').resign()
     expect(world.state('a')).toMatchObject({ role: 'follower', currentTerm: term, votedFor: 'a', leader: undefined })
+
+    // b's log is longer than a's, so only the earlier vote stands in its way.
     const request = {
       type: 'requestVote',
       term,
@@ -120,8 +126,8 @@ describe('pitfall A4: the term is durable before its entries', () => {
       const world = new World({ members: ['a', 'b', 'c'], sync: [1000, 1000] })
       world.startAll()
       const entries = [{ term: 5 }]
-      const head = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
-      world.raft('a').receive({ ...head, term: 5, entries }, 'b')
+      const append = { type: 'appendEntries', prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0, round: 1 } as const
+      world.raft('a').receive({ ...append, term: 5, entries }, 'b')
       expect(world.sent('appended')).toEqual([])
 
       world.crash('a', keep)
@@ -129,6 +135,7 @@ describe('pitfall A4: the term is durable before its entries', () => {
 
       const { log, currentTerm } = world.state('a')
       expect(log.every(({ term }) => term <= currentTerm)).toBe(true)
+      // If all records survive, so does the entry.
       if (keep === 3) expect(log).toEqual(entries)
     }
   })

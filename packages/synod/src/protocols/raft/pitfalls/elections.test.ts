@@ -2,6 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import { present } from '../../../core/index.ts'
 
+// A `World` is a simulated cluster with an election timeout of 1000 ms. `run(ms)` lets time pass, `deliver()` only
+// delivers messages, and `fire(id, timer)` fires one timer. `cut.add('a>b')` drops the messages from a to b.
+// `propose('a', 1)` proposes the command `a1` at member a, and returns whether a accepted it.
+
 // Goal: the log with the later last term is more up to date, and length decides only between equal terms (§5.4.1).
 // Method: candidates with different logs ask a voter whose three entries have the terms 1, 1 and 3.
 describe('pitfall B2: the last term decides which log is up to date', () => {
@@ -17,7 +21,7 @@ describe('pitfall B2: the last term decides which log is up to date', () => {
       const entries = [{ term: 1 }, { term: 1 }, { term: 3 }]
       const voter = world.member('a')
       voter.journal.push({ type: 'entries', currentTerm: 4, votedFor: undefined, prevIndex: 0, prevTerm: 0, entries })
-      voter.synced = 2
+      voter.synced = 2 // The initial checkpoint and this record.
       world.startAll()
 
       const { lastLogIndex, lastLogTerm, granted } = row
@@ -121,6 +125,7 @@ describe('pitfall B10: partial connectivity', () => {
       if (leader !== undefined) world.propose(leader, i)
       world.run(200)
     }
+    // One more entry could be just a new leader's no-op.
     return highestApplied(world) > before + 1
   }
 

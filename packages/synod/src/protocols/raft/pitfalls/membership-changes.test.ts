@@ -2,6 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import { isJoint, simpleMembership } from '../../../core/index.ts'
 
+// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `change` returns
+// the index of the new membership, or a refusal. `run(ms)` lets time pass, and `deliver()` only delivers messages.
+// A member ignores candidates after hearing from a leader, until `fire(id, 'lease')` ends that.
+
 // Goal: two leaders never change one membership into two with disjoint quorums (Ongaro's correction of his §4.1,
 // raft-dev, July 2015). Method: play his counterexample step by step.
 describe("pitfall E1: no change before an entry of the leader's term", () => {
@@ -12,6 +16,7 @@ describe("pitfall E1: no change before an entry of the leader's term", () => {
     world.start('s5')
     expect(world.change('s1', { type: 'addLearner', id: 's5', contact: '' })).toEqual({ index: 2 })
 
+    // The learner catches up.
     world.run(300)
 
     // s1 makes s5 a voter, and only s5 learns of it.
@@ -169,17 +174,20 @@ describe('pitfall E3: the joint phase', () => {
       const world = inJointPhase()
 
       world.partition(reachable)
+      // Just under an election timeout, so that a still leads.
       world.run(900)
 
       expect(world.raft('a').status.decided).toBe(3)
     })
 
+    // Each row: the description, the candidate, the members that it reaches, and whether it is elected.
     test.each([
       ['the new', 'd', ['a', 'd', 'e'], false],
       ['the old', 'b', ['a', 'b', 'c'], false],
       ['both the old and the new', 'd', ['b', 'c', 'd', 'e'], true],
     ])('needs both majorities for an election: with %s voters', (_, candidate, reachable, elected) => {
       const world = inJointPhase()
+      // a loses its leadership, and takes part again only as a voter.
       world.crash('a')
       if (reachable.includes('a')) world.start('a')
       world.partition(reachable)

@@ -2,6 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import { present } from '../../../core/index.ts'
 
+// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
+// time pass, and `deliver()` only delivers the messages in `packets`. `read(member, readId)` begins a read. Its outcome
+// appears in `happenings`, as `unreadable`, or as `readable` with the index that must be applied before it is served.
+
 // Goal: a leader answers no read before an entry of its term is committed (Ongaro §6.4; redisraft#22).
 // Method: a new leader that does not yet know that its predecessor's command is committed is asked at once.
 describe('pitfall D1: no read before the no-op', () => {
@@ -16,6 +20,7 @@ describe('pitfall D1: no read before the no-op', () => {
     world.packets = []
 
     world.crash('a')
+    // Once their leases end, b and c consider candidates again.
     world.fire('b', 'lease')
     world.fire('c', 'lease')
     world.fire('b', 'election')
@@ -34,7 +39,7 @@ describe('pitfall D1: no read before the no-op', () => {
   test("responses to heartbeats do not release a read until an entry of the leader's term is committed", () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     for (const member of world.members.values()) {
-      member.synced = member.journal.push({
+      member.journal.push({
         type: 'entries',
         currentTerm: 1,
         votedFor: undefined,
@@ -42,11 +47,13 @@ describe('pitfall D1: no read before the no-op', () => {
         prevTerm: 0,
         entries: [{ term: 1 }],
       })
+      member.synced = member.journal.length
     }
 
     world.startAll()
     world.fire('a', 'election')
     world.reach(() => world.state('a').role === 'leader')
+    // Lose the appends with the leader's no-op.
     world.packets = world.packets.filter(({ message }) => message.type !== 'appendEntries')
 
     world.read('a', 1)
@@ -90,7 +97,8 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     world.partition(['a'])
     const { currentTerm: term } = world.state('a')
 
-    // Followers of earlier releases repeat the request's round, which may be from before a restart of the leader.
+    // A follower that runs an older release repeats the request's round, which may be from before a restart of the
+    // leader. 700 stands for such a round, far beyond the current one.
     const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
     world.raft('a').receive({ type: 'appended', term, matchIndex: 0, rejection, round: 700 }, 'b')
     world.read('a', 1)
@@ -134,6 +142,7 @@ describe('pitfall D2: leadership is confirmed after the read arrives', () => {
     world.deliver()
 
     expect(answeredReads(world)).toHaveLength(4)
+    // One round for the first read, and one for the other three.
     expect(world.state('a').round).toBe(round + 2)
   })
 

@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
+// A `World` is a simulated cluster with an election timeout of 1000 ms. `elect` starts it with the given leader, whose
+// no-op has index 1. `change` returns the index of the new membership. `run(ms)` lets time pass, and `deliver()` only
+// delivers messages. `cut.add('a>b')` drops those from a to b. `propose('b', 1)` proposes the command `b1` at member b.
+// A leader's `removedPeers` are the removed members that it still tries to inform.
+
 // Goal: a leader that is removed or demoted leads until that change is committed, without counting itself. It then
 // steps down, and never campaigns again (Ongaro §4.2.2; logcabin#205, raft#79).
 describe('pitfall E4: a leader outside the new membership', () => {
@@ -70,13 +75,15 @@ describe('pitfall E4: a leader outside the new membership', () => {
     expect(isAnswered()).toBe(false)
 
     world.heal()
-    world.reach(isAnswered, true)
+    const withTimers = true
+    world.reach(isAnswered, withTimers)
   })
 })
 
 // Goal: a cluster of two survives the removal of its leader, whenever that leader stops (etcd#10563, qdrant#10691).
 // Method: a removes itself, and loses power before, during or after the replication of that change.
 describe('pitfall E5: a cluster of two', () => {
+  /** A cluster of a and b, in which the leader a has just appended its own removal. */
   function removingLeader(): World {
     const world = new World({ members: ['a', 'b'] })
     world.elect('a')
@@ -172,6 +179,7 @@ describe('pitfall E6: removed members are silent', () => {
 
     test('that is in a later term does not make the others adopt it', () => {
       const world = new World({ members: ['a', 'b', 'c'] })
+      // Without Pre-Vote, c raises its term at each timeout while it is cut off.
       world.raftOf.set('c', { preVote: false })
       world.elect('a')
 

@@ -1,19 +1,26 @@
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 
+// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
+// time pass, and `deliver()` only delivers the messages in `packets`. `cut.add('a>b')` drops those from a to b.
+// `propose(id, number, bytes)` returns whether the member accepted the command, which counts as its bytes plus 64.
+//
+// A leader first _probes_ a follower with one append at a time. In the mode `replicate`, it sends as many as the
+// follower's _window_ allows. `inflight` lists those that are not acknowledged.
+
 // Goal: a late or shorter append does not truncate entries that were acknowledged since (async-raft fix 9540c904).
 // Method: the test plays the leader, and repeats its first append after a later one.
 describe('pitfall B3: only a conflict truncates the log', () => {
   test('a repeated old append does not truncate the entries after it', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.startAll()
-    const head = { type: 'appendEntries', term: 1, leaderCommit: 0, round: 1 } as const
-    const first = { ...head, prevLogIndex: 0, prevLogTerm: 0, entries: [{ term: 1 }] }
+    const append = { type: 'appendEntries', term: 1, leaderCommit: 0, round: 1 } as const
+    const first = { ...append, prevLogIndex: 0, prevLogTerm: 0, entries: [{ term: 1 }] }
     world.raft('b').receive(first, 'a')
-    world.raft('b').receive({ ...head, prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1 }, { term: 1 }] }, 'a')
+    world.raft('b').receive({ ...append, prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 1 }, { term: 1 }] }, 'a')
 
     world.raft('b').receive(first, 'a')
-    world.raft('b').receive({ ...head, prevLogIndex: 0, prevLogTerm: 0, entries: [] }, 'a')
+    world.raft('b').receive({ ...append, prevLogIndex: 0, prevLogTerm: 0, entries: [] }, 'a')
     world.deliver()
 
     expect(world.state('b').log).toHaveLength(3)
@@ -24,11 +31,11 @@ describe('pitfall B3: only a conflict truncates the log', () => {
   test('a conflict truncates the entry and all that follow it', () => {
     const world = new World({ members: ['a', 'b', 'c'] })
     world.startAll()
-    const head = { type: 'appendEntries', leaderCommit: 0, round: 1 } as const
+    const append = { type: 'appendEntries', leaderCommit: 0, round: 1 } as const
     const old = [{ term: 1 }, { term: 1 }, { term: 1 }]
-    world.raft('b').receive({ ...head, term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: old }, 'a')
+    world.raft('b').receive({ ...append, term: 1, prevLogIndex: 0, prevLogTerm: 0, entries: old }, 'a')
 
-    world.raft('b').receive({ ...head, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 2 }] }, 'c')
+    world.raft('b').receive({ ...append, term: 2, prevLogIndex: 1, prevLogTerm: 1, entries: [{ term: 2 }] }, 'c')
 
     expect(world.state('b').log).toEqual([{ term: 1 }, { term: 2 }])
   })
@@ -138,6 +145,7 @@ describe('pitfall B13: the uncommitted tail is bounded', () => {
 
     let accepted = 0
     while (accepted < 1000 && world.propose('a', accepted + 1, 100)) accepted++
+    // Six commands of 164 bytes fit into the limit.
     expect(accepted).toBe(6)
     expect(world.state('a').log).toHaveLength(7)
 
@@ -164,6 +172,7 @@ describe('pitfall B13: the uncommitted tail is bounded', () => {
 describe('pitfall B14: a hung follower is not flooded', () => {
   test.each([
     { raft: { maxInflightMessages: 8 }, messages: 8 },
+    // The seventh append of 164 bytes is the first to reach the limit.
     { raft: { maxInflightBytes: 1000 }, messages: 7 },
   ])('a follower that does not respond gets no more appends than its window allows: $raft', ({ raft, messages }) => {
     const world = new World({ members: ['a', 'b', 'c'], raft })
@@ -195,6 +204,7 @@ describe('pitfall B14: a hung follower is not flooded', () => {
 
     const appends = world.sent('appendEntries').slice(before)
     const sizes = appends.filter(({ to }) => to === 'c').map(({ entries }) => entries.length)
+    // Three small commands fit into 500 bytes, and the oversized one goes alone.
     expect(sizes.filter((size) => size > 0)).toEqual([3, 3, 3, 1])
     expect(world.state('c').commitIndex).toBe(11)
   })

@@ -2,6 +2,10 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../../test/fixtures/raft/world.ts'
 import { present, simpleMembership } from '../../../core/index.ts'
 
+// A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `compact(id)`
+// takes a snapshot and drops the entries that it covers. `run(ms)` lets time pass, and `deliver()` only delivers the
+// messages in `packets`. `propose('a', 1)` proposes the command `a1` at member a.
+
 // Goal: a snapshot has the membership that was committed at its index, and that replaces any membership in the
 // receiver's log (openraft#1808, etcd#10864). Method: take snapshots while a change is uncommitted, or in its joint
 // phase.
@@ -84,7 +88,8 @@ describe('pitfall E8: snapshots carry their membership', () => {
       })
 
       world.start('e')
-      world.reach(() => world.state('e').snapshot !== undefined, true)
+      const withTimers = true
+      world.reach(() => world.state('e').snapshot !== undefined, withTimers)
       expect(world.state('e').snapshot?.membership).toEqual(joint)
 
       world.run(2000)
@@ -111,6 +116,7 @@ describe('pitfall F2: compaction keeps what a snapshot needs', () => {
     world.deliver()
     world.compact('a')
 
+    // It takes two heartbeats for the leader to conclude that its appends to c were lost.
     world.heal()
     world.fire('a', 'heartbeat')
     world.deliver()
@@ -122,6 +128,7 @@ describe('pitfall F2: compaction keeps what a snapshot needs', () => {
   test('the entries after a snapshot that is in flight are kept', () => {
     const world = withSnapshotInFlight()
     const [offered] = world.sent('installSnapshot')
+    // Hold the snapshot back while the leader compacts again.
     const held = world.packets.filter(({ message }) => message.type === 'installSnapshot')
     world.packets = world.packets.filter((packet) => !held.includes(packet))
 
@@ -212,6 +219,7 @@ describe('pitfall F3: two snapshots in quick succession', () => {
     }
     expect(world.state('a').progress['c']).toMatchObject({ mode: 'snapshot', snapshot: { index: 4 } })
 
+    // After one newer snapshot, the offer stands. After the second, it is replaced.
     world.propose('a', 4)
     world.deliver()
     world.compact('a')
