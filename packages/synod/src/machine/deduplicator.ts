@@ -14,7 +14,10 @@ interface DeduplicationHost {
   readonly commands: number
   readonly clock: number
   readonly rules: Rules
-  /** Counts an outcome that did not come from running a command, in the log entry at `index`. */
+  /**
+   * Counts a stored outcome or a refusal as one more command, in the log entry at `index`. Returns the outcome to report,
+   * which is the given one unless the members have voted otherwise.
+   */
   conclude(index: Index, outcome: Outcome): Outcome
 }
 
@@ -61,18 +64,22 @@ export class Deduplicator {
     const { key, client } = call
     const { keys, clients } = host.system
 
+    // The tables are nested: the client's record wraps the key, which wraps the command. Each calls the `apply` inside
+    // it if the call is new to it, and `conclude` if it has the outcome already.
     const conclude = (outcome: Outcome): Outcome => host.conclude(index, outcome)
     const plain: Attempt = { apply, conclude }
     const keyed = key === undefined ? plain : { apply: () => keys.once(key, text, host, plain), conclude }
     if (client === undefined) return keyed.apply()
 
+    // The digest lets `mayReport` tell the client's own call from one that was forged under its ID.
     const digest = this.isByzantine ? callDigestOf(call, text) : undefined
     return clients.once(client, host.commands, keyed, digest)
   }
 
   /**
    * Whether the outcome of an operation may be reported to its caller. A Byzantine member cannot use another member's
-   * session, but it can use any client's ID.
+   * session, but it can use any client's ID. A client's outcome is therefore reported only if this member has verified
+   * that it belongs to this very call.
    */
   mayReport(operation: Operation, outcome: Outcome | undefined): boolean {
     if (!this.isByzantine || outcome === undefined) return true

@@ -42,7 +42,10 @@ export interface DefaultContext extends Omit<CommandContext, 'emit'> {
   emit(this: void, event: unknown): void
 }
 
-/** These are methods, so that a handler may declare a narrower input, and a context with effects and events. */
+/**
+ * The signatures of a command and of a query. They are written as methods, because TypeScript then accepts a function
+ * whose parameters are narrower: a specific input, or a context with specific effects and events.
+ */
 interface Signatures<State, Input, Result> {
   command(state: State, input: Input, context: DefaultContext): Result
   query(state: State, input: Input, context: ReadContext): Result
@@ -142,7 +145,10 @@ type ArgumentOf<Context, Name extends string> =
 type Known<Value> = unknown extends Value ? never : Value
 type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 
-/** The previous version responds until the switch, so its result is part of the type. */
+/**
+ * The input and result types of each handler. `Old` has the calls of the previous version, which responds until the
+ * cluster has switched, so its result is part of the type.
+ */
 type CallsOf<Handlers, Inputs, Old> = {
   readonly [Name in keyof Handlers]: {
     readonly input: Name extends keyof Inputs ? TypesOf<Inputs[Name]>['input'] : InputOf<Handlers[Name]>

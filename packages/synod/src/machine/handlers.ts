@@ -44,7 +44,10 @@ export class Handlers {
   readonly version: number
   readonly commands: ReadonlyMap<string, Handler>
   readonly queries: ReadonlyMap<string, Handler>
-  /** The oldest version that these same functions run. */
+  /**
+   * The oldest version that these same functions run. That is `version`, unless the definition has a `rollout` and no
+   * `previous`: they then also run on the version that the rollout starts from.
+   */
   readonly oldest: number
   /** Whether the definition has `execution: 'leader'`. */
   readonly runsOnLeader: boolean
@@ -114,7 +117,10 @@ export class Handlers {
     return version >= this.oldest ? this : this.previous?.at(version)
   }
 
-  /** Whether a command may be proposed at a version. An earlier one could ignore a part of its input. */
+  /**
+   * Whether this call may be proposed while the cluster runs `version`. An earlier version could ignore a part of the
+   * input, so it gets only the calls that `rollout` lists.
+   */
   allows(version: number, name: string, input: unknown): boolean {
     if (version >= this.version) return true
 
@@ -126,7 +132,10 @@ export class Handlers {
   }
 }
 
-/** Returns the handlers of a definition, or undefined if it has an `apply`. `otherFields` are those of its kind of state. */
+/**
+ * Returns the handlers of a definition, or undefined if it has an `apply`. `otherFields` are the options that the caller,
+ * such as `sqlite`, accepts beside `declarationFields`.
+ */
 export function declaredIn(
   given: GivenDeclarations,
   version: number,

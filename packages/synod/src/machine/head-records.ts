@@ -8,7 +8,7 @@
  * | `head` | the head, without results and effects |
  * | `results:SESSION:SEQUENCE` | the session's results that one save has added, beginning with that sequence number |
  * | `effect:ID` | a pending effect |
- * | `KIND:NUMBER` | a page of the `SystemState` |
+ * | `KIND:NUMBER` | a page of the `SystemState`, which has the timers, idempotency keys, events and clients |
  *
  * @module
  */
@@ -45,7 +45,7 @@ function effectKey(id: number): string {
 
 /** Tracks which records a storage has. `ReplicatedMachine` calls `read` at startup, and `changes` for each save. */
 export class HeadRecords {
-  /** The newest effect at the time of the last save. */
+  /** The ID of the newest effect at the time of the last save. */
   private lastEffect = 0
   /** The saved effects that were performed since then. */
   private performed: number[] = []
@@ -54,6 +54,7 @@ export class HeadRecords {
 
   /** Returns the head that the storage's records contain, and tracks them from now on. Throws `Malformed`. */
   read(records: Records): Head {
+    // A missing record is parsed as `null`, which is refused like any other invalid head.
     const head = parseHead(records.get('head') ?? 'null')
     const effects: (readonly [number, unknown])[] = []
     const results = new Map(head.sessions.map(({ number }) => [number, [] as Results[]]))
@@ -72,6 +73,7 @@ export class HeadRecords {
     this.lastEffect = head.lastEffect
     this.performed = []
 
+    // A record may still hold results below the session's `lowest`, for which nobody waits any more.
     const sessions = head.sessions.map((session) => {
       const outcomes = (results.get(session.number) ?? []).flat().filter(([sequence]) => sequence >= session.lowest)
       return { ...session, outcomes: outcomes.toSorted(byNumber) }
@@ -87,12 +89,14 @@ export class HeadRecords {
     return this.track(session, results as Results)
   }
 
+  /** Notes that the storage has a record with these results, so that `changes` can delete it later. Returns them. */
   private track(session: number, results: Results): Results {
     const highest = results.reduce((most, [sequence]) => Math.max(most, sequence), 0)
     this.results.set(resultsKey(session, results), { session, highest })
     return results
   }
 
+  /** Notes that the effect's record must be deleted. An effect that is newer than the last save has no record. */
   effectPerformed(id: number): void {
     if (id <= this.lastEffect) this.performed.push(id)
   }

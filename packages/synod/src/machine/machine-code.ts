@@ -48,19 +48,21 @@ export class MachineCode {
 
   /** Throws a `StorageFailure` unless this code can continue from the state with this head. */
   checkUsable({ version = 0, commands, kind }: Head): void {
-    // A state of version 0 does not name its kind, because only a plain machine has that version.
+    // A state of version 0 does not name its kind. It is always _plain_: one immutable value, as a `Machine` has.
     const isPlain = version === 0 && commands > 0
     this.checkKind('the snapshot', version, isPlain ? plainKind : kind)
     if (this.canMigrate(version)) return
 
-    // Before the first command there is no data, so the code need not support an earlier version.
+    // Code must support the version of a state that has data. Before the first command there is none, so any code will
+    // do that is not older than the state.
     const isUnsupported = commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)
     if (isUnsupported) throw this.unsupported(version)
   }
 
   /**
-   * Throws a `StorageFailure` if `what` holds another kind of state than this code has. If the code lacks the version
-   * but has the kind, this passes, because the missing version is then the better explanation.
+   * Throws a `StorageFailure` if `what`, such as "the log", holds another kind of state than this code has for `version`.
+   * An undefined kind passes. So does a version that the code lacks, if any of its versions has that kind, because the
+   * missing version is then the better explanation.
    */
   checkKind(what: string, version: number, kind: string | undefined): void {
     const kinds = [...this.kinds.values()]
@@ -76,6 +78,7 @@ export class MachineCode {
     return this.machine.keepsAllMigrations === true && !this.isOlderThan(version)
   }
 
+  /** Whether all versions of this code are older than `version`. */
   isOlderThan(version: number): boolean {
     return this.versions.every((known) => known < version)
   }
@@ -111,6 +114,7 @@ export class MachineCode {
     return `${running}, but ${this.support}. ${migrationAdvice}`
   }
 
+  /** The part of a message that lists the supported versions. */
   private get support(): string {
     const { versions } = this
     return `this code supports only ${versions.length === 1 ? 'version' : 'versions'} ${versions.join(', ')}`

@@ -37,7 +37,10 @@ import { bareThrown, rejectionOf, thrownOf } from './thrown.ts'
 import { randomOf, Transaction } from './transaction.ts'
 import { decodeValue } from './values.ts'
 
-/** What the platform's clock and random functions return during a command. Earlier releases send neither. */
+/**
+ * What the platform's clock and random functions return during the command with this number. The time and the seed are
+ * undefined in an entry from a release that did not put them into the log.
+ */
 export interface CommandInputs {
   readonly command: number
   readonly time: number | undefined
@@ -63,6 +66,7 @@ export interface Entry {
   readonly index: Index
   /** How many of its operations have been performed. */
   done: number
+  /** The time and the random seed that the entry's first operation has given for its commands, if any. */
   inputs: InputsOperation | undefined
 }
 
@@ -98,9 +102,11 @@ export class MachineState {
   lastEffect = 0
   /** Names the cluster's history since its last restore or recovery. */
   lineage: string | undefined
+  /** When members next compare checksums of their states, and the checksums that they have reported. */
   schedule: DigestSchedule = { next: 1, reports: [] }
   /** The entry with the newest migration that this process has run. It is not replicated. */
   lastMigrationIndex: Index | undefined
+  /** The timers, idempotency keys, events and clients. */
   system: SystemState
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
@@ -134,8 +140,9 @@ export class MachineState {
   }
 
   /**
-   * Names the state as commands see it. A number never comes back after a change: counts of commands only grow, and each
-   * run has a new stamp that is larger than any count. See runs/README.md.
+   * A number that identifies the current state, so that a run is applied only to the state on which the leader ran it.
+   * It is the stamp of the last run, or the count of commands if something else has changed the state since. No number
+   * is used twice: the count only grows, and each run has a new stamp that is larger than any count.
    */
   get stamp(): number {
     return this.lastRun ?? this.commands
@@ -161,7 +168,7 @@ export class MachineState {
     return this.commands > 0 && !this.isSupported
   }
 
-  /** The kind of the state. Undefined at version 0, whose data is the same as in earlier releases. */
+  /** The format of the state, such as `sqlite`. Undefined at version 0, whose stored data does not name a kind. */
   get kind(): string | undefined {
     return this.version === 0 ? undefined : this.parts.code.kinds.get(this.version)
   }
@@ -235,6 +242,7 @@ export class MachineState {
       case 'compare':
         if (operation.resetsSum) extraSumsKeeperOf(this.storage)?.resetRunningSum()
         return undefined
+      // These change no state. The first three are messages between members, which are read elsewhere.
       case 'clock':
       case 'votes':
       case 'content':
@@ -246,7 +254,8 @@ export class MachineState {
   private raiseLevel({ index }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
-    // It counts like a migration. If its number belonged to a rejected command, a build of 0.1.0 would skip it as failed.
+    // A raise takes a command number and passes through the guard, as a migration does. To a build of 0.1.0 it looks like
+    // a migration, at which that build must stop. It would skip the raise if the number belonged to a rejected command.
     if (this.commands > 0) {
       this.commands++
       this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
@@ -258,8 +267,9 @@ export class MachineState {
   }
 
   /**
-   * The history that a restore has lost may have used any number of effect IDs. It cannot have reached those of a later
-   * time, because no cluster requests `effectIdsPerMs` effects in a millisecond.
+   * Notices that the cluster was restored, and lets the effect IDs jump to a range that was never used. The history that
+   * the restore has lost may have used any number of IDs. But it cannot have reached `time * effectIdsPerMs`, because no
+   * cluster requests that many effects in a millisecond.
    */
   private enterLineage(lineage: string, time: number): void {
     if (lineage === this.lineage || this.parts.options.isByzantine) return
@@ -312,6 +322,7 @@ export class MachineState {
     if (outcome.type === 'thrown') this.failTimer(timer, time, outcome)
   }
 
+  /** Removes a timer whose command was rejected from the pending ones. Under the rule `keptTimers`, it is kept as failed. */
   private failTimer(timer: TimedRow, time: number, outcome: Thrown): void {
     const { observer, guard } = this.parts
     const { timers } = this.system
@@ -327,6 +338,7 @@ export class MachineState {
     observer?.timerRejected?.(timer.name, decodeValue(timer.value), rejectionOf(outcome, this.lastError))
   }
 
+  /** Suspends, resumes, retries or drops timers. The result lists their names. */
   private changeTimers(entry: Entry, change: TimerChange): Outcome {
     const { timers } = this.system
     const affected = timers.affectedBy(change)
@@ -387,12 +399,13 @@ export class MachineState {
     if (subject.type === 'call') {
       if (!this.isNew(subject)) return
 
-      // Only a call that is not new needs its command, to compare it with the first one.
+      // The empty text stands for the command, which is needed only to compare a repeated call with the first one.
       const outcome = this.deduplicator.once(entry.index, subject, '', () => this.replay(entry, run))
       this.parts.observer?.concluded?.(subject, outcome)
       return
     }
 
+    // The timer may have been cancelled or replaced since the leader ran it.
     const timer = this.system.timers.pending.get(subject.name)
     if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
 
@@ -435,6 +448,7 @@ export class MachineState {
    */
   private upgrade(entry: Entry, version: number, time: number, kind: string): void {
     const { code, guard, observer } = this.parts
+    // A migration that is known to be rejected is skipped, so this code need not support its version.
     const hasFailed = this.commands > 0 && guard?.isRejected(this.commands + 1) === true
     if (!hasFailed) code.checkKind('the log', version, kind)
     if (this.commands === 0) {
@@ -522,7 +536,8 @@ export class MachineState {
 
   /**
    * Makes a tentative change of the storage as the next command. If that is rejected, it is rolled back, and the error is
-   * returned. Otherwise the caller must end the change.
+   * returned. Otherwise this returns undefined, and the caller must commit or roll back. Throws `Postponed` if the guard
+   * waits for votes.
    */
   private attempt(place: Place, change: () => void): Thrown | undefined {
     const { guard, observer } = this.parts

@@ -8,8 +8,8 @@
  *
  * A command is rejected if `apply` is async, returns nothing, swaps the arguments of `reply`, or modifies the state. To
  * detect a modification, the state is frozen, except for class instances and arrays of more than 1,000 elements. Code
- * that is not in JavaScript's strict mode ignores such a write instead of throwing. These checks start once no member
- * runs an earlier Synod release.
+ * that is not in JavaScript's strict mode ignores such a write instead of throwing. These checks start once every member
+ * runs a Synod release that has them.
  */
 export interface Machine<State, Command, Result, Piece = unknown> {
   /** Returns the state before the first command. */
@@ -47,6 +47,7 @@ type Unless<Mistake> = (Record<string, { mistake: Mistake }> & { none: unknown }
   : // oxlint-disable-next-line typescript/no-explicit-any -- see above
     any]
 
+/** The message that describes what is wrong with the next state, or never if nothing is. */
 type MistakeIn<Next, State> =
   Next extends PromiseLike<unknown>
     ? 'apply must not be async'

@@ -2,7 +2,10 @@ import type { Index, Rejected } from '../core/index.ts'
 import type { CallIdentity } from './log/operations.ts'
 import type { Outcome } from './sessions.ts'
 
-/** Receives a machine's events. It is called inside the member, and must not call the member. */
+/**
+ * Tells the rest of `replicate()` what the replicated state machine has done. The methods are called while the member is
+ * handling an event, so they must not call back into the member.
+ */
 export interface MachineObserver {
   /** Called when a command or a snapshot has changed the state. */
   changed(): void
@@ -14,11 +17,17 @@ export interface MachineObserver {
   thrown(error: unknown): void
   /** Called when the cluster has switched to a version, or with the error if the migration has thrown here. */
   migrated(version: number, failure?: { readonly error: unknown }): void
-  /** Called when the state has reached a version above 0, through the log, a snapshot or the storage's files. */
+  /**
+   * Called when the state has reached a version above 0, through the log, a snapshot or the storage's files. `kind` is
+   * the format of its state, such as `sqlite`.
+   */
   reachedKind(kind: string): void
   /** Called when this member applies an operation that raises the cluster level. */
   raised?(level: number): void
-  /** Called when a `run` or a `repeat` has given a call its outcome. That is undefined if the session has expired. */
+  /**
+   * With `execution: 'leader'`, called when a call has got its outcome: from the leader's run of its command, or from an
+   * earlier attempt. The outcome is undefined if the call's session has expired.
+   */
   concluded?(call: CallIdentity, outcome: Outcome | undefined): void
   /** Called when a signed batch was applied, with the outcomes of its commands. */
   batchApplied?(text: string, outcomes: readonly string[]): void

@@ -5,6 +5,7 @@ import type { SnapshotSource } from '../core/index.ts'
  * storage, but does not know of these. `ReplicatedMachine` therefore interrupts them at those times.
  */
 export class OpenBackups {
+  /** One function for each open backup, which closes it and makes its next read throw. */
   private readonly interrupts = new Set<(reason: string) => void>()
 
   /** Returns a source that throws once it was interrupted. */
@@ -29,6 +30,7 @@ export class OpenBackups {
     }
   }
 
+  /** Fails all open backups with this message. */
   interrupt(reason: string): void {
     for (const interrupt of this.interrupts) interrupt(reason)
   }

@@ -33,6 +33,7 @@ export class PieceSource implements SnapshotSource {
     this.texts = texts
   }
 
+  /** Returns the next chunk, or undefined after the last one. */
   next(): Uint8Array | undefined {
     const parts = [this.pending]
     let length = this.pending.length
@@ -55,6 +56,7 @@ export class PieceSource implements SnapshotSource {
   }
 }
 
+/** Returns the text's frame: its length in bytes, and then its UTF-8. */
 export function framed(text: string): Uint8Array {
   const bytes = encodeUtf8(text)
   const whole = new Uint8Array(lengthBytes + bytes.length)
@@ -73,7 +75,7 @@ export class FrameReader {
     this.length += bytes.length
   }
 
-  /** Returns the next text, once all of it has arrived. */
+  /** Returns the next text, or undefined if not all of it has arrived yet. */
   next(): string | undefined {
     if (this.length < lengthBytes) return undefined
 
@@ -98,6 +100,7 @@ export class PieceSink implements SnapshotSink {
   private readonly done: (pieces: readonly unknown[]) => void
   private readonly frames = new FrameReader()
   private readonly values: unknown[] = []
+  /** Whether the empty text that marks the end has arrived. */
   private ended = false
 
   constructor(done: (pieces: readonly unknown[]) => void) {

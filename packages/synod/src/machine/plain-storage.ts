@@ -85,6 +85,7 @@ export function definitionOf(
     source: sourceText(machine),
     migration: migrationText(machine),
     initial: machine.initial.bind(machine),
+    // A `Machine` must not see the context, so it gets exactly two arguments.
     apply: version === 0 ? (state, command) => Reflect.apply(apply, undefined, [state, command]) : apply,
     ...(machine.migrate && { migrate: machine.migrate.bind(machine) }),
     ...(machine.snapshot && { snapshot: machine.snapshot.bind(machine) }),
@@ -147,6 +148,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     if (isReply) for (const effect of result.effects) context.effect(effect)
     this.next = isReply ? result.state : result
 
+    // Check that a snapshot can store the new state. A strict command's state is also frozen, and `seal` does both.
     if (!isStrict) this.checkState(this.next)
     else if (this.hasSnapshotFormat) freeze(this.next)
     else seal(this.next, this.state)
@@ -154,6 +156,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     return isReply ? result.answer : result
   }
 
+  /** The outline of the version's initial state, with which `checkResult` notices swapped arguments of `reply`. */
   private get shape(): Shape {
     const { shapes, definition } = this
     if (!shapes.has(definition)) shapes.set(definition, shapeOf(definition.initial()))
@@ -161,8 +164,9 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   /**
-   * A JSON state is copied when the rules change. It is then the same here as on a member that has just restored it
-   * from a snapshot, so both accept the same commands.
+   * Seals the state before a strict command, or unseals it before a lenient one. A JSON state is copied at each such
+   * switch. It is then the same here as on a member that has just restored it from a snapshot, so both accept the same
+   * commands.
    */
   private setSealed(isSealed: boolean): void {
     if (isSealed === this.isSealed) return
@@ -196,9 +200,11 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     while (texts.next().done !== true);
   }
 
+  /** Keeps the tentative change. Returns false if the state is still the same value. */
   commit(): boolean {
     const isChanged = this.next !== this.state
     this.state = this.next
+    // After a migration, the state must be sealed again by the rules of the new version.
     this.isSealed &&= this.definition === this.nextDefinition
     this.definition = this.nextDefinition
     return isChanged
@@ -212,6 +218,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   reset(version: number): void {
     const definition = this.definitionOf(version)
     const state = definition.initial()
+    // This is called only to throw if the initial state is not plain JSON.
     if (definition.snapshot === undefined) plainText(state, 'state')
     this.replace(definition, state)
   }

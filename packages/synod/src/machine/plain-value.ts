@@ -128,7 +128,8 @@ const frozenLengthMax = 1000
  * Whether a value that was derived from the plain value `before` is plain. Shared parts are skipped, so the check takes
  * about as long as creating the value did. In an array, one range may have been removed or inserted.
  *
- * With `seal`, it also refuses undefined fields and -0, and freezes the new parts.
+ * With `seal`, it also refuses undefined fields and -0, which a snapshot would not restore exactly, and freezes the new
+ * parts.
  */
 export function isPlainAfter(value: unknown, before: unknown, seal = false, depth = 0): boolean {
   if (seal && (value === undefined || Object.is(value, -0))) return false

@@ -6,6 +6,9 @@ import type { Machine, Operation, Outcome } from './index.ts'
 
 // Goal: sessions, effects and digests are replicated along with the user's state, including through snapshots. Method:
 // apply encoded operations to one machine.
+//
+// A member opens a _session_, and numbers its commands in it, so that a retry is recognized. The calls below read
+// `log.command(session, sequence, command)`. The outcome is undefined for a command that the session no longer accepts.
 
 /** Applies each operation to one machine, as its own log entry. */
 class Log<State, Command, Result> {
@@ -38,13 +41,14 @@ class Log<State, Command, Result> {
   }
 
   /**
-   * Applies a command as the earliest builds propose it. `lowest` is the oldest command that its proposer waits for.
+   * Applies a command that is not _strict_, as the earliest builds propose it. `lowest` is the sequence number of the
+   * oldest command that its proposer still waits for.
    */
   command(session: number, sequence: number, command: unknown, lowest = 1): Outcome | undefined {
     return this.apply(commandWith({ session, sequence, lowest, text: JSON.stringify(command) }))?.outcome
   }
 
-  /** Applies a command as current releases propose it: it may have rich values, and `apply` is checked for mistakes. */
+  /** Applies a _strict_ command, the usual kind: it may have values beyond JSON, and `apply` is checked for mistakes. */
   strict(session: number, sequence: number, command: unknown): Outcome | undefined {
     const text = encodeValue(command, 'command')
     return this.apply(commandWith({ session, sequence, text, isStrict: true }))?.outcome
@@ -157,6 +161,7 @@ test('a truncated snapshot is rejected, and leaves the state unchanged', () => {
   expect(log.state).toBe(0)
 })
 
+/** A valid _head_, which is the JSON with Synod's own counters at the start of a snapshot. */
 const head = {
   v: 1,
   commands: 1,
@@ -169,6 +174,7 @@ const head = {
 
 /** Installs a snapshot with this head, and with the state 7. */
 function install(log: { readonly machine: { install(): SnapshotSink } }, givenHead: unknown): void {
+  // A snapshot is a series of texts: the head, the state, and an empty one at the end. `control` is the writer's buffer.
   const out = new Writer()
   for (const text of [JSON.stringify(givenHead), '7', '']) out.text(text)
 
@@ -203,15 +209,16 @@ test.each<[string, unknown]>([
   ['state is an object of the class Promise', Promise.resolve({ jobs: [] })],
 ])('a command is rejected, and the state kept, if afterwards %s', (why, state) => {
   const good = { jobs: [1, 2, 3] }
-  const log = new Log({ initial: (): unknown => good, apply: (_: unknown, isGood: boolean) => (isGood ? good : state) })
+  const apply = (_: unknown, next: 'good' | 'bad'): unknown => (next === 'good' ? good : state)
+  const log = new Log({ initial: (): unknown => good, apply })
   const session = log.open()
 
-  const outcome = log.command(session, 1, false)
+  const outcome = log.command(session, 1, 'bad')
 
   expect(outcome).toMatchObject({ type: 'thrown', name: 'NotPlain', message: expect.stringContaining(why) })
   expect(log.state).toBe(good)
 
-  expect(log.command(session, 2, true)).toMatchObject({ type: 'answer' })
+  expect(log.command(session, 2, 'good')).toMatchObject({ type: 'answer' })
 })
 
 test('a state built from parts of the previous one is plain', () => {
@@ -248,6 +255,7 @@ test('rich results and effects survive a snapshot, but only those of strict comm
   log.copyTo(copy, 5)
 
   expect([...copy.machine.state.effects.values()]).toEqual([{ at, cents: 5n }])
+  // Retries get the stored outcomes.
   expect(copy.command(session, 1, null)).toMatchObject({ type: 'answer', answer: new Set([at]) })
   expect(copy.command(session, 2, null)).toEqual({ type: 'forgotten' })
 })
@@ -310,15 +318,17 @@ test('commands of an earlier release keep their outcomes, and a restored member 
   const log = new Log(machine)
   const copy = new Log(machine)
   const session = log.open()
+  const inPlace = true
+  const byCopy = false
 
   // An earlier release's command may change the state in place. It adds an undefined field, which the copy lacks.
-  expect(log.command(session, 1, true)?.type).toBe('answer')
+  expect(log.command(session, 1, inPlace)?.type).toBe('answer')
   log.copyTo(copy, 100)
 
   for (const member of [log, copy]) {
-    expect(member.strict(session, 2, false)?.type).toBe('answer')
-    expect(member.strict(session, 3, true)?.type).toBe('thrown')
-    expect(member.command(session, 4, true)?.type).toBe('answer')
+    expect(member.strict(session, 2, byCopy)?.type).toBe('answer')
+    expect(member.strict(session, 3, inPlace)?.type).toBe('thrown')
+    expect(member.command(session, 4, inPlace)?.type).toBe('answer')
     expect(member.state).toStrictEqual({ hits: 3, note: undefined })
   }
 })

@@ -56,9 +56,15 @@ export interface MachineParts extends StateParts {
   readonly halt: (reason: Halt) => void
   /** Runs a callback of the storage inside the member, or drops it if the member has stopped. */
   readonly enter: (call: () => void) => void
-  /** Set this if you call `loadMore` until it returns false, before anything else. */
+  /**
+   * Normally the constructor loads all saved timers and keys. With this option, its caller must instead call `loadMore`
+   * until that returns false, before anything else.
+   */
   readonly loadsInSteps?: boolean | undefined
-  /** Surrounds the operations of one step, so that `withInputs` need not prepare each command by itself. */
+  /**
+   * Wraps each step and passes on its result. It can set up the platform's clock and random functions once for the step,
+   * so that `withInputs` need not do it for each command.
+   */
   readonly aroundStep?: (step: () => boolean) => boolean
   /** Checks each entry before it is applied. By default, all are accepted. */
   readonly filter?: EntryFilter | undefined
@@ -91,6 +97,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** Set while saved timers and keys are still being indexed. */
   private loading: Iterator<void> | undefined
   private appliedIndex: Index = 0
+  /** The highest index passed to `requestSnapshot`, or 0. */
   private snapshotRequest: Index = 0
 
   /** Opens the storage, so it throws if the initial state is invalid. */
@@ -121,7 +128,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       this.loading = state.system.loadRecords(progress.records)
       if (parts.loadsInSteps !== true) while (this.loadMore());
 
-      // A new member must get a copy of this state instead of the log. A snapshot is due only after one more entry.
+      // A migration's text had other line ends when it ran, so a new member that replayed it would differ. It must get a
+      // copy of this state instead of the log. A snapshot can be taken only after one more entry.
       if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
     }
 
@@ -161,7 +169,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /**
    * The index through which the member should replace its log with a snapshot, for example because the entries before a
-   * migration need the previous version's code. Byzantine members agree on their snapshots, so none asks for one.
+   * migration need the previous version's code. It is 0 if there is no such request. Byzantine members must agree on
+   * their snapshots, so none asks for one.
    */
   get obsoleteThrough(): Index {
     return this.parts.options.isByzantine ? 0 : this.snapshotRequest
@@ -229,7 +238,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return true
   }
 
-  /** Performs operations until the time slice ends or one is postponed. Returns true if some are left. */
+  /** Performs operations until the time slice ends or one is postponed. Returns true if some are left, or after a halt. */
   private step(entry: InEntry, control: ApplyControl | undefined): boolean {
     const { state } = this
     const { index, operations } = entry
@@ -328,6 +337,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** `backupOverrides` is set for a backup, and replaces these fields of the head. */
   private snapshotWith(backupOverrides?: Partial<Head>, scratch?: string): SnapshotSource {
     const { state } = this
+    // A storage with files takes a snapshot only directly after a save.
     this.stored?.save(Math.max(this.appliedIndex, this.stored.index))
     assert(!this.hasHalted, 'a machine that has halted takes no snapshot')
 
@@ -342,6 +352,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     )
   }
 
+  /** Returns undefined if there is no state yet: no command was applied, and this code lacks the cluster's version. */
   private storageSnapshot(scratch: string | undefined): SnapshotSource | undefined {
     const { storage, isSupported, commands } = this.state
     if (!isSupported && commands === 0) return undefined
@@ -397,7 +408,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     }
   }
 
-  /** Runs a step unless the machine has halted. Halts for a `StorageFailure`, and rethrows any other error. */
+  /**
+   * Returns the result of `step`, or undefined if the machine has halted, before or during it. Halts for a
+   * `StorageFailure`, and rethrows any other error.
+   */
   private guarded<Value>(step: () => Value): Value | undefined {
     try {
       return this.hasHalted ? undefined : step()
@@ -449,6 +463,7 @@ const refused = (): Failure =>
     code: 'overloaded',
   })
 
+/** Turns `Malformed` into a `StorageFailure`, which halts the member. */
 function unlessCorrupt<Value>(read: () => Value): Value {
   try {
     return read()
@@ -463,7 +478,7 @@ function failAll(contexts: InEntry['contexts'], failure: () => Failure): false {
   return false
 }
 
-/** Members validate what they put in the log, so an unreadable operation must come from another version. */
+/** Members validate what they put in the log, so an unreadable operation must come from another release of Synod. */
 function readTrustedEntry(entry: Uint8Array): Operation[] {
   try {
     return readEntry(entry)

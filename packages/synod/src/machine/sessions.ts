@@ -11,7 +11,10 @@ import { isShortValue } from './values.ts'
 
 /** The outcome of a command. It is the same on every member. */
 export type Outcome =
-  /** `strict` is set for a strict command, whose answer is kept in snapshots even if it is not JSON. */
+  /**
+   * The command was applied, and has returned `answer`. `strict` is set for a _strict_ command, the usual kind, whose
+   * answer may have values beyond JSON, such as a `Map`. Snapshots keep such an answer only if it is set.
+   */
   | { readonly type: 'answer'; readonly answer: unknown; readonly strict?: true }
   | Thrown
   /** The command was applied. Its answer was too long to be kept in a snapshot. */
@@ -145,6 +148,7 @@ export class Sessions {
     return sessions
   }
 
+  /** Rebuilds the sessions from a result of `write`. `last` is the number of the newest session. */
   static read(sessions: WrittenSessions, last: number): Sessions {
     const read = new Sessions()
     for (const { number, outcomes, ...session } of sessions)
@@ -159,7 +163,10 @@ export class Sessions {
   }
 }
 
-/** Call it only when `lowest` has grown. It is slow, because an iterator first passes over recently deleted entries. */
+/**
+ * Deletes the outcomes below `lowest`. Call it only when that has grown: it is slow, because a map's iterator first
+ * passes over the recently deleted entries.
+ */
 function forgetBelow(session: Session, lowest: number): void {
   session.lowest = lowest
   for (const old of session.outcomes.keys()) {

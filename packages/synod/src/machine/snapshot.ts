@@ -5,7 +5,7 @@ import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
 /**
  * Streams a snapshot of the replicated state in chunks. Its parts are, in order:
  *
- * 1. From cluster level 1 on, a _barrier_: a text at which earlier builds stop, instead of discarding the snapshot.
+ * 1. From cluster level 1 on, a _barrier_: a text at which builds of 0.1.0 stop, instead of discarding the snapshot.
  * 2. The _head_, with Synod's own counters, sessions and effects.
  * 3. The _pages_ with timers, keys, events and clients, if there are any.
  * 4. The storage's own bytes.
@@ -27,6 +27,7 @@ export class MachineSnapshot implements SnapshotSource {
     this.state = state
   }
 
+  /** Returns the next chunk, or undefined at the end. `isBorrowed` allows the storage to reuse the chunk's memory later. */
   next(isBorrowed?: boolean): Uint8Array | undefined {
     const { barrier, head } = this
     this.barrier = undefined
@@ -91,6 +92,7 @@ export class MachineSink implements SnapshotSink {
     return undefined
   }
 
+  /** Lets the storage do a part of its work on the bytes so far. Returns true if more remains. */
   prepare(): boolean {
     return this.state?.prepare?.() === true
   }
@@ -102,8 +104,8 @@ export class MachineSink implements SnapshotSink {
 }
 
 /**
- * Returns a sink that throws `Malformed` only from `finish`, as a member expects. Each call of `sink` goes through
- * `run`, which may handle or convert other errors.
+ * Returns a sink that throws `Malformed` only from `finish`, as a member expects. After the first such error, `sink` gets
+ * no further calls. Each call of `sink` goes through `run`, which may handle or convert other errors.
  */
 export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown): unknown => step()): SnapshotSink {
   let failure: Malformed | undefined

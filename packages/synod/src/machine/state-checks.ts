@@ -23,6 +23,7 @@ export function checkResult(result: unknown, before: unknown, shape: Shape): voi
   const state: unknown = result instanceof Reply ? result.state : result
   checkSynchronous(state, 'apply')
 
+  // The arguments seem swapped if the answer looks like a state, as the previous state did, and the new state does not.
   const seemsSwapped =
     result instanceof Reply && fits(result.answer, shape) && fits(before, shape) && !resembles(state, shape)
   if (seemsSwapped)
@@ -49,8 +50,8 @@ function resembles(value: unknown, shape: Shape): boolean {
 }
 
 /**
- * Freezes a JSON state that was derived from the sealed state `before`. Throws `NotPlain` if a snapshot would not restore
- * it exactly, because a member that restarts could then behave differently from the others.
+ * Checks and freezes a JSON state. `before` is the previous state, whose parts need no second check. Throws `NotPlain` if
+ * a snapshot would not restore the state exactly, because a member that restarts could then differ from the others.
  */
 export function seal(state: unknown, before: unknown): void {
   if (isPlainAfter(state, before, true)) return
@@ -77,7 +78,7 @@ export type Synchronous<Result> = Result extends PromiseLike<unknown> ? 'this fu
 export function checkSynchronous(result: unknown, name: string): void {
   if (typeof result !== 'object' || result === null || typeof Reflect.get(result, 'then') !== 'function') return
 
-  // The error below reports the mistake. An unhandled rejection would also end every member's process.
+  // The error below reports the mistake. Ignore the promise's own rejection, which would end every member's process.
   const { catch: handle } = result as { readonly catch?: unknown }
   if (typeof handle === 'function') Reflect.apply(handle, result, [() => undefined])
 

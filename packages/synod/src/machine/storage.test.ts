@@ -7,7 +7,8 @@ import type { MachineParts } from './replicated-machine.ts'
 import { versioned } from './versioned.ts'
 
 // Goal: a storage gets the calls that its interface promises, and its own failures never count as rejections. Method:
-// apply encoded operations to one machine.
+// apply encoded operations to one machine. A storage with `files` also keeps Synod's own state, as _records_: texts by
+// key. `machine.stored.save(index)` saves such a storage as of that log index.
 
 /** Applies each operation to one machine, as its own log entry. Session 1 is open. */
 class Log {
@@ -40,6 +41,7 @@ class Log {
     return this.apply(commandWith({ sequence, text: JSON.stringify(command), time }))
   }
 
+  /** Switches to this version. The first switch of a cluster resets the storage, and later ones migrate it. */
   upgrade(version: number): this {
     this.apply({ type: 'upgrade', version, time: 0, kind: this.code.kinds.get(version) ?? 'plain' })
     return this
@@ -112,6 +114,7 @@ test('a storage is not saved once the guard has halted the member', () => {
   const saves: number[] = []
   const machine = recording([])
   const files: StorageFiles = { saved: () => undefined, save: (index) => saves.push(index), sync: () => undefined }
+  // The guard decides whether commands are applied, and may halt the member. This stand-in applies all of them.
   const guard = { hasStopped: false, applied() {}, snapshotAt() {}, outcomeOf() {} }
   const log = new Log(
     { ...machine, open: (options) => ({ ...machine.open(options), files }) },
@@ -199,6 +202,7 @@ function withRecords(records: Map<string, string>, saves: Record<string, unknown
   return new Log({ ...machine, open: (options) => ({ ...machine.open(options), files, apply }) })
 }
 
+/** Applies the command `c<sequence>` in session 1, whose member waits for no result below `lowest`. */
 function propose(log: Log, sequence: number, lowest: number): void {
   log.apply(commandWith({ sequence, lowest, text: `"c${sequence}"`, time: 0 }))
 }
@@ -223,6 +227,7 @@ test('a save writes each result and effect once, and deletes it once', () => {
   log.apply({ type: 'open', member: 'a', opening: 1 })
   log.machine.stored?.save(0)
 
+  // The keys are `results:SESSION:SEQUENCE` and `effect:ID`. Undefined deletes a record.
   expect(saves).toStrictEqual([
     { 'results:1:1': '[[1,{"type":"answer","answer":"c1"}]]', 'effect:1': '"c1"' },
     { 'results:1:2': '[[2,{"type":"answer","answer":"c2"}]]' },
@@ -235,6 +240,7 @@ test('a restart finds the saved results and effects, and deletes them when they 
   const records = new Map<string, string>()
   const log = withRecords(records).upgrade(1)
   for (let sequence = 1; sequence <= 12; sequence++) {
+    // The member waits for its last five commands, and every third one is followed by a save.
     propose(log, sequence, Math.max(1, sequence - 4))
     if (sequence % 3 === 0) log.machine.stored?.save(0)
   }
@@ -279,15 +285,15 @@ test('a storage with its own files is refused with PBFT, and closed again', () =
 })
 
 /** A machine whose state is the time and a random number of its last command. */
-const stamps = {
+const timeAndRandom = {
   version: 1,
   initial: (): readonly number[] => [],
   apply: (_: readonly number[], __: null, { now, random }: CommandContext) => [now, random()],
 }
 
 test('the time never goes backward, also after a snapshot, and the random numbers never change', () => {
-  const log = new Log(versioned(stamps)).upgrade(1)
-  const copy = new Log(versioned(stamps))
+  const log = new Log(versioned(timeAndRandom)).upgrade(1)
+  const copy = new Log(versioned(timeAndRandom))
   log.command(null, 5000)
   log.copyTo(copy)
 
@@ -301,7 +307,7 @@ test('the time never goes backward, also after a snapshot, and the random number
 })
 
 test('a log of another kind of machine halts the member before it has a state', () => {
-  const log = new Log(versioned(stamps))
+  const log = new Log(versioned(timeAndRandom))
 
   log.apply({ type: 'upgrade', version: 1, time: 0, kind: 'sqlite' })
 
@@ -310,10 +316,10 @@ test('a log of another kind of machine halts the member before it has a state', 
 })
 
 test('a snapshot of an unsupported version halts the member, and is not reported as damaged', () => {
-  const log = new Log(versioned(stamps)).upgrade(1)
+  const log = new Log(versioned(timeAndRandom)).upgrade(1)
   log.command(null)
 
-  for (const machine of [{ initial: () => 0, apply: () => 0 }, versioned({ ...stamps, version: 2 })]) {
+  for (const machine of [{ initial: () => 0, apply: () => 0 }, versioned({ ...timeAndRandom, version: 2 })]) {
     const other = new Log(machine)
     log.copyTo(other)
     expect(other.halts).toMatchObject([{ code: 'incompatible' }])
@@ -326,8 +332,10 @@ test.each<[string, () => unknown]>([
   ['is async', async () => []],
   ['returns a state that cannot be stored', () => [Number.NaN]],
 ])('a migration that %s leaves the state and the version unchanged', (_, migrate) => {
-  const previous = versioned(stamps)
-  const log = new Log(versioned({ ...stamps, version: 2, previous, migrate: migrate as () => number[] })).upgrade(1)
+  const previous = versioned(timeAndRandom)
+  const log = new Log(
+    versioned({ ...timeAndRandom, version: 2, previous, migrate: migrate as () => number[] }),
+  ).upgrade(1)
   log.command(null)
   const { state } = log.machine.state.storage
 
@@ -340,9 +348,9 @@ test.each<[string, () => unknown]>([
 
 test.each<[object, string]>([
   [{ version: 0 }, 'version must be a positive integer, not 0'],
-  [{ version: 3, previous: versioned(stamps) }, 'version must be 2, because `previous` has version 1'],
+  [{ version: 3, previous: versioned(timeAndRandom) }, 'version must be 2, because `previous` has version 1'],
   [{ previous: recording([]) }, 'previous must be a `Machine` or a result of `versioned`'],
   [{ snapshot: () => [] }, 'define both `snapshot` and `restore`'],
 ])('`versioned` explains an invalid definition: %#', (change, message) => {
-  expect(() => versioned({ ...stamps, ...change })).toThrow(message)
+  expect(() => versioned({ ...timeAndRandom, ...change })).toThrow(message)
 })

@@ -7,8 +7,9 @@ import { checkResult, seal } from './state-checks.ts'
 import { storedOutcomes } from './stored-outcomes.ts'
 import { checkValue } from './values.ts'
 
-// Goal: the errors that become replicated state keep their released texts. Method: compare checksums, which a search
-// and replace cannot update together with the source. If a test fails, restore the text, and never change the number.
+// Goal: the errors that become replicated state keep their released texts. A rejected command's error is stored, and
+// members of different releases must store the same. Method: compare checksums, which a search and replace cannot update
+// together with the source. If a test fails, restore the text, and never change the number.
 
 function errorOf(check: () => unknown): string {
   try {

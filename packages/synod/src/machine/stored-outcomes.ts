@@ -1,7 +1,9 @@
 /**
+ * The messages of two errors with which Synod itself rejects a command.
+ *
  * A rejected command's error is replicated state: sessions keep it, snapshots store it, and PBFT members must write
- * identical snapshots. So no released error that can become an outcome may be reworded. These texts have no other use,
- * and stored-outcomes.test.ts pins them and those of the checks on states and values.
+ * identical snapshots. So no released error that can become an outcome may be reworded. stored-outcomes.test.ts fails
+ * if one of these changes, or one of the errors about invalid states and values.
  *
  * A new outcome stores a short code instead, and gets its text where the caller's error is created.
  */

@@ -9,6 +9,7 @@ import { rejectionOf, thrownOf } from './thrown.ts'
 const withFields = (fields: object, cause?: unknown): Error => Object.assign(new Error('no', { cause }), fields)
 const detailOf = (error: unknown): unknown => rejectionOf(thrownOf(error)).detail
 
+// Each case has a row of (id, name, n, parent), the kind of constraint that it violates, and that constraint's name.
 test.each([
   ['(1, 2, 1, NULL)', 'PRIMARYKEY', 't.id'],
   ['(2, 1, 1, NULL)', 'UNIQUE', 't.name'],

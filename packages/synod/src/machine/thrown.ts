@@ -28,8 +28,10 @@ interface Details {
 }
 
 /**
- * Describes an error by its name and message alone, as earlier releases do. They store an error from another realm, such
- * as a script's in `node:vm`, as plain text. So `isError` alone would be wrong here: members of two releases would differ.
+ * Describes an error by its name and message alone, which is all that is stored at cluster level 0.
+ *
+ * An error from another realm, such as a script's in `node:vm`, fails `instanceof` and is stored as plain text. Released
+ * builds do that, so this must not use `isError`, which accepts it: members of two releases would store different texts.
  */
 export function bareThrown(error: unknown): Thrown {
   return error instanceof Error || isSqliteError(error)
@@ -37,7 +39,10 @@ export function bareThrown(error: unknown): Thrown {
     : { type: 'thrown', name: 'Error', message: String(error) }
 }
 
-/** Under Jest, where no earlier release could run a member, SQLite's errors come from another realm. */
+/**
+ * Under Jest, SQLite's errors come from another realm. They can be accepted as errors, because no release that would
+ * store them as plain text could run a member under Jest.
+ */
 function isSqliteError(error: unknown): error is Error {
   return isError(error) && 'code' in error && error.code === 'ERR_SQLITE_ERROR'
 }
@@ -64,7 +69,10 @@ export function thrownOf(error: unknown): Thrown {
   }
 }
 
-/** An error's fields may come from a caller's input. Anything but text would stop every member when it is stored. */
+/**
+ * Like `bareThrown`, but converts the name and the message to strings. They may come from a caller's input, and anything
+ * but text would stop every member when it is stored.
+ */
 function textualThrown(error: unknown): Thrown {
   try {
     const { name, message }: Record<'name' | 'message', unknown> = bareThrown(error)
@@ -89,6 +97,7 @@ function isCode(code: unknown): code is string | number {
   return typeof code === 'string' ? code.length <= codeLengthMax : Number.isFinite(code)
 }
 
+/** Returns the code and data of the first error in the chain of causes that has either. */
 function detailsIn(error: unknown, depth = 0): Details {
   if (typeof error !== 'object' || error === null || depth > causesMax) return {}
 

@@ -26,10 +26,12 @@ export class Transaction implements Place {
   /** The version whose code runs. */
   readonly version: number
   readonly now: number
+  /** True for all but some commands of a machine without a version. Their effects must be JSON, without `Map` or `Date`. */
   readonly isStrict: boolean
   /** Most commands request neither effects, nor timers and events. */
   effects: unknown[] | undefined = undefined
   requests: Requests | undefined = undefined
+  /** Under PBFT, the public key of the client that has signed the command. */
   signer: string | undefined = undefined
   /** Set once the user's code has returned. */
   isClosed = false
@@ -43,7 +45,10 @@ export class Transaction implements Place {
     this.isStrict = isStrict
   }
 
-  /** `command` is the command's number. Callers destructure the context, so its functions cannot be methods. */
+  /**
+   * `command` is the command's number, which seeds `random`. Callers destructure the context, so its functions cannot be
+   * methods.
+   */
   contextFor(command: number): CommandContext<unknown> {
     const { now } = this
     const effect = (requested: unknown): void => this.addEffect(requested)
@@ -63,11 +68,11 @@ export class Transaction implements Place {
   }
 
   private addEffect(effect: unknown): void {
-    // Snapshots store effects for the next leader.
+    // Throw now if the effect cannot be stored, because snapshots keep effects for the next leader.
     if (this.isStrict) checkValue(effect, 'effect')
     else plainText(effect, 'effect')
 
-    // The receiver could not tell whether the sender is faulty, nor the other members whether it was sent.
+    // PBFT has no effects: a receiver could not tell whether the sender is faulty, nor the others whether it was sent.
     if (this.host.system.options.isByzantine) throw new TypeError(storedOutcomes.noEffects)
 
     // A copy, because it may be part of a state that changes in place.
@@ -76,7 +81,7 @@ export class Transaction implements Place {
   }
 
   private schedule(name: string, at: number | Date, command: unknown): void {
-    // Otherwise a misspelled name would show only when the timer fires.
+    // `handlerOf` throws if the command is not declared. Otherwise a misspelled name would show only when the timer fires.
     handlersOf(this.host.code.machine)?.at(this.version)?.handlerOf(command)
     this.openRequests().schedule(name, at, command)
   }
@@ -102,6 +107,7 @@ export function randomOf(command: number, clock: number): () => number {
     if (state === undefined) {
       const a = seeded(command)
       const b = seeded(clock % 2 ** 32)
+      // Mix the words of both generators. The `| 1` keeps the state from being all zeros.
       state = { x: a.x, y: a.y ^ b.z, z: a.z ^ b.y, w: (a.w ^ b.x) | 1 }
     }
     return random(state)

@@ -12,10 +12,10 @@ import { isShortPlain, NotPlain } from './plain-value.ts'
 declare function btoa(binary: string): string
 declare function atob(base64: string): string
 
-/** Begins the text of a rich value. No JSON text begins with it, so an earlier release cannot mistake one for JSON. */
+/** Begins the text of a rich value. No JSON text begins with it, so a release that knows only JSON cannot misread one. */
 const richMark = '~'
 const depthMax = 1000
-/** The head of a snapshot wraps results and effects in a few more levels. */
+/** A snapshot nests stored results and effects inside its own JSON, so encoding and decoding allow a few more levels. */
 const wrappedDepthMax = depthMax + 16
 const supported = 'use JSON values, Map, Set, Date, BigInt or Uint8Array'
 
@@ -80,6 +80,7 @@ export function decodeValue(text: string): unknown {
  */
 class Encoder {
   isRich = false
+  /** The field names and indexes that lead to the value being written, for error messages. */
   private readonly path: (string | number)[] = []
   private readonly what: string
   private readonly depthMax: number
@@ -92,6 +93,7 @@ class Encoder {
   }
 
   write(value: unknown): string {
+    // An estimate of the length: a string with its quotes and a comma, or eight characters for anything else.
     this.spend(typeof value === 'string' ? value.length + 3 : 8)
 
     if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
@@ -151,6 +153,7 @@ class Encoder {
     return text
   }
 
+  /** Counts characters toward the limit, and throws once that is exceeded. */
   private spend(length: number): void {
     this.lengthLeft -= length
     if (this.lengthLeft < 0) throw new NotPlain(`${this.what} is too long`)

@@ -16,11 +16,14 @@ export interface Bookmark {
   readonly sum: number
   /** The fingerprints of the migrations that have run. */
   readonly migrations: readonly number[]
-  /** The checksum of the rows of the latest change of version. Null if an earlier release has written the database since. */
+  /**
+   * The checksum of the rows that the latest migration has written. It is null, for unknown, if a release that does not
+   * keep it has written the database since.
+   */
   readonly migrationSum: number | null
-  /** The running checksum of what `sum` omits. It is null in the same case, until all members reset it. */
+  /** The running checksum of what `sum` omits. It is null after such a release too, until all members reset it. */
   readonly extraSum: number | null
-  /** See `ChangeChecksum.correction`. It is known and reset together with `extraSum`. */
+  /** Added to `sum`, it makes that the same on all Node.js versions. It is known and reset together with `extraSum`. */
   readonly correction: number
 }
 
@@ -29,7 +32,8 @@ export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migra
 /** The format's version, which is also the key of the first row. */
 const format = 1
 
-// The keys of further rows. Earlier releases use only the first row, and leave these out of date.
+// Each further checksum has a row of its own, with one of these keys in the column `format`. Releases from before these
+// checksums use only the first row, and leave the others out of date.
 const migrationSumKey = 101
 const extraSumKey = 102
 const correctionKey = 103
@@ -64,7 +68,8 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
 
 /**
  * Tells whether the release that has written the bookmark keeps the checksum of the pages up to date. Such a release ends
- * `migrations` with a space, which earlier ones ignore, and remove with their first commit.
+ * `migrations` with a space, which earlier ones ignore, and remove with their first commit. The writer is `unknown` if
+ * the bookmark is missing or damaged.
  */
 export function lastWriterOf(db: DatabaseSync): 'keeps-checksum' | 'earlier-release' | 'unknown' {
   if (db.prepare(`SELECT 1 FROM sqlite_master WHERE name = 'synod_state'`).get() === undefined) return 'unknown'
@@ -86,6 +91,7 @@ export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
   )
 
   const put = db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)')
+  // The space after the fingerprints is the mark that `lastWriterOf` looks for.
   put.run(format, index, sum, `${migrations.join(' ')} `)
   put.run(migrationSumKey, null, migrationSum, null)
   put.run(extraSumKey, null, extraSum, null)
@@ -100,7 +106,7 @@ export function readRecords(db: DatabaseSync): Map<string, string> {
 
 /** An undefined value deletes its record. The database must have a bookmark. */
 export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, string | undefined>): void {
-  // REPLACE would move the row, and change the index too.
+  // REPLACE would give the row a new rowid, and thus write to the table's index too.
   const put = db.prepare('INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value')
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
 
@@ -120,6 +126,7 @@ export function* replaceRecords(db: DatabaseSync, records: ReadonlyMap<string, s
   const page = db.prepare(`SELECT rowid, key FROM synod_records WHERE rowid > ? ORDER BY rowid LIMIT ${recordsPerStep}`)
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
 
+  // First delete the records that should not exist, a batch at a time. Then write those that differ.
   for (let rows = page.all(0); rows.length > 0; rows = page.all(Number(rows.at(-1)?.['rowid']))) {
     for (const { key } of rows) if (!records.has(String(key))) remove.run(String(key))
     if (rows.length === recordsPerStep) yield

@@ -14,8 +14,8 @@ export interface RowSums {
  * row adds its hash, and each deleted row subtracts it. It depends neither on the text of the SQL nor on the layout of
  * the file, and costs nothing to read.
  *
- * The hash behind `sum` cannot change, because earlier releases compare it. It omits text after a NUL, and mishandles
- * an empty blob on some Node.js versions. `wholeSum` and `correction` make up for that.
+ * The hash behind `sum` cannot change, because members compare it with released builds. It has two gaps: it omits text
+ * after a NUL, and mishandles an empty blob on some Node.js versions. `wholeSum` and `correction` make up for those.
  */
 export class ChangeChecksum {
   sum = 0
@@ -29,8 +29,8 @@ export class ChangeChecksum {
     this.db = db
     const seesNul = passesWholeText(db)
 
-    // The triggers call this for each row, with 1 for a new row and -1 for an old one. It returns whether a text may
-    // contain a NUL, because searching every row in SQL would be much slower.
+    // The triggers call this for each row, with 1 for a new row and -1 for an old one. It returns 1 if a text may contain
+    // a NUL, and NULL otherwise. Only then do they search the row in SQL, which is much slower.
     db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       const hash = Number(sign) * values.reduce(hashed, 0)
       this.add(hash)
@@ -51,6 +51,7 @@ export class ChangeChecksum {
     })
   }
 
+  /** Returns the current checksums, to which `rewind` can return. */
   mark(): RowSums {
     return { sum: this.sum, wholeSum: this.wholeSum, correction: this.correction }
   }
@@ -91,6 +92,7 @@ export class ChangeChecksum {
       const fields = columns.map((column) => `${row}.${column}`)
 
       let sql = ''
+      // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function.
       for (const { seed, values } of groupsOf(table, fields))
         sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
                 WHEN ${values.map(hasNul).join(' OR ')}
@@ -98,7 +100,7 @@ export class ChangeChecksum {
       return sql
     }
 
-    // After the largest rowid, SQLite picks rowids at random.
+    // After the largest rowid, SQLite picks rowids at random, and members would differ. So that rowid is refused.
     const limit = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
                    WHERE new._rowid_ = 9223372036854775807;`
     const added = hashingSql('new') + (hasRowid ? limit : '')

@@ -26,6 +26,7 @@ export interface RowChange {
   readonly after: Fields
 }
 
+// SQLite's codes. Any other operation is an update, and any other type is a number.
 const operations = { delete: 9, insert: 18 }
 const types = { omitted: 0, text: 3, blob: 4, null: 5 }
 
@@ -33,6 +34,7 @@ export function* changesIn(changeset: Uint8Array): Generator<RowChange> {
   if (changeset.length === 0) return
 
   const bytes = Buffer.from(changeset.buffer, changeset.byteOffset, changeset.length)
+  // Start after the byte `T`.
   let at = 1
 
   // Each byte has seven bits of the number, the highest first. Its top bit is set if more follow.
@@ -62,6 +64,7 @@ export function* changesIn(changeset: Uint8Array): Generator<RowChange> {
 
   while (at < bytes.length) {
     const operation = bytes.readUInt8(at)
+    // Skip the operation and the byte after it.
     at += 2
 
     const before = operation === operations.insert ? [] : Array.from({ length: columns }, readField)

@@ -7,6 +7,10 @@ import { Malformed } from '../core/index.ts'
 import { CheckedFile } from './checked-file.ts'
 
 // Goal: damaged files are never taken for intact, nor intact ones for damaged. Method: edit a real database's files.
+//
+// `open(directory)` starts a storage with the tables `t` and `loose`, and `values` lists `t.v`. `run` applies SQL as a
+// command, and `save(store, index)` commits it as of that log index. `copy(snapshot, store, index)` installs a snapshot.
+// `followedBy(sql)` is a machine with a second migration, which `reset(2)` runs. The WAL is SQLite's write-ahead log.
 
 const corrupt: unknown = expect.objectContaining({ name: 'StorageFailure', code: 'corrupt' })
 /** Windows refuses to delete a file that SQLite has open. */
@@ -22,8 +26,10 @@ function flip<Bytes extends Buffer>(bytes: Bytes, text: string): Bytes {
   return bytes
 }
 
+/** Changes one bit of the file, by default in the row that `createDatabase` has inserted. */
 const damage = (path: string, text = 'coins'): void => writeFileSync(path, flip(readFileSync(path), text))
 
+/** Inserts the value, and saves with the same number as the log index. */
 function insert(store: Store, value: number): void {
   run(store, `INSERT INTO t (v) VALUES (${value})`)
   save(store, value)
@@ -66,6 +72,7 @@ test('a changed byte in any part of the database fails every start', () => {
   // tables.
   for (const text of ['coins', 'COINS', 'hidden', 'Virtual', 'virtual', 'schema', 'migrations', '461960418', 'head']) {
     writeFileSync(fileIn(directory), flip(Buffer.from(intact), text))
+    // The second start shows that the first has not accepted the damage as the new content.
     for (let start = 0; start < 2; start++) expect(() => open(directory, machine), text).toThrow(corrupt)
   }
 })
@@ -106,6 +113,7 @@ test('a crash after any frame of the WAL leaves a valid checksum, which still de
     const damaged = afterCrash(crashed)
 
     const again = open(crashed)
+    // The newest row belongs to the saved log index, so the database is at one of its commits.
     expect(values(again).at(-1)).toBe(again.files?.saved()?.index)
 
     damage(fileIn(damaged))
@@ -126,6 +134,7 @@ test('the background scan finds damage, even after a command has rewritten the p
 })
 
 test('commits during the background scan are not taken for damage', () => {
+  // The database is large enough that a scan takes several steps, with commits between them.
   const store = open(createDatabase(3_000_000))
 
   for (let value = 2; value < 110; value++) {

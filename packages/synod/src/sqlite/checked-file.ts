@@ -9,9 +9,11 @@ import { PageSource } from './page-source.ts'
 import { PageSum } from './page-sum.ts'
 import { Pages } from './pages.ts'
 
-/** The header's `application_id` ("Synd") if `user_version` has the sum of the last commit. */
+// Two fields of SQLite's header are used: `user_version` holds the checksum, and `application_id` says how recent it is.
+
+/** The `application_id` ("Synd") if `user_version` has the sum of the last commit. */
 const sumIsCurrent = 0x53796e64
-/** The header's `application_id` ("sYND") if `user_version` still has the sum of the commit before. */
+/** The `application_id` ("sYND") if `user_version` still has the sum of the commit before. */
 const sumIsPrevious = 0x73594e44
 
 // Offsets in the header of a database file.
@@ -26,6 +28,8 @@ const applicationIdOffset = 68
  * A commit adds the hashes of the pages that it has written, and subtracts those of the pages that they replace, as
  * read from the disk. Damage thus remains visible after SQLite has rewritten the page. The pages are known only after
  * the commit, so a second commit stores the sum.
+ *
+ * SQLite first appends a commit's pages to its write-ahead log (WAL), as _frames_. A _checkpoint_ copies them to the file.
  */
 export class CheckedFile {
   readonly db: DatabaseSync
@@ -40,6 +44,7 @@ export class CheckedFile {
   private scan: PageSum
   private failure: StorageFailure | undefined
 
+  /** Opens or creates the database. `settings` is SQL with further pragmas for the writing connection. */
   constructor(path: string, settings: string) {
     const opened: { close(): void }[] = []
     try {
@@ -58,6 +63,7 @@ export class CheckedFile {
       this.pages = new Pages(this.files)
       this.scan = new PageSum(this.files.pageBytes)
 
+      // A release without checksums leaves an outdated sum in the header. If the writer is unknown, the header decides.
       const hasStoredSum = writer === 'keeps-checksum' || (writer === 'unknown' && applicationId === sumIsCurrent)
       if (hasStoredSum) this.resume(applicationId)
     } catch (error) {
@@ -69,7 +75,8 @@ export class CheckedFile {
   /** Reads the stored sum, and completes it after a crash between the two commits. */
   private resume(applicationId: number): void {
     const { frames, copied } = this.files.walState()
-    // Another program has run a checkpoint since that crash, so the replaced pages are gone.
+    // After that crash, another program may have run a checkpoint. The replaced pages are then gone, so the sum cannot
+    // be completed. It stays unknown, and the next scan computes it anew.
     if (applicationId === sumIsPrevious && copied === frames) return
 
     this.sum = this.pragma('user_version')
@@ -79,7 +86,7 @@ export class CheckedFile {
     this.storeSum(this.sum)
   }
 
-  /** False for a new file, or one that an earlier release has written last, until `verify` has read all of it. */
+  /** False for a new file, or one last written by a release without checksums, until `verify` has read all of it. */
   get hasChecksum(): boolean {
     return this.sum !== undefined
   }
@@ -93,6 +100,7 @@ export class CheckedFile {
     })
   }
 
+  /** Returns the checksum, and first scans the whole file if it has none. */
   private knownSum(): number {
     while (this.sum === undefined) this.verify(Infinity)
     return this.sum

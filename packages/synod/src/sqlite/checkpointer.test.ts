@@ -4,9 +4,13 @@ import { folder } from '../../test/fixtures/sqlite-store.ts'
 import { Checkpointer } from './checkpointer.ts'
 import type { OpenFiles } from './open-files.ts'
 
-// Goal: however a checkpoint ends, the commands that wait for it are woken.
+// Goal: however a checkpoint ends, the commands that wait for it are woken. A checkpoint copies SQLite's write-ahead log
+// into the database, on a worker thread. Method: a stand-in for the open files always reports one page to copy.
 
-/** Starts a checkpoint of this file, and waits for it. `wake` returns whether the checkpointer is still busy. */
+/**
+ * Starts a checkpoint of this file, and registers `wake` for its end. That mock returns whether the checkpointer is still
+ * busy when it is called.
+ */
 function startCheckpoint(name: string) {
   const files = { path: join(folder(), name), walState: () => ({ frames: 1, copied: 0 }) }
   const checkpointer = new Checkpointer(files as OpenFiles)

@@ -45,7 +45,10 @@ export class Checkpointer {
   private lastBacklog = Infinity
   /** Whether the latest checkpoint is a _final_ one, for which commands wait so that the WAL can start over. */
   private isFinal = false
-  /** How many final checkpoints have failed to make the WAL start over. Its salt changes when it does. */
+  /**
+   * How many final checkpoints have run since the WAL last started over. `salt` is a number in the WAL's header, which
+   * changes when it starts over.
+   */
   private attempts = { salt: 0, count: 0 }
   private readonly waiting: (() => void)[] = []
 
@@ -62,7 +65,7 @@ export class Checkpointer {
     return this.isFinal && this.isBusy
   }
 
-  /** Whether a reader other than a snapshot keeps the WAL from starting over. */
+  /** Whether several final checkpoints have not let the WAL start over, so that an outside reader must be holding it. */
   get isObstructed(): boolean {
     return this.attempts.count > 3
   }
@@ -77,7 +80,10 @@ export class Checkpointer {
     for (const wake of this.waiting.splice(0)) wake()
   }
 
-  /** Called after each commit, unless a snapshot is being read. Throws if an earlier checkpoint has failed. */
+  /**
+   * Starts a checkpoint if one is due. Called after each commit, unless a snapshot is being read. Throws if an earlier
+   * checkpoint has failed.
+   */
   advance(): void {
     if (this.failure !== undefined) throw this.failure
     if (this.isBusy) return
@@ -106,7 +112,10 @@ export class Checkpointer {
     this.worker.postMessage(undefined, [])
   }
 
-  /** A snapshot keeps checkpoints from progressing, so its backlog says nothing about the worker's speed. */
+  /**
+   * Called instead of `advance` while a snapshot is being read. That keeps checkpoints from progressing, so this forgets
+   * the backlog and the attempts, which then say nothing about the worker's speed or an outside reader.
+   */
   pause(): void {
     this.lastBacklog = Infinity
     this.attempts.count = 0
@@ -124,7 +133,7 @@ export class Checkpointer {
     return worker
   }
 
-  /** Waits for the checkpoint in progress. */
+  /** Cancels a checkpoint that the worker has not begun, and blocks until one that it has begun is complete. */
   close(): void {
     Atomics.compareExchange(this.state, 0, requested, idle)
     Atomics.wait(this.state, 0, running)

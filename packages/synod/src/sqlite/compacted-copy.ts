@@ -53,7 +53,7 @@ export function compactedSnapshot(pages: SnapshotSource, scratch: string): Snaps
         yield nothingYet
       }
 
-      // A WAL needs shared memory, which the file system of the backups may lack.
+      // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
       yield* file.write(Uint8Array.of(1, 1), journalOffset)
       yield* file.close()
     } finally {
@@ -86,6 +86,7 @@ export function compactedFile(path: string): SnapshotSource {
   return sourceOf(compact(path))
 }
 
+/** Wraps the chunks as a snapshot. They share a buffer, so each is copied unless the caller only borrows it. */
 function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
   return {
     next(isBorrowed = false) {
@@ -106,6 +107,7 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
   try {
     yield* file.created()
     yield* vacuum(from, to)
+    // Switch the copy to WAL mode, and below, store the checksum of its pages in its header.
     yield* file.write(Uint8Array.of(2, 2), journalOffset)
 
     const pages = new PageSum(pageBytes)
@@ -121,6 +123,7 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
   }
 }
 
+/** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
 function* vacuum(from: string, to: string): Generator<Uint8Array> {
   const worker = new Worker(program, { eval: true, workerData: { from, to }, execArgv: ['--no-warnings'] })
   const end: { code?: number; error?: Error } = {}

@@ -6,6 +6,10 @@ import { StorageFailure } from '../machine/index.ts'
 import { Connection } from './connection.ts'
 
 // Goal: an error that SQL can cause fails one statement, and the commands that share its transaction are kept.
+//
+// `open` starts a storage with the table `t`, whose unique column `v` is listed by `values`. `followedBy(sql)` is a
+// machine with a second migration, which `reset(2)` or `migrate(2, …)` runs. `run` applies SQL as a command, and `perform`
+// a function. `tentatively` keeps a change unless it throws. `save(store, index)` commits the shared transaction.
 
 const largest = 2n ** 63n - 1n
 const counter = 'CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, v UNIQUE); INSERT INTO a (v) VALUES (0)'
@@ -16,6 +20,7 @@ const ranked = `SELECT * FROM f ('a') ORDER BY rank`
 /** SQLite ignores the byte order mark, and ends the transaction. */
 const rollingBack = 'INSERT OR \ufeffROLLBACK INTO t (v) VALUES (1)'
 
+// Each case has the failing SQL, the migration that prepares it, and a part of the error.
 test.each([
   ['INSERT INTO a (v) VALUES (1)', `${counter}; UPDATE sqlite_sequence SET seq = ${largest}`, 'AUTOINCREMENT'],
   [`INSERT OR IGNORE INTO a VALUES (${largest}, 0), (NULL, 1)`, counter, 'AUTOINCREMENT'],
@@ -85,13 +90,14 @@ test('a full disk fails a read alone, but is a failure of the storage in a comma
   using db = new DatabaseSync(':memory:')
   db.exec(counter)
   const connection = new Connection(db, { mayLackSpace: () => true })
+  const sqliteFull = 13
   const runOutOfSpace = (): never => {
-    throw Object.assign(new Error('database or disk is full'), { errcode: 13 })
+    throw Object.assign(new Error('database or disk is full'), { errcode: sqliteFull })
   }
   connection.begin()
 
   expect(() => connection.query('read', context, 'SELECT 1', runOutOfSpace)).toThrow(/^database or disk is full/)
-  connection.check()
+  expect(() => connection.check()).not.toThrow()
 
   expect(() => connection.write(context, 'SELECT 1', runOutOfSpace, 0)).toThrow(StorageFailure)
 })

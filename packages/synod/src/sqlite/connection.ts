@@ -38,10 +38,12 @@ export class Connection {
   readonly checksum: ChangeChecksum
   /** The names of the columns with REAL affinity, in any table. */
   floatColumns: ReadonlySet<string> = new Set()
-  /** The migrations that have run here, and that earlier releases refuse. */
+  /** The migrations that have run here, and whose SQL is refused at cluster level 0. See the rule `allMigrations`. */
   readonly newScripts: Set<string> = new Set()
+  /** The checksum of the virtual tables. */
   private readonly virtual: VirtualChecksum
   private readonly rowids = new VirtualRowids((sql) => this.runInternal(sql, (query) => query.get() !== undefined))
+  /** The checksum of the rows that a migration has written. */
   private readonly migrated: MigrationChecksum
   private readonly disk: Disk
   private readonly rules: RulesInForce
@@ -67,6 +69,7 @@ export class Connection {
   private redoBefore: RedoMark = this.redo.mark()
   /** The checksums at the beginning of each open nested transaction. */
   private readonly nestedSums: RowSums[] = []
+  /** Whether the current change is a migration. */
   private hasMigrated = false
   /**
    * Whether the current change may have left stale settings, such as statistics, in SQLite's memory. See settings.ts.
@@ -74,6 +77,7 @@ export class Connection {
   private hasChangedSettings = false
   /** How often the settings were reloaded. */
   private reloads = 0
+  /** The last argument of `hoistDates`. */
   private hoistsDates: boolean | undefined
   /** Set while a migration runs. */
   private foreignKeys: MigrationForeignKeys | undefined
@@ -91,6 +95,7 @@ export class Connection {
     this.hoistDates(true)
     this.installAuthorizer()
 
+    // `openSavepoint` writes to this table, to put SQLite's counters into a known state.
     db.exec('CREATE TEMP TABLE synod_reset (unused)')
     this.checksum.watch()
     this.virtual.watch()
@@ -116,8 +121,8 @@ export class Connection {
       if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
 
       const refusal = refusalOfAccess(access, this.role, this.tables)
-      // ANALYZE skips Synod's tables, since a new cluster's migration cannot be rejected. In a later migration it is
-      // refused, as earlier releases refuse it.
+      // ANALYZE would also visit Synod's tables, which is refused. A new cluster's migration cannot be rejected, so there
+      // it skips them. A later migration stays refused, because released builds refuse it, and all members must agree.
       if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
 
       this.refusal ??= refusal
@@ -131,7 +136,10 @@ export class Connection {
     return virtual === null ? null : (this.checksum.wholeSum + virtual) >>> 0
   }
 
-  /** Lets SQLite move date functions out of loops, or not. A change makes it prepare all statements again. */
+  /**
+   * Allows or forbids _hoisting_: that SQLite evaluates a date function with constant arguments once, and not for each
+   * row. A change makes it prepare all statements again.
+   */
   private hoistDates(isAllowed: boolean): void {
     if (isAllowed !== this.hoistsDates) this.orFail(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
     this.hoistsDates = isAllowed
@@ -169,7 +177,8 @@ export class Connection {
   private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
     this.exec('SAVEPOINT change')
-    // `last_insert_rowid()` and `changes()` would otherwise tell whether this member has just restarted.
+    // This write sets `last_insert_rowid()` and `changes()` to fixed values. A command could otherwise tell from them
+    // whether this member has just restarted.
     this.exec('REPLACE INTO temp.synod_reset (rowid) VALUES (0)')
   }
 
@@ -219,7 +228,8 @@ export class Connection {
   }
 
   /**
-   * Calls `work`, and then undoes all changes that it has kept. The leader runs commands so, to record their writes.
+   * Calls `work`, and then undoes all changes that it has kept. With `execution: 'leader'`, the leader runs commands in
+   * this way, to record their writes.
    */
   speculate(work: () => void): void {
     const wasInTransaction = this.db.isTransaction
@@ -238,7 +248,8 @@ export class Connection {
     try {
       work()
     } finally {
-      // An open transaction would keep the medium from its maintenance until the next save, which may never come.
+      // A transaction that began here also ends here. Left open, it would block checks and shrinking of the database file
+      // until the next save, which may never come.
       this.exec(wasInTransaction ? 'ROLLBACK TO speculation' : 'ROLLBACK')
       if (wasInTransaction) this.exec('RELEASE speculation')
       if (this.reloads !== reloadsBefore) this.reload()
@@ -303,7 +314,10 @@ export class Connection {
     }
   }
 
-  /** Runs a statement of a command. `use` may be called again, and holds on to `bytes` of parameters. */
+  /**
+   * Runs a statement of a command. The redo log keeps `use`, and may call it again. `bytes` is the size of the parameters
+   * that it keeps in memory.
+   */
   write<Result>(inputs: Inputs, sql: string, use: (statement: StatementSync) => Result, bytes: number): Result {
     // Hoisting can change the plan, and whether a call that fails is reached. A repetition must use the same rule.
     const { hoistedDates } = this.rules.cluster
@@ -326,6 +340,7 @@ export class Connection {
     bytes: number,
     work: (inputs: Inputs) => Result,
   ): Result {
+    // The random numbers are kept for a repetition, unless they alone would overflow the redo log.
     const draws: number[] = []
     const draw = (): number => {
       const drawn = random()
@@ -418,11 +433,13 @@ export class Connection {
     try {
       let rest = withoutByteOrderMark(sql)
       while (firstWordOf(rest) !== undefined) {
+        // `runPragma` returns 0 unless the next statement is a pragma for foreign keys, which it then has emulated.
         const pragmaLength = this.orFail(() => keys.runPragma(rest))
         const length = pragmaLength > 0 ? pragmaLength : this.runFirst(rest, inputs, keys)
         rest = rest.slice(length)
       }
 
+      // Cluster level 0 allows neither suspended foreign keys nor a byte-order mark.
       if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.newScripts.add(sql)
       if (keys.isSuspended) this.runAs(undefined, inputs, () => checkForeignKeys(this.db))
     } finally {
@@ -449,6 +466,7 @@ export class Connection {
     return statement.sourceSQL.length
   }
 
+  /** Refreshes what this class knows about the tables. Called whenever the schema may have changed. */
   private readSchema(): void {
     const names = (sql: string): Set<string> =>
       new Set(this.runInternal(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
@@ -521,6 +539,7 @@ export class Connection {
     throw this.fail(error)
   }
 
+  /** Caches a prepared statement, in place of the oldest one if the cache is full. */
   private remember(role: Role | 'internal', sql: string, statement: StatementSync): StatementSync {
     const cache = this.cached[role]
     const [oldest] = cache.keys()

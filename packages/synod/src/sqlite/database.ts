@@ -97,7 +97,7 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
         given: readonly unknown[],
         use: (statement: NativeStatement, parameters: never[]) => Result,
       ): Result => {
-        // Node.js would throw for a large rowid in the result of `run`, after the statement has run.
+        // `run` always reads big integers. Node.js would otherwise throw for a large rowid, after the statement has run.
         const bound = boundOf(method, readBigInts || method === 'run', given)
         const run = (statement: NativeStatement): Result => {
           statement.setReadBigInts(bound.readBigInts)
@@ -139,6 +139,7 @@ function boundOf(method: Method, readBigInts: boolean, given: readonly unknown[]
   let bytes = 0
   const copy = (value: unknown): unknown => {
     if (typeof value === 'string' || isInstance(value, Uint8Array)) bytes += value.length
+    // Only a blob is mutable, and an empty one has nothing to change.
     return isInstance(value, Uint8Array) && value.length > 0 ? Buffer.from(value) : value
   }
 
@@ -177,6 +178,7 @@ function checkComplete(parameters: readonly unknown[], statement: NativeStatemen
   const isGiven = (name: string): boolean => named !== undefined && Object.hasOwn(named, name)
 
   // A named parameter may be given with or without its prefix.
+  // `missing` is the position of the first missing `?`, counted from 1, or else the first missing name.
   const missing =
     given < needed.positional ? given + 1 : needed.names.find((name) => !isGiven(name) && !isGiven(name.slice(1)))
   if (missing !== undefined) throw new TypeError(`SQL parameter ${missing} is missing: pass null to store NULL`)

@@ -3,11 +3,13 @@ import { followedBy, open, perform, rulesOf } from '../../test/fixtures/sqlite-s
 import type { Database, SqlParameters } from './index.ts'
 
 // Goal: while SQLite versions behave differently, the SQL that depends on that is refused, and other SQL works.
+// They differ in the digits of a float that becomes text, and in whether a text ends at a NUL character.
 
 const machine = followedBy('CREATE TABLE prices (name TEXT, price REAL)')
 
 /** Runs a command as usual, which must succeed, and then again as if the members had different SQLite versions. */
 function amongDialects(command: (db: Database) => unknown): unknown {
+  // The storage keeps this object, so the rules can be changed below. It is in memory, with both of its migrations run.
   const rules = { ...rulesOf(1) }
   const store = open(undefined, machine, { rules })
   store.reset(2)

@@ -17,6 +17,7 @@ export function libraryName(): string {
   }
   db.close()
 
+  // 0.1 + 0.2 is 0.30000000000000004, which 15 digits round to 0.3.
   const digits = float === '0.3' ? 15 : 17
   const nulHandling = text === '' ? 'ends at' : 'keeps'
   return `SQLite ${String(version)} (${digits}-digit floats, text ${nulHandling} NUL)`
@@ -46,9 +47,9 @@ interface Group {
 }
 
 /**
- * Returns why a statement is refused while the members' SQLite versions behave differently. It looks only at the text
- * and the parameters, so every version decides alike. The rules decide the outcome of commands in the log, so they must
- * never change.
+ * Returns why a statement is refused while the members' SQLite versions behave differently, or undefined if it is not.
+ * `floatColumns` has the names of the columns that hold floats. It does not run the statement, so every version decides
+ * alike. The rules decide the outcome of commands in the log, so they must never change.
  */
 export function refusalAmongDialects(
   sql: string,
@@ -104,7 +105,7 @@ function isFloatValue(value: unknown): boolean {
 function convertsFloat(tokens: readonly string[], isFloat: (token: string) => boolean): boolean {
   const outer: Group[] = []
   let group: Group = { name: '', hasFloat: false, expression: {} }
-  let before = ''
+  let previousWord = ''
 
   for (const text of tokens) {
     const word = text.toLowerCase()
@@ -112,14 +113,14 @@ function convertsFloat(tokens: readonly string[], isFloat: (token: string) => bo
 
     if (word === '(') {
       outer.push(group)
-      group = { name: before, hasFloat: false, expression: {} }
+      group = { name: previousWord, hasFloat: false, expression: {} }
     } else if (word === ')') {
       const { name, hasFloat } = group
       const isCast = name === 'cast'
       // In a cast, the word before the closing parenthesis is the type.
-      if (hasFloat && (isCast ? /^(text|blob)$/.test(before) : makesText.test(name))) return true
+      if (hasFloat && (isCast ? /^(text|blob)$/.test(previousWord) : makesText.test(name))) return true
 
-      yieldsFloat = isCast ? before === 'real' : makesFloat.test(name) || (hasFloat && !hidesFloat.test(name))
+      yieldsFloat = isCast ? previousWord === 'real' : makesFloat.test(name) || (hasFloat && !hidesFloat.test(name))
       group = outer.pop() ?? group
     } else if (word === '||') {
       group.expression.hasConcatenation = true
@@ -132,7 +133,7 @@ function convertsFloat(tokens: readonly string[], isFloat: (token: string) => bo
       group.expression.hasFloat = true
     }
     if (group.expression.hasFloat === true && group.expression.hasConcatenation === true) return true
-    before = word
+    previousWord = word
   }
   return false
 }

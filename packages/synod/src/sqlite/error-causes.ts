@@ -20,15 +20,18 @@ export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
 export function statementErrorOf(error: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): unknown {
   if (!isLocalError(error)) return error
   if (isCorruption(error)) return indexErrorOf(error, role, db, disk)
+  // A read has changed nothing, so even a fault of the disk fails only that read.
   if (role === 'read') return error
   return codeOf(error) === fullCode ? sequenceErrorOf(error, role, db, disk) : undefined
 }
 
 /**
  * SQLite reports corruption if an index does not match its table. Commands can do that to a full-text index, and a new
- * SQLite version to an index on an expression.
+ * SQLite version to an index on an expression. Returns the statement's error if that explains the report, and otherwise
+ * undefined.
  */
 function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
+  // A virtual table, such as a full-text index, has no root page.
   const virtualTables = `sqlite_master WHERE type = 'table' AND rootpage = 0`
   if (codeOf(cause) !== corruptIndexCode && !hasRow(db, virtualTables)) return undefined
 
@@ -40,13 +43,17 @@ function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, 
   })
 }
 
-/** SQLite reports a full disk if an AUTOINCREMENT column has run out of numbers. */
+/**
+ * SQLite reports a full disk if an AUTOINCREMENT column has run out of numbers. Returns the statement's error if that
+ * explains the report, and undefined if the disk may really be full.
+ */
 function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
   const hasSequences = hasRow(db, `sqlite_master WHERE name = 'sqlite_sequence'`)
   const isExhausted = hasSequences && hasRow(db, 'sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
   // A statement or a migration may also exhaust a sequence by itself, which leaves no trace once it is rolled back.
-  const wasExhausted = (hasSequences || role === 'migration') && disk.mayLackSpace?.() !== true
-  if (!isExhausted && !wasExhausted) return undefined
+  // That is assumed if there can be a sequence, and the disk has enough space.
+  const mayHaveBeenExhausted = (hasSequences || role === 'migration') && disk.mayLackSpace?.() !== true
+  if (!isExhausted && !mayHaveBeenExhausted) return undefined
 
   return new RangeError('an AUTOINCREMENT column has reached the largest 64-bit integer: lower it in sqlite_sequence', {
     cause,

@@ -6,8 +6,11 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { copy, first, folder, open, run, save, type Store } from '../../test/fixtures/sqlite-store.ts'
 import { silent } from '../replicate/options.ts'
 
-// Goal: a database's file is looked after: it shrinks, its WAL is watched, and snapshots replace it. Method: real
-// files.
+// Goal: a database's file is looked after: it shrinks, its write-ahead log (WAL) is watched, and snapshots replace it.
+//
+// Method: real files. `open(directory)` starts a storage with the tables `t` and `loose`. `run` applies SQL as a command,
+// and `save(store, index)` commits as of that log index. `copy(snapshot, store, index)` installs a snapshot.
+// `files.verify` does one step of background maintenance.
 
 const mebibyte = 2 ** 20
 const patiently = { timeout: 60_000, interval: 1 }
@@ -64,6 +67,7 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
   const directory = folder()
   const warnings: string[] = []
   const store = open(directory, first, { log: { ...silent, warn: (message) => void warnings.push(message) } })
+  /** Inserts `size` MiB, and then saves often enough for several checkpoints to be attempted. */
   const write = async (size: number): Promise<void> => {
     fill(store, size)
     for (let i = 0; i < 12; i++) {
@@ -96,6 +100,7 @@ test('a warning tells of an outside reader that makes the WAL grow, but not of a
 test('an installation replaces more records than fit in one step', () => {
   const store = open(folder())
   const other = open(folder())
+  // A step handles 500 records. The two sets overlap by half, and every second value in the overlap stays the same.
   const records = (from: number): Map<string, string> =>
     new Map(Array.from({ length: 1200 }, (_, i) => [`${from + i}`, i % 2 === 0 ? 'same' : `${from}`]))
   store.reset(1)

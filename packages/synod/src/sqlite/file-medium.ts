@@ -17,13 +17,19 @@ const databaseName = 'state.sqlite'
 /** A WAL that has grown beyond this size is cut when it starts over. */
 const walBytesMax = 64 * 2 ** 20
 
-/** Commits are not synced, since the journal has the commands. A power loss can only undo the last transactions. */
+/**
+ * Commits are not synced, since the member's journal has the commands. A power loss can only undo the last transactions.
+ * A negative `cache_size` is in KiB.
+ */
 const settings = `${durability}; PRAGMA journal_size_limit = ${walBytesMax}; PRAGMA cache_size = -${32 * 1024}`
 
-/** A database up to this size is verified before it serves anything. */
+/** This many bytes of the database are verified before it serves anything. The background scan reads the rest. */
 const verifiedAtStart = 256 * 2 ** 20
 const verifiedPerStep = 2 ** 20
-/** The pause after a background scan, in calls of `verify`: five seconds, and nine times as long as the scan took. */
+/**
+ * The pause after a background scan, counted in calls of `verify`, of which there are 20 a second. It is five seconds,
+ * plus nine times as long as the scan took.
+ */
 const pause = { base: 100, perStep: 9 }
 /** A disk with less free space than this, beyond twice the database, counts as possibly full. */
 const spareBytes = 256 * 2 ** 20
@@ -51,6 +57,7 @@ export class FileMedium implements Medium {
   private scanSteps = 0
   private pauseLeft = 0
   private readonly log: Logger | undefined
+  /** The size of the WAL at which `reportObstruction` next warns. */
   private warnAtBytes = walBytesMax
 
   constructor(directory: string, log?: Logger) {
@@ -62,12 +69,13 @@ export class FileMedium implements Medium {
     if (sizeOf(this.path) === 0 && sizeOf(`${this.path}-wal`) > 0)
       throw damaged('it is missing, but its -wal file is there: put the database back')
 
-    // SQLite would let every user read the file.
+    // Create the file with private permissions. SQLite would let every user read it.
     closeSync(openSync(this.path, 'a', 0o600))
 
     this.opened = open(this.path)
     try {
       const { file } = this.opened
+      // A file without a checksum is read completely, which computes one.
       const isScanComplete = file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
       if (isScanComplete) this.pauseLeft = pause.base
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
@@ -102,7 +110,7 @@ export class FileMedium implements Medium {
     this.reportObstruction()
   }
 
-  /** Warns each time the WAL has doubled. */
+  /** Warns if another program's read keeps the WAL from starting over, and again each time that the WAL has doubled. */
   private reportObstruction(): void {
     const { file, checkpointer } = this.opened
     const walBytes = checkpointer.isObstructed ? file.files.walState().frames * file.files.pageBytes : 0
@@ -193,7 +201,7 @@ export class FileMedium implements Medium {
     return source
   }
 
-  /** Receives a snapshot in a second file, verifies and adjusts that, and then replaces the database with it. */
+  /** Receives a snapshot in a second file, verifies it, edits it with `adjust`, and then replaces the database with it. */
   install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
     // A member deletes files with this suffix when it starts.
@@ -203,13 +211,13 @@ export class FileMedium implements Medium {
     let state: 'verifying' | 'adjusted' | Malformed = 'verifying'
 
     /** Returns true if there is more to verify. */
-    const verify = (): boolean => {
+    const verifyMore = (): boolean => {
       if (state !== 'verifying') return false
 
       try {
         if (!incoming.verifyAndEdit(adjust)) return true
         state = 'adjusted'
-        // Otherwise closing the old database would copy its WAL on this thread.
+        // Start a checkpoint in the background. Otherwise closing the old database would copy its WAL on this thread.
         this.opened.checkpointer.request()
       } catch (error) {
         incoming.close()
@@ -223,9 +231,10 @@ export class FileMedium implements Medium {
 
     return {
       write: (bytes) => orFail(() => incoming.write(bytes)),
-      prepare: () => verify() || incoming.sync() || this.opened.checkpointer.isBusy,
+      // Each of the three is true while it has work left, and `prepare` is called until none has.
+      prepare: () => verifyMore() || incoming.sync() || this.opened.checkpointer.isBusy,
       finish: () => {
-        while (verify());
+        while (verifyMore());
         if (state instanceof Malformed) throw state
         orFail(() => {
           incoming.finish()
@@ -289,6 +298,7 @@ function keepTemporaryFilesIn(directory: string): () => void {
   return () => {
     const at = directories.indexOf(directory)
     directories.splice(at, 1)
+    // An empty name restores SQLite's default.
     if (at === 0) setDirectory(directories.find((other) => existsSync(other)) ?? '')
   }
 }

@@ -3,6 +3,7 @@ import { apply, context, open, run, tentatively, type Store } from '../../test/f
 import { sqlite } from './index.ts'
 
 // Goal: a migration can rebuild a table that others refer to, and neither loses rows nor leaves a violation.
+// Method: `run` applies SQL as a command to a storage in memory, and `tentatively` keeps a change unless it throws.
 
 const off = 'PRAGMA foreign_keys=OFF;'
 /** Rebuilds the table `parent` as migration tools do, with the rows that match `where`. */
@@ -11,8 +12,8 @@ const rebuild = (where = 'true'): string =>
    INSERT INTO copy SELECT * FROM parent WHERE ${where}; DROP TABLE parent; ALTER TABLE copy RENAME TO parent;`
 
 /**
- * Returns a store with two parents and a child, which has not run this migration yet. `action` is that of the child's
- * key.
+ * Returns a store with the parents 1 and 2 and a child of parent 2, which has not run this migration yet. `action` is the
+ * ON DELETE and ON UPDATE action of the child's foreign key.
  */
 function openBefore(migration: string, action = 'CASCADE'): Store {
   const schema = `CREATE TABLE parent (id INTEGER PRIMARY KEY, name, boss REFERENCES parent ON DELETE CASCADE);
@@ -27,6 +28,7 @@ function openBefore(migration: string, action = 'CASCADE'): Store {
 
 const migrate = (store: Store): unknown => tentatively(store, () => store.migrate(2, context))
 
+/** Checks that the child still has its parent, and that foreign keys are enforced. There is no parent 9. */
 function expectIntact(store: Store): void {
   expect(run(store, 'SELECT name, boss FROM child JOIN parent ON id = parent')).toEqual([{ name: 'b', boss: 1 }])
   expect(() => run(store, 'INSERT INTO child VALUES (9)')).toThrow('FOREIGN KEY')
@@ -75,6 +77,7 @@ test.each([off + rebuild('id = 1'), 'DROP TABLE parent', `${off} UPDATE child SE
 test.each(['DELETE FROM parent', 'UPDATE parent SET id = id + 5', 'REPLACE INTO parent SELECT * FROM parent'])(
   'an action that is switched off does not run unnoticed: %s',
   (sql) => {
+    // Opening a storage already tries all migrations on an empty database.
     expect(() => openBefore(off + sql)).toThrow('can be switched off only for DROP TABLE')
     expect(() => openBefore(`${off} PRAGMA foreign_keys = ON; ${sql}`)).not.toThrow()
   },

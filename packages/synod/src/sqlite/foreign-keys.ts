@@ -18,7 +18,10 @@ const pragma =
  */
 export class MigrationForeignKeys {
   private readonly db: DatabaseSync
-  /** Whether SQLite's own checks may have missed a violation, so that `checkForeignKeys` must run at the end. */
+  /**
+   * Whether the migration has deferred or bypassed SQLite's checks at any point. They may then have missed a violation,
+   * so `checkForeignKeys` must run at the end.
+   */
   isSuspended = false
   /** Whether the migration has switched foreign keys off, and not on again. */
   private isOff = false
@@ -51,6 +54,7 @@ export class MigrationForeignKeys {
    */
   hides({ action, first: table }: Access, cascading: ReadonlySet<string>): boolean {
     const { SQLITE_DROP_TABLE, SQLITE_READ } = nodeSqlite().constants
+    // The authorizer reports DROP TABLE before the reads that it causes, so this turns hiding on for the statement.
     if (action === SQLITE_DROP_TABLE && (this.isSuspended || cascading.has(table))) {
       this.isDropping = true
       this.isSuspended = true
@@ -84,6 +88,7 @@ export class MigrationForeignKeys {
    * without asking the authorizer.
    */
   afterStatement(): void {
+    // `changes()` counts only the dropped table's own rows, and `total_changes()` also those of other tables.
     if (this.isDropping && this.count('total_changes() - changes()') > this.changesBefore)
       throw new Error('with this version of SQLite, DROP TABLE changes the rows that refer to the table')
     this.isDropping = false

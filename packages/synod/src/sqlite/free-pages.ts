@@ -6,14 +6,14 @@
  */
 import type { DatabaseSync } from 'node:sqlite'
 
-/** This many pages, or this share of a larger file, may stay free for later inserts. */
+/** Free pages are kept for later inserts, unless there are more than this many, and more than this share of the file. */
 const spare = { pages: 1024, share: 0.25 }
 /** The value of `PRAGMA auto_vacuum` for INCREMENTAL. */
 const incremental = 2
 const stepMs = 5
 
 /**
- * Whether the file should shrink. A file from an earlier release cannot, because it was created without auto-vacuum.
+ * Whether the file should shrink. One that an earlier release has created without auto-vacuum cannot.
  */
 export function hasExcessPages(db: DatabaseSync): boolean {
   const pragma = (name: string): number => Number(db.prepare(`PRAGMA ${name}`).get()?.[name])

@@ -4,6 +4,8 @@ import { Connection } from './connection.ts'
 import { openDatabase } from './node-sqlite.ts'
 
 // Goal: the replaced date functions use the time of the command, and are evaluated as often as the cluster level says.
+// From level 1 on, a call with constant arguments is evaluated once for a statement, and at level 0 for each row.
+// `open` starts a storage in memory, by default at the newest level, and `run` applies SQL to it as a command.
 
 test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
   'a scan evaluates %s once, also after a migration',
@@ -13,6 +15,7 @@ test.each([`datetime('now', '-1 day')`, 'CURRENT_TIMESTAMP'])(
     connection.begin()
     connection.migrate('CREATE TABLE t (at); INSERT INTO t VALUES (1), (2), (3)', context)
 
+    // Count how often the statement asks for the time, while it scans three rows.
     let readings = 0
     const inputs = {
       random: context.random,

@@ -47,12 +47,14 @@ export function replaceDateFunctions(db: DatabaseSync, inputs: () => Inputs, det
 
 export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): void {
   db.function('random', () => {
+    // A signed 64-bit integer, from two draws of 32 bits each.
     const half = (): bigint => BigInt(Math.floor(inputs().random() * 2 ** 32))
     return BigInt.asIntN(64, (half() << 32n) | half())
   })
   db.function('randomblob', (length) => {
     if (Number(length) > randomBytesMax) throw new RangeError(`randomblob() returns at most ${randomBytesMax} bytes`)
     const { random } = inputs()
+    // Like SQLite's own function, this returns at least one byte.
     return Uint8Array.from({ length: Math.max(1, Number(length) || 1) }, () => random() * 256)
   })
 }

@@ -14,10 +14,14 @@ const verifiedPerStep = 2 ** 20
 export class IncomingFile {
   readonly path: string
   private readonly file: number
+  /** The file as a database. It is opened by the first `verifyAndEdit`, when all pages have arrived. */
   private database: CheckedFile | undefined
+  /** The steps of the edit. Undefined until the file is verified. */
   private editing: Iterator<void> | undefined
-  /** About how many bytes were written since the last sync began. */
+  /** How many bytes of pages were written since the last sync began. */
   private unsynced = 0
+  /** Whether the edit has written to the file since then. */
+  private hasUnsyncedEdit = false
   private isSyncing = false
   private isClosed = false
   private failure: Error | undefined
@@ -53,8 +57,7 @@ export class IncomingFile {
     if (!isDone) return false
 
     database.close()
-    // The change has written an unknown number of bytes. Any count above 0 makes `sync` run.
-    this.unsynced++
+    this.hasUnsyncedEdit = true
     return true
   }
 
@@ -62,12 +65,16 @@ export class IncomingFile {
     if (this.isClosed) throw new Error('the database was closed or replaced while a snapshot was being installed')
   }
 
-  /** Syncs in the background. Returns true until everything is durable. */
+  /** Starts a sync in the background, if one is needed. Returns true while one runs, and false once there is no more to do. */
   sync(): boolean {
-    if (this.isSyncing || this.isClosed || this.unsynced === 0) return this.isSyncing
+    if (this.isSyncing) return true
+
+    const isDirty = this.unsynced > 0 || this.hasUnsyncedEdit
+    if (this.isClosed || !isDirty) return false
 
     this.isSyncing = true
     this.unsynced = 0
+    this.hasUnsyncedEdit = false
     fdatasync(this.file, (error) => {
       this.isSyncing = false
       this.failure ??= error ?? undefined
@@ -86,6 +93,7 @@ export class IncomingFile {
 
   close(): void {
     this.database?.close()
+    // A sync in progress closes the descriptor when it ends.
     if (!this.isClosed && !this.isSyncing) closeSync(this.file)
     this.isClosed = true
   }

@@ -1,7 +1,7 @@
 import type { DatabaseSync } from 'node:sqlite'
 import type { SnapshotSink, SnapshotSource } from '../core/index.ts'
 
-/** Changes a database in short steps. */
+/** Changes a database in short steps. Each call of the iterator's `next` does one. */
 export type Edit = (db: DatabaseSync) => Iterator<void>
 
 /**
@@ -14,7 +14,10 @@ export interface Medium {
   commit(): void
   /** Returns the pages of the database as of the last commit. No transaction may be open. */
   snapshot(): SnapshotSource
-  /** `adjust` checks and edits the received database, in a transaction, before it replaces the current one. */
+  /**
+   * Returns a sink for a snapshot. `adjust` checks and edits the received database, in a transaction, before it replaces
+   * the current one.
+   */
   install(adjust: Edit): SnapshotSink
   /** Reads the whole database, and throws if it is damaged. */
   verifyAll?(): void

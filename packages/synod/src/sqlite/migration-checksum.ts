@@ -4,8 +4,8 @@ import { columnsOf, identifier, shadowsAmong, tablesOf } from './tables.ts'
 
 /**
  * A checksum of the tables that a migration creates, renames or writes to, with which members detect that it had
- * different results. It reads them afterwards, because triggers would change how SQLite runs the statements, and thus
- * the rowids that earlier releases assign.
+ * different results. It reads them afterwards, instead of using triggers. Those would change how SQLite runs the
+ * statements, so rows would get other rowids than on a member whose release has no such triggers.
  *
  * `Connection` calls `begin`, then `noteWrite` and `afterStatement` for each statement, and `finish` at the end.
  */
@@ -50,7 +50,8 @@ export class MigrationChecksum {
     this.sum = 0
     for (const { name, type, hasRowid } of tables) if (type === 'table' && isTouched(name)) this.scan(name, hasRowid)
 
-    // A full-text table is read through the shadow tables that hold its data. An R*Tree is read directly.
+    // Virtual tables keep their data in ordinary _shadow_ tables, of which they are the `owner`. A full-text table is read
+    // through those. An R*Tree, whose shadow has the kind `node`, is read directly.
     for (const { name, owner, kind, columns } of shadowsAmong(tables))
       if (isTouched(owner)) this.scan(kind === 'node' ? owner : name, false, columns)
     return this.sum
@@ -59,6 +60,7 @@ export class MigrationChecksum {
   /** Adds the first `count` columns of each row to the sum. */
   private scan(table: string, withRowid: boolean, count = Infinity): void {
     const columns = [...(withRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table).slice(0, count)]
+    // `synod_scan` adds to the sum. `count` only makes SQLite call it for each row without returning any.
     const calls = groupsOf(table, columns.map(wholeValue)).map(
       ({ seed, values }) => `count(synod_scan(${seed}, ${values.join()}))`,
     )

@@ -19,8 +19,8 @@ export function fingerprintOf(migration: string): number {
 }
 
 /**
- * Whether a stored fingerprint is that of this migration, with either line end. Line ends count only inside quotes, and
- * the database may have been created from another checkout.
+ * Whether a stored fingerprint is that of this migration, with either LF or CRLF. Line ends affect a fingerprint inside
+ * quotes, and the database may have been created from a checkout of the code with the other kind.
  */
 export function hasFingerprint(migration: string, fingerprint: number): boolean {
   const withLf = migration.replaceAll('\r\n', '\n')
@@ -45,6 +45,7 @@ export function runMigrations(
       if (error instanceof StorageFailure || !isError(error)) throw error
       throw new Error(`migration ${at + 1} failed: ${error.message}`, { cause: error })
     }
+    // Members that have run different migrations must get different checksums, even if no row differs.
     connection.checksum.add(fingerprintOf(sql))
   }
   return sum
@@ -56,7 +57,7 @@ export function runMigrations(
  */
 export function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
-  // A migration must not take the names of these tables.
+  // Create Synod's own tables, as in a real database, so that a migration cannot take their names.
   writeBookmark(connection.db, emptyBookmark)
 
   const run = (from: number, to: number): void => {
@@ -72,7 +73,10 @@ export function previewOf(migrations: readonly string[], version: number): Conne
   return connection
 }
 
-/** The inputs of a new cluster's migrations. They run before its first command, which would bring a time and a seed. */
+/**
+ * The time and random numbers for a new cluster's migrations. Those run before its first command, so the log has neither
+ * a time nor a seed yet, and all members use these fixed ones.
+ */
 export function initialInputs(seed: number): Inputs {
   let draws = 0
   return { now: 0, random: () => crc32(`${seed} ${draws++}`) / 2 ** 32, isInitial: true }

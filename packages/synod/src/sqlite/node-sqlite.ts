@@ -59,6 +59,7 @@ export function codeOf(error: unknown): number {
 
 /** Whether another member that runs the same statement might not get this error. */
 export function isLocalError(error: unknown): boolean {
+  // The low byte of an extended result code is its primary code.
   return codeOf(error) !== corruptVirtualTable && localCodes.has(codeOf(error) & 0xff)
 }
 

@@ -26,6 +26,7 @@ const copiedWord = 24
 export class OpenFiles {
   readonly path: string
   readonly pageBytes: number
+  // The file descriptors.
   readonly database: number
   readonly wal: number
   private readonly walIndex: number

@@ -16,7 +16,9 @@ export class PageSource implements SnapshotSource {
   private readonly pages: Pages
   private readonly check: (sum: number) => void
   private readonly reader: DatabaseSync
+  /** The number of pages in the snapshot. */
   private readonly count: number
+  /** The number and the checksum of the pages that were returned so far. */
   private readonly sent: PageSum
   private readonly buffer = new Uint8Array(chunkBytes)
 
@@ -38,6 +40,7 @@ export class PageSource implements SnapshotSource {
     return this.reader.isOpen
   }
 
+  /** Returns the next chunk, or undefined at the end. With `isBorrowed`, the next call overwrites the chunk. */
   next(isBorrowed = false): Uint8Array | undefined {
     const { files, sent, count } = this
     if (!this.isOpen || files.hasLostWal)

@@ -36,8 +36,8 @@ export class PageSum {
   }
 
   /**
-   * A page's hash depends on its position. It is 0 for a page of zeros, which therefore counts like one that is
-   * missing.
+   * Hashes the page with this number. The factor makes the hash depend on that number, and is odd, so that no bits are
+   * lost. The hash is 0 for a page of zeros, which therefore counts like one that is missing.
    */
   hash(page: number, bytes: Uint8Array): number {
     const crc = crc32(page === 0 ? withoutVolatileFields(bytes) : bytes)

@@ -47,7 +47,8 @@ export class Pages {
     }
     this.salt = salt
 
-    // A checkpoint skips a frame that a later one replaces, so the database file may lack pages of an earlier state.
+    // A checkpoint skips a frame that a later one replaces, so the database file may lack pages of an earlier state. For
+    // such a state, no frame counts as copied.
     this.copied = end === undefined ? copied : 0
 
     const last = end ?? frames
@@ -85,7 +86,8 @@ export class Pages {
 
     for (let at = 0; at < into.length; at += pageBytes) {
       const frame = this.frameOfPage.get(first + at / pageBytes)
-      // A read transaction does not protect a WAL that is completely copied: the next commit may start it over.
+      // A copied frame is not read from the WAL. Once that is completely copied, the next commit may overwrite it, even
+      // during a read transaction.
       if (frame !== undefined && frame >= this.copied) this.readFrame(frame, into.subarray(at, at + pageBytes))
     }
     return into

@@ -22,7 +22,7 @@ export interface Column {
   readonly fallback: string
 }
 
-/** Lets an ORM's adapter ask which columns a database lacks at present. */
+/** Lets an ORM's adapter ask which columns a database lacks at present. The answer is undefined outside a rollout. */
 export const pendingColumnsOf: WeakMap<
   Pick<ReadonlyDatabase, 'prepare'>,
   () => PendingColumns | undefined
@@ -42,7 +42,10 @@ export function columnsOf(db: DatabaseSync): Column[] {
   }))
 }
 
-/** After DEFAULT, SQLite takes a name, with or without quotes, as text. In an expression, it would be a column. */
+/**
+ * Turns a column's default into an expression with the same value. After DEFAULT, SQLite takes a name, with or without
+ * quotes, as text. In an expression it would be a column, so it becomes a string literal.
+ */
 function expressionOf(fallback: string): string {
   const isKeyword = /^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(fallback)
   if (isKeyword) return fallback

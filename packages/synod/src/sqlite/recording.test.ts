@@ -13,11 +13,15 @@ import { execute, kysely } from './orm/kysely.ts'
 // Goal: with `execution: 'leader'`, every member ends up with the rows that a command saw on the leader, and the
 // leader's tentative run leaves nothing behind. Method: `speculate` records a command and undoes it, and `replay`
 // repeats it. Both helpers assert that all rows and checksums are as they should be.
+// `speculate(store, inFlight, now, commands)` first repeats the recordings in `inFlight`, of which these tests have none.
 
-const plain = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'
-const loose = 'CREATE TABLE t (v)'
+const keyedTable = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'
+const keylessTable = 'CREATE TABLE t (v)'
 
-/** Records a command, and replays it on the leader and on a follower. */
+/**
+ * Records a command, and replays it on the leader and on a follower. In the result, `outcome` is what the command has
+ * returned, `seen` is the database that it left on the leader, and `values` lists the follower's column `t.v`.
+ */
 function replicate(schema: string, work: Work): Recorded & { readonly values: () => SqlValue[] } {
   const leader = openWith(schema)
   const follower = openWith(schema)
@@ -41,16 +45,16 @@ function caught(work: () => unknown): string {
 }
 
 test.each([
-  ['an integer key', plain, 'INSERT INTO t (v) VALUES (1), (2); UPDATE t SET v = v + 10'],
+  ['an integer key', keyedTable, 'INSERT INTO t (v) VALUES (1), (2); UPDATE t SET v = v + 10'],
   ['no rowid', 'CREATE TABLE t (k TEXT PRIMARY KEY, v) WITHOUT ROWID', `INSERT INTO t VALUES ('y', 1), ('x', 2)`],
   ['a generated column', 'CREATE TABLE t (v, w AS (v + 1) STORED)', 'INSERT INTO t VALUES (4)'],
   [
     'unique values that are swapped',
-    `${plain}; INSERT INTO t VALUES (1, 'x'), (2, 'y')`,
+    `${keyedTable}; INSERT INTO t VALUES (1, 'x'), (2, 'y')`,
     `UPDATE t SET v = NULL WHERE id = 1; UPDATE t SET v = 'x' WHERE id = 2; UPDATE t SET v = 'y' WHERE id = 1`,
   ],
   ['rowids under a text key', 'CREATE TABLE t (k TEXT PRIMARY KEY)', `INSERT INTO t VALUES ('z'), ('a'), ('m')`],
-  ['no key', loose, 'INSERT INTO t VALUES (1), (1), (1); DELETE FROM t WHERE rowid = 2'],
+  ['no key', keylessTable, 'INSERT INTO t VALUES (1), (1), (1); DELETE FROM t WHERE rowid = 2'],
   ['NULL in the key', 'CREATE TABLE t (k TEXT PRIMARY KEY)', 'INSERT INTO t VALUES (NULL), (NULL)'],
   [
     'a sequence',
@@ -59,23 +63,23 @@ test.each([
   ],
   [
     'a trigger',
-    `${loose}; CREATE TABLE log (v); CREATE TRIGGER logs AFTER INSERT ON t BEGIN INSERT INTO log VALUES (random()); END`,
+    `${keylessTable}; CREATE TABLE log (v); CREATE TRIGGER logs AFTER INSERT ON t BEGIN INSERT INTO log VALUES (random()); END`,
     'INSERT INTO t VALUES (1), (2)',
   ],
   [
     'a view with a trigger',
-    `${loose}; CREATE VIEW w AS SELECT v FROM t;
+    `${keylessTable}; CREATE VIEW w AS SELECT v FROM t;
      CREATE TRIGGER adds INSTEAD OF INSERT ON w BEGIN INSERT INTO t VALUES (new.v); END`,
     'INSERT INTO w VALUES (1)',
   ],
   [
     'a cascade',
-    `${plain}; CREATE TABLE c (t REFERENCES t ON DELETE CASCADE); INSERT INTO t (id) VALUES (1); INSERT INTO c VALUES (1)`,
+    `${keyedTable}; CREATE TABLE c (t REFERENCES t ON DELETE CASCADE); INSERT INTO t (id) VALUES (1); INSERT INTO c VALUES (1)`,
     'DELETE FROM t',
   ],
   [
     'FTS5',
-    `${loose}; CREATE VIRTUAL TABLE f USING fts5 (v)`,
+    `${keylessTable}; CREATE VIRTUAL TABLE f USING fts5 (v)`,
     `INSERT INTO f VALUES ('red wine'), ('red rose'); DELETE FROM f WHERE f MATCH 'wine';
      INSERT INTO t SELECT rank FROM f ('red')`,
   ],
@@ -89,11 +93,15 @@ test.each([
     `CREATE TABLE t (at DEFAULT CURRENT_TIMESTAMP, token DEFAULT (hex(randomblob(8))), v)`,
     `INSERT INTO t (v) VALUES (random()), (unixepoch('now', 'subsec'))`,
   ],
-  ['a write after WITH', loose, 'with n (v) AS (VALUES (1), (2))insert INTO t SELECT v FROM n'],
-  ['a write after a comment', loose, '/* SELECT */ INSERT INTO t VALUES (1); -- select\nREPLACE INTO t VALUES (2)'],
+  ['a write after WITH', keylessTable, 'with n (v) AS (VALUES (1), (2))insert INTO t SELECT v FROM n'],
+  [
+    'a write after a comment',
+    keylessTable,
+    '/* SELECT */ INSERT INTO t VALUES (1); -- select\nREPLACE INTO t VALUES (2)',
+  ],
   [
     'last_insert_rowid() and changes()',
-    loose,
+    keylessTable,
     `INSERT INTO t VALUES (last_insert_rowid()), (changes()); SELECT * FROM t;
      INSERT INTO t VALUES (last_insert_rowid()), (changes())`,
   ],
@@ -102,6 +110,7 @@ test.each([
     for (const sql of script.split(';')) db.prepare(sql).run()
   })
 
+  // `replicate` has compared the members. This shows that the script has changed something.
   expect(seen).not.toEqual(contentsOf(openWith(schema)))
 })
 
@@ -121,7 +130,7 @@ test.each<[string, SqlValue]>([
   ['a text that looks encoded', '~["n","1"]'],
   ['null', null],
 ])('a parameter may be %s', (_, value) => {
-  const { outcome } = replicate(loose, (db) => {
+  const { outcome } = replicate(keylessTable, (db) => {
     db.prepare('INSERT INTO t VALUES (?)').run(value)
     return db.prepare('INSERT INTO t VALUES (:v), ($w), (?)').run({ v: value, $w: value }, value).changes
   })
@@ -130,7 +139,7 @@ test.each<[string, SqlValue]>([
 })
 
 test('a parameter is recorded as it was during its statement', () => {
-  const { values } = replicate(loose, (db) => {
+  const { values } = replicate(keylessTable, (db) => {
     const named = { v: new Uint8Array(1) }
     for (const byte of [1, 2]) {
       named.v.fill(byte)
@@ -151,7 +160,7 @@ test.each<[string, unknown[]]>([
   ['too many parameters', [1, 2]],
   ['a bigint beyond 64 bits', [2n ** 64n]],
 ])('a command may continue after a statement with %s has failed', (_, parameters) => {
-  const { values } = replicate(loose, (db) => {
+  const { values } = replicate(keylessTable, (db) => {
     const insert = db.prepare('INSERT INTO t VALUES (?)')
     caught(() => insert.run(...(parameters as SqlValue[])))
     insert.run('later')
@@ -161,7 +170,7 @@ test.each<[string, unknown[]]>([
 })
 
 test('a failed statement keeps the rows that it kept on the leader', () => {
-  const { values } = replicate(plain, (db) => {
+  const { values } = replicate(keyedTable, (db) => {
     db.prepare('INSERT INTO t (v) VALUES (1)').run()
     caught(() => db.prepare('INSERT INTO t (v) VALUES (2), (1)').run())
     caught(() => db.prepare('INSERT OR FAIL INTO t (v) VALUES (3), (1), (4)').run())
@@ -171,7 +180,7 @@ test('a failed statement keeps the rows that it kept on the leader', () => {
 })
 
 test('nested transactions are kept or undone as on the leader', () => {
-  const { values } = replicate(loose, (db) => {
+  const { values } = replicate(keylessTable, (db) => {
     const insert = db.prepare('INSERT INTO t VALUES (?)')
     const insertAndThrow = (): never => {
       db.transaction(() => insert.run('undone with its parent'))
@@ -185,11 +194,12 @@ test('nested transactions are kept or undone as on the leader', () => {
     db.prepare('INSERT INTO t VALUES (last_insert_rowid())').run()
   })
 
+  // The undone insert had rowid 2, and `last_insert_rowid()` still tells.
   expect(values()).toEqual(['kept', 2])
 })
 
 test('RETURNING writes all rows, whichever of them the command reads', () => {
-  const { outcome, values } = replicate(loose, (db) => {
+  const { outcome, values } = replicate(keylessTable, (db) => {
     const insert = db.prepare('INSERT INTO t VALUES (?), (?) RETURNING v')
     return [insert.get(1, 2), insert.all(3, 4)]
   })
@@ -201,7 +211,7 @@ test('RETURNING writes all rows, whichever of them the command reads', () => {
 test('an integer that RETURNING cannot give as a number fails the same calls in a replay', () => {
   const sql = 'INSERT INTO t VALUES (1), (2) RETURNING (v - 1) << 60 AS large'
 
-  const { outcome } = replicate(loose, (db) => [
+  const { outcome } = replicate(keylessTable, (db) => [
     db.prepare(sql).get(),
     db.prepare(sql, { readBigInts: true }).all(),
     caught(() => db.prepare(sql).all()),
@@ -211,7 +221,7 @@ test('an integer that RETURNING cannot give as a number fails the same calls in 
 })
 
 test('a replay skips the random numbers that queries and JavaScript have drawn', () => {
-  const { outcome, values } = replicate(loose, (db, { random }) => {
+  const { outcome, values } = replicate(keylessTable, (db, { random }) => {
     const insert = db.prepare('INSERT INTO t VALUES (hex(randomblob(4))) RETURNING v', { returnArrays: true })
 
     const first = insert.get()
@@ -226,7 +236,7 @@ test('a replay skips the random numbers that queries and JavaScript have drawn',
 })
 
 test('queries are not recorded, and the text of a repeated statement is recorded once', () => {
-  const { writes } = replicate(loose, (db) => {
+  const { writes } = replicate(keylessTable, (db) => {
     db.prepare('SELECT * FROM t').all()
     for (const value of [1, 2]) db.prepare('INSERT INTO t VALUES (?)').run(value)
     for (const value of [1, 2]) db.prepare('UPDATE t SET v = v + ?').run(value)
@@ -236,8 +246,8 @@ test('queries are not recorded, and the text of a repeated statement is recorded
 })
 
 test('a statement that is kept from an earlier command is recorded with each command that runs it', () => {
-  const leader = openWith(loose)
-  const follower = openWith(loose)
+  const leader = openWith(keylessTable)
+  const follower = openWith(keylessTable)
   let kept: Statement<unknown> | undefined
   const insert = (db: Database): unknown => (kept ??= db.prepare('INSERT INTO t VALUES (random())')).run()
 
@@ -250,7 +260,7 @@ test('the values that an ORM computes are recorded', () => {
   const rows = sqliteTable('t', { id: integer().primaryKey(), v: text().$defaultFn(() => crypto.randomUUID()) })
   const builder = kysely<{ t: { id: Generated<number>; v: string } }>()
 
-  const { outcome, values } = replicate(plain, (db) => {
+  const { outcome, values } = replicate(keyedTable, (db) => {
     const kept = drizzle(db).transaction((orm) => {
       orm.insert(rows).values([{}, {}]).run()
       orm.delete(rows).where(eq(rows.id, 1)).run()
@@ -265,19 +275,20 @@ test('the values that an ORM computes are recorded', () => {
 })
 
 test('a speculation does not change the time that a simulated read sees', () => {
-  const store = openWith(loose)
+  const store = openWith(keylessTable)
   run(store, 'SELECT 1')
 
   speculate(store, [], 1000, [() => undefined])
 
+  // This is the time of `context`, which the first command had.
   expect(store.state.prepare('SELECT CURRENT_TIME AS time').get()).toEqual({ time: '04:05:06' })
 })
 
 test('a replay throws if a statement has another outcome than on the leader', () => {
   const insert = (db: Database): unknown => db.prepare('INSERT INTO t (v) VALUES (1)').run()
-  const [succeeded, failed] = speculate(openWith(plain), [], 1, [insert, (db) => caught(() => insert(db))])
-  const withRow = openWith(`${plain}; INSERT INTO t (v) VALUES (1)`)
+  const [succeeded, failed] = speculate(openWith(keyedTable), [], 1, [insert, (db) => caught(() => insert(db))])
+  const withRow = openWith(`${keyedTable}; INSERT INTO t (v) VALUES (1)`)
 
   expect(() => recorderIn(withRow).replay(succeeded?.writes ?? '', context)).toThrow('UNIQUE')
-  expect(() => recorderIn(openWith(plain)).replay(failed?.writes ?? '', context)).toThrow('failed on the leader')
+  expect(() => recorderIn(openWith(keyedTable)).replay(failed?.writes ?? '', context)).toThrow('failed on the leader')
 })

@@ -16,6 +16,7 @@ import { mayWrite } from './sql-rules.ts'
 /** Where a nested transaction begins and ends. Even an undone one affects `changes()` and `last_insert_rowid()`. */
 export type Boundary = 'begin' | 'keep' | 'undo'
 
+/** One recorded statement. `method` is how it was run, such as `run` or `all`. */
 type Step = readonly [
   /** The SQL, or its position among the distinct texts that the command has used before. */
   sql: string | number,
@@ -32,7 +33,10 @@ const bigIntsBit = 1
 /** A failed statement may keep some of its changes, as with OR FAIL. */
 const failedBit = 2
 
-/** Counts the draws from a command's random source, so that a replay can skip those of JavaScript and of queries. */
+/**
+ * Counts the draws from a command's random source. A replay runs only the recorded statements, so it uses the counts to
+ * skip the numbers that the command's JavaScript and its queries have drawn.
+ */
 export class CountedInputs implements Inputs {
   readonly now: number
   drawn = 0
@@ -83,6 +87,7 @@ export class Recording {
     }
   }
 
+  /** Returns the SQL itself the first time, and afterwards its position among the texts so far. */
   private referenceTo(sql: string): string | number {
     const position = this.positions.get(sql)
     if (position === undefined) this.positions.set(sql, this.positions.size)

@@ -23,8 +23,8 @@ export function groupsOf(table: string, columns: readonly string[]): { seed: num
 }
 
 /**
- * The hash that earlier releases compare. It omits text after a NUL. On Node.js 24.12 it also omits the values before an
- * empty blob, for which `crc32` returns 0.
+ * Adds a value to a row's hash. Members compare the result with released builds, so it must keep its two gaps. It omits
+ * text after a NUL. On Node.js 24.12 it also omits the values before an empty blob, for which `crc32` returns 0.
  */
 export function hashed(hash: number, value: SqlValue): number {
   const data = isInstance(value, Uint8Array) ? value : beforeNul(String(value))

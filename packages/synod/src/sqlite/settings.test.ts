@@ -7,7 +7,11 @@ import { sqlite, type Database } from './index.ts'
 // Goal: what a statement writes depends only on the database, and not on what its connection has seen before. SQLite
 // caches the planner's statistics and the options of FTS5 in memory. Method: compare a connection that may have stale
 // ones with a fresh one.
+//
+// `run` applies SQL as a command, and `perform` a function. `speculate(store, inFlight, now, commands)` runs commands as
+// a leader does, records their writes, and undoes them. `replay` applies such a recording.
 
+/** Two tables of different sizes, whose statistics decide which of them a join reads first. */
 const analyzed = `
   CREATE TABLE few (k, v); CREATE INDEX few_v ON few (v);
   CREATE TABLE many (k, v); CREATE INDEX many_v ON many (v);
@@ -25,6 +29,7 @@ function copyPairs(store: Store): void {
 
 const forget = 'DELETE FROM sqlite_stat1'
 
+// Each case has a migration and a command. `SELECT 1` stands for one that does nothing.
 test.each([
   ['a migration renames a table', 'ALTER TABLE few RENAME TO other; ALTER TABLE other RENAME TO few', 'SELECT 1'],
   ['a migration deletes the statistics', forget, 'SELECT 1'],
@@ -61,7 +66,7 @@ const texts = `
 const preferTitles: Work = (db) => db.prepare(`INSERT INTO texts (texts, rank) VALUES ('rank', 'bm25(10, 1)')`).run()
 const storeRanks: Work = (db) => db.prepare(`INSERT INTO ranks SELECT rank FROM texts ('red')`).run()
 
-/** While a migration is unsaved, SQLite itself reloads the schema at each rollback. */
+/** The migration is saved first. While one is unsaved, SQLite reloads the schema at each rollback, which would hide a bug. */
 function openSaved(): Store {
   const store = openWith(texts, folder())
   save(store, 1)
@@ -110,6 +115,7 @@ test('a ranking function applies from its own run on, and the index keeps the ro
   for (const recorded of runs) replay(leader, recorded)
   save(leader, 2)
 
+  // Three rows match "red" at the first `storeRanks`, and four at the second.
   expect(run(leader, 'SELECT count(*) AS n FROM ranks')).toEqual([{ n: 3 + 4 }])
   expect(run(leader, `INSERT INTO texts (texts) VALUES ('integrity-check')`)).toEqual([])
 })

@@ -2,12 +2,13 @@
  * The rules for a user's SQL, and the small tokenizer that they need. `Connection` refuses a statement that could
  * differ between members or disturb other commands, at three points: by its first word (`refusalOfKind`), by what
  * SQLite's authorizer reports while preparing it (`refusalOfAccess`), and by its clauses (`refusalOfClauses`).
+ * Each of these returns the reason, or undefined if it has no objection.
  *
  * @module
  */
 import { nodeSqlite } from './node-sqlite.ts'
 
-/** Who runs a statement. */
+/** What a statement is part of: a read, a command (`apply`) or a migration. */
 export type Role = 'read' | 'apply' | 'migration'
 
 const comment = /--[^\n]*|\/\*[^]*?(?:\*\/|$)/
@@ -99,7 +100,10 @@ export function refusalOfKind(sql: string, role: Role): string | undefined {
   return `a statement that begins with ${word} is not allowed in a replicated database`
 }
 
-/** Several commands share one transaction, so nothing may end it, or be postponed until its end. */
+/**
+ * Returns the reason why a clause of the statement is refused. Several commands share one transaction, so nothing may
+ * end it, or be postponed until its end.
+ */
 export function refusalOfClauses(sql: string): string | undefined {
   // Quoted tokens are masked, so that a keyword inside one does not count.
   const masked = tokensOf(sql).map((word) => (/^['"`[]/.test(word) ? '?' : word))
@@ -143,7 +147,10 @@ export interface Access {
 
 /** The tables that need special treatment. */
 export interface SpecialTables {
-  /** Virtual tables prepare writes to these even for a query. SQLite itself refuses direct writes. */
+  /**
+   * The tables in which virtual tables keep their data. A virtual table prepares writes to them even for a query, so a
+   * read may seem to write them. SQLite itself refuses direct writes.
+   */
   readonly shadows: ReadonlySet<string>
   /** Deleting a row of these changes other tables, through a foreign key. */
   readonly cascading: ReadonlySet<string>

@@ -47,8 +47,8 @@ export class SqliteStorage<Command, Result, Effect>
   }
   private readonly migrations: readonly string[]
   /**
-   * A hash of each migration. One that has run keeps its stored fingerprint, because earlier releases accept no other
-   * line ends.
+   * A hash of each migration. One that has run keeps its stored hash, even if its line ends have changed since, because
+   * releases that do not ignore line ends would refuse a database with another hash.
    */
   private fingerprints: readonly number[] = []
   private readonly definitions: readonly Definition[]
@@ -59,22 +59,25 @@ export class SqliteStorage<Command, Result, Effect>
   /** Serves reads until the cluster has chosen its first version. The database itself stays empty until then. */
   private readonly preview: Connection
   private connection: Connection
-  /** The number of migrations that the database has had. */
+  /** The number of migrations that the database has had. It is 0 until the cluster has chosen its first version. */
   private version = 0
   /** The checksum of the rows of the latest change of version, or null if it is unknown. */
   private migrationSum: number | null = 0
   // The same two before the tentative change, for a rollback.
   private versionBefore = 0
   private migrationSumBefore: number | null = 0
-  /** The bookmark's `extraSum` is this plus the connection's. Null if it is unknown. */
+  /**
+   * The _extra sum_ is a running checksum of what the main one omits. A connection counts only its own changes, and this
+   * is added to that count. Null if the sum is unknown.
+   */
   private extraBase: number | null = 0
   /** Set while a command or its replay runs. */
   private inputs: Inputs | undefined
   /** Set while a command is recorded. */
   private recording: Recording | undefined
   /**
-   * Why the running command must be rejected, even if `apply` catches the error. An earlier release can replay a
-   * rejection, but no other outcome.
+   * Why the running command must be rejected, even if `apply` catches the error. A release that lacks the reason for the
+   * refusal can replay a rejection, but not what `apply` would do after catching the error.
    */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -151,8 +154,10 @@ export class SqliteStorage<Command, Result, Effect>
   private readonly runStatement: Runner = (sql, use, bound) => {
     const { connection, recording } = this
     const inputs = this.runningInputs()
+    // Without bound parameters, the statement is only being prepared.
     if (bound === undefined) return connection.query('apply', inputs, sql, use)
 
+    // While members have SQLite versions that behave differently, SQL that depends on the difference is refused.
     if (this.rules.command.isAmongDialects)
       this.refusal ??= refusalAmongDialects(sql, bound.parameters, connection.floatColumns)
     this.checkNotRefused()
@@ -177,6 +182,7 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   private transaction<Value>(work: () => Value): Value {
+    // This throws if the command has already returned.
     this.runningInputs()
     this.nested('begin')
 
@@ -343,6 +349,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.version = version
   }
 
+  /** Keeps the tentative change. It always reports that the state may have changed. */
   commit(): boolean {
     this.connection.keep()
     return true
@@ -368,6 +375,7 @@ export class SqliteStorage<Command, Result, Effect>
   /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
+    // `content` is the sum in the form that all Node.js versions agree on. It is null while `correction` is unknown.
     const digest = { sum, length: 0, content: this.lacksRunningSum ? null : (sum + correction) >>> 0 }
     return { step: () => digest }
   }
@@ -393,13 +401,14 @@ export class SqliteStorage<Command, Result, Effect>
     this.connection.begin()
     this.connection.keep()
 
+    // This base makes the extra sum 0 from here on.
     const sum = this.connection.extraSum()
     this.extraBase = sum === null ? null : -sum
     this.connection.checksum.correction = 0
   }
 
   snapshot(): SnapshotSource {
-    // A file is saved just before, together with its progress.
+    // A database in a file was saved just before this call. One in memory is committed here, without a log index.
     if (this.files === undefined) this.save(0, new Map())
 
     assert(!this.medium.db.isTransaction, 'a snapshot contains all applied commands')
@@ -410,10 +419,12 @@ export class SqliteStorage<Command, Result, Effect>
     return compactedSnapshot(this.snapshot(), scratch)
   }
 
+  /** Whether a migration up to this version has SQL that is refused at cluster level 0. */
   needsAllMigrations(version: number): boolean {
     return this.migrations.slice(this.version, version).some((sql) => this.preview.newScripts.has(sql))
   }
 
+  /** Whether a migration's text had other line ends when it ran than it has in this code. */
   get hasOtherLineEnds(): boolean {
     return this.migrations.some((sql, at) => fingerprintOf(sql) !== this.fingerprints[at])
   }

@@ -16,6 +16,7 @@ export interface Table {
 
 /** Lists the user's tables. */
 export function tablesOf(db: DatabaseSync): Table[] {
+  // The column `wr` is 1 for a table WITHOUT ROWID.
   const query = db.prepare(
     `SELECT name, type, wr FROM pragma_table_list
      WHERE schema = 'main' AND type <> 'view' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'synod_*'`,

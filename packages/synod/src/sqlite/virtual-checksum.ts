@@ -60,6 +60,7 @@ export class VirtualChecksum {
   /** Starts recording the tables of the current schema. */
   watch(): void {
     const shadows = shadowsAmong(tablesOf(this.db))
+    // The shadow table of an R*Tree has the kind `node`. All others belong to full-text indexes.
     this.summands = shadows.map((shadow) =>
       shadow.kind === 'node' ? treeSummand(this.db, shadow) : textSummand(shadow),
     )
@@ -101,7 +102,7 @@ function textSummand({ name, columns }: Shadow): Summand {
   return (changesOf) => sumOfValues(name, changesOf(name), 1, columns)
 }
 
-/** Covers the columns from `first` up to `end`. */
+/** Returns the hashes of the new values minus those of the old ones, in the columns from `first` up to `end`. */
 function sumOfValues(table: string, changes: Iterable<RowChange>, first: number, end: number): number {
   let sum = 0
   for (const { key, before, after } of changes) {
@@ -131,7 +132,8 @@ const nodeHeaderBytes = 4
 function treeSummand(db: DatabaseSync, { name, owner }: Shadow): Summand {
   const rows = `${owner}_rowid`
 
-  // A Geopoly table declares no coordinates, and stores four.
+  // The tree's own table has the ID, the coordinates and the user's columns. The `_rowid` table has the leaf instead of
+  // the coordinates. A Geopoly table declares no coordinates, and stores four. An ID has 8 bytes, and a coordinate 4.
   const declared = columnsOf(db, owner).length + 1 - columnsOf(db, rows).length
   const entryBytes = 8 + 4 * (declared > 0 ? declared : 4)
 
@@ -140,6 +142,7 @@ function treeSummand(db: DatabaseSync, { name, owner }: Shadow): Summand {
   const leafOf = (id: bigint): unknown => query.get(id)?.['nodeno']
 
   const seed = hashedWhole(0, name)
+  /** Hashes the entries of a leaf. It is 0 for an inner node, and for a node that is missing on this side of the change. */
   const sumOfNode = (key: Buffer, [, data]: Fields, findLeaf: typeof leafOf): number => {
     if (data === undefined) return 0
 

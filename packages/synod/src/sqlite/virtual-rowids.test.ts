@@ -3,17 +3,21 @@ import { context, followedBy, open, perform, rulesOf, run, tentatively } from '.
 import type { Store } from '../../test/fixtures/sqlite-store.ts'
 
 // Goal: no command leaves the largest rowid in a virtual table, after which SQLite would pick rowids at random.
+// Method: the storage is in memory, with the ordinary tables `t` and `loose`. `followedBy(sql)` adds a second migration,
+// which `reset(2)` or `migrate(2, …)` runs. `run` applies SQL as a command, and `perform` a function.
 
 const largest = 2n ** 63n - 1n
 const refusal = 'the largest 64-bit integer is not allowed as a rowid'
-const text = 'CREATE VIRTUAL TABLE f USING fts5 (v)'
+const fullTextTable = 'CREATE VIRTUAL TABLE f USING fts5 (v)'
 
+/** Returns a storage that has run the migration. The limit on rowids is in force from cluster level 2 on. */
 function storeWith(migration: string, level = 2): Store {
   const store = open(undefined, followedBy(migration), { rules: rulesOf(level) })
   store.reset(2)
   return store
 }
 
+// Each case has a kind of virtual table, its columns with the rowid first, and values for the other columns.
 test.each([
   ['fts3 (v)', 'docid, v', `'a'`],
   ['fts4 (v)', 'docid, v', `'a'`],
@@ -40,7 +44,7 @@ test.each([
   `INSERT INTO f (rowid, v) VALUES (${largest}, 'b'), (NULL, 'c')`,
   `INSERT OR FAIL INTO f (rowid, v) VALUES (${largest}, 'b'), (1, 'c')`,
 ])('a command is rejected even if it catches the error of %s', (sql) => {
-  const store = storeWith(`${text}; INSERT INTO f VALUES ('a')`)
+  const store = storeWith(`${fullTextTable}; INSERT INTO f VALUES ('a')`)
 
   const catching = (): unknown => perform(store, (db) => expect(() => db.prepare(sql).run()).toThrow(refusal))
 
@@ -50,7 +54,7 @@ test.each([
 
 test('a statement that has run before is checked once a migration adds a trigger', () => {
   const trigger = 'CREATE TRIGGER copy AFTER INSERT ON loose BEGIN INSERT INTO f (rowid, v) VALUES (new.v, 1); END'
-  const store = open(undefined, followedBy(`${text}; ${trigger}`))
+  const store = open(undefined, followedBy(`${fullTextTable}; ${trigger}`))
   const insert = `INSERT INTO loose VALUES (${largest})`
   run(store, insert)
 
@@ -60,15 +64,16 @@ test('a statement that has run before is checked once a migration adds a trigger
 })
 
 test('a migration that inserts the largest rowid fails', () => {
-  const store = open(undefined, followedBy(`${text}; INSERT INTO f (rowid, v) SELECT v, 'a' FROM loose`))
+  const store = open(undefined, followedBy(`${fullTextTable}; INSERT INTO f (rowid, v) SELECT v, 'a' FROM loose`))
   run(store, `INSERT INTO loose VALUES (${largest})`)
 
   expect(() => tentatively(store, () => store.migrate(2, context))).toThrow(`migration 2 failed: ${refusal}`)
 })
 
 test('a table that already has the largest rowid accepts rows again once that one is deleted', () => {
-  const store = storeWith(`${text}; INSERT INTO f (rowid, v) VALUES (${largest}, 'a')`)
+  const store = storeWith(`${fullTextTable}; INSERT INTO f (rowid, v) VALUES (${largest}, 'a')`)
   expect(() => run(store, `INSERT INTO f VALUES ('b')`)).toThrow(refusal)
+  // Other tables can still be written.
   run(store, 'INSERT INTO t (v) VALUES (1)')
 
   run(store, `DELETE FROM f WHERE rowid = ${largest}`)
@@ -78,7 +83,7 @@ test('a table that already has the largest rowid accepts rows again once that on
 })
 
 test.each([0, 1])('level %i accepts the largest rowid, as earlier releases do', (level) => {
-  const store = storeWith(text, level)
+  const store = storeWith(fullTextTable, level)
 
   run(store, `INSERT INTO f (rowid, v) VALUES (${largest}, 'a')`)
 

@@ -3,7 +3,10 @@ import { identifier, type Table } from './tables.ts'
 /** Runs one of Synod's own queries, and returns whether it has a row. */
 type HasRow = (sql: string) => boolean
 
-/** The suffixes of the shadow tables in which SQLite picks the next rowid of a full-text table or an R*Tree. */
+/**
+ * A virtual table, such as a full-text index or an R*Tree, keeps its data in ordinary _shadow_ tables, named after it
+ * with a suffix. These are the suffixes of those in which SQLite picks its next rowid.
+ */
 const suffixes = ['content', 'docsize', 'rowid']
 
 /**
@@ -24,7 +27,7 @@ export class VirtualRowids {
     this.hasRow = hasRow
   }
 
-  /** Statements that were prepared for another schema must be prepared again. */
+  /** Finds the shadow tables to search. Statements that were prepared for another schema must be prepared again. */
   setSchema(tables: readonly Table[]): void {
     this.searches.clear()
 
@@ -47,12 +50,12 @@ export class VirtualRowids {
     return statement
   }
 
-  /** Called by the authorizer for each insert and update, with the table's name in lower case. */
+  /** Called while SQLite prepares a statement, for each table that it inserts into or updates. The name is in lower case. */
   noteWrite(table: string): void {
     if (this.searches.has(table)) this.written.add(table)
   }
 
-  /** Returns why the change must be rejected, now that this statement has run or failed. */
+  /** Returns why the change must be rejected, now that this statement has run or failed, or undefined if it need not be. */
   refusalAfter(statement: object): string | undefined {
     const tables = this.writtenBy.get(statement)
     if (tables === undefined) return undefined

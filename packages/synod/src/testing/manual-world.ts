@@ -87,6 +87,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   /** The partition group of each node that `partition` has named. */
   private partitionGroups = new Map<NodeId, number>()
 
+  /** `make` creates a node's protocol instance, at its first start and after each crash. */
   constructor(
     ids: readonly NodeId[],
     make: (env: ManualEnvironment<Message, Durable>, ids: readonly NodeId[]) => P,
@@ -173,6 +174,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   deliver(one: UnderWay<Message>): void {
     this.take(one)
     const { up } = this.slotOf(one.to)
+    // Nodes that no partition names have the group undefined, and so are connected with each other.
     const isConnected = this.partitionGroups.get(one.from) === this.partitionGroups.get(one.to)
     if (up !== undefined && isConnected) this.act(one.to, () => up.receive(one.message, one.from))
   }
@@ -327,6 +329,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
     return Object.assign(this.capabilitiesOf(basics), basics)
   }
 
+  /** The optional parts of a node's environment, which only some protocols use: clocks, signatures and mining. */
   private capabilitiesOf(basics: Environment<Message, Durable>): ManualCapabilities {
     const { self } = basics
     return new ManualCapabilities({
@@ -351,6 +354,7 @@ export class ManualWorld<P extends Protocol<unknown, Message, Durable>, Message,
   }
 }
 
+/** The range from which a timer's delay is drawn. */
 interface Wait {
   readonly min: Milliseconds
   readonly max: Milliseconds

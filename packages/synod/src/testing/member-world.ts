@@ -21,7 +21,7 @@ export interface EngineParts<Message, Durable> {
   readonly digests?: Digests
 }
 
-/** Small limits, so that a short run uses several segments, takes snapshots and shortens the journal. */
+/** Small limits, so that a short run fills several files (segments) of the journal, takes snapshots and removes old ones. */
 export const smallMemberOptions: Partial<MemberOptions> = {
   segmentBytes: 16 * 1024,
   electionTimeout: 150,
@@ -56,13 +56,15 @@ export class MemberWorld<
   Context,
   Running extends Member<Message, Durable, Context> = Member<Message, Durable, Context>,
 > extends World<Running> {
+  /** Pass `create` to run a subclass of `Member`. */
   constructor(
     options: MemberWorldOptions<Message, Durable, Context>,
     parts: EngineParts<Message, Durable>,
     create = (given: MemberParts<Message, Durable, Context>): Running => new Member(given) as Running,
   ) {
     const { nodes } = options
-    // A node that is added later begins without a membership, and joins through the initial members.
+    // A node that is added later begins without a membership, and joins through the initial members. Their addresses are
+    // empty, because the simulated network needs none.
     const asInitial = { membership: simpleMembership(nodes) }
     const asAdded = { membership: simpleMembership([]), introducers: Object.fromEntries(nodes.map((id) => [id, ''])) }
 

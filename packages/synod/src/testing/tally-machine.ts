@@ -9,7 +9,9 @@ import {
 
 /** The results that a client of the tally gets. */
 export interface TallyContext {
+  /** The operation is applied. `position` is its place in the tally, counted from 1. */
   applied(position: number): void
+  /** A read may proceed. `operations` is the whole tally. */
   readable(operations: readonly number[]): void
   failed(error: Failure): void
 }
@@ -17,8 +19,8 @@ export interface TallyContext {
 const operationsPerPiece = 64
 
 /**
- * The smallest state machine for tests that shows all effects: it keeps each operation, a number, in the order of
- * application.
+ * A minimal state machine for testing members. It keeps each operation, a number of four bytes, in the order of
+ * application, so a test sees any that is lost, repeated or reordered.
  */
 export class TallyMachine implements StateMachine<TallyContext> {
   operations: number[] = []

@@ -32,7 +32,7 @@ export function virtualMining(
   }
 }
 
-/** Draws the number of hashes that a search takes. */
+/** Draws the number of hashes that a search takes. `workOf(target)` is their mean. */
 export function hashesUntilFound(target: bigint, choose: (alternatives: number) => number): number {
   // The logarithm turns a uniform number in (0, 1] into an exponentially distributed one with mean 1.
   const uniform = (choose(randomRange) + 1) / randomRange

@@ -35,15 +35,17 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
 
+/** One version with tables. `source` is the text of its code, by which a member notices that the code has changed. */
 type Version = TablesDefinition & { readonly source: string }
 type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
 
 /** The result of `collections`: all versions of the machine, oldest first. */
 class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly versions: readonly number[]
-  /** The versions from before the machine had tables. */
+  /** The versions from before the machine had tables. A _plain_ machine's state is one immutable value. */
   readonly plain: PlainMachine
   readonly definitions: readonly Version[]
+  /** The declared commands and queries of the newest version. Undefined if it has an `apply` function instead. */
   readonly handlers: Handlers | undefined
 
   constructor(plain: PlainMachine, definitions: readonly Version[], handlers: Handlers | undefined) {
@@ -176,6 +178,7 @@ function tablesMachine(
   checkDefinition(schema, options, handlers === undefined ? [] : declarationFields)
 
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
+  // Versions must be consecutive. Without `previous`, any version is allowed.
   const last = earlier.versions.at(-1) ?? version - 1
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
 
@@ -200,7 +203,10 @@ function tablesMachine(
   return new TablesMachine(earlier, [definition], handlers)
 }
 
-/** Checks the types at run time, because JavaScript callers can pass anything. */
+/**
+ * Checks the types at run time, because JavaScript callers can pass anything. `otherFields` are the options that are
+ * allowed beside `version`, `previous` and `migrate`.
+ */
 function checkDefinition(schema: TableSchema, options: AnyOptions, otherFields: readonly string[]): void {
   const entries = Object.entries<{ readonly kind?: unknown } | undefined>(schema)
   if (entries.length === 0) throw new TypeError('the schema must declare at least one table')

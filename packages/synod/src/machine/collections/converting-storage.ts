@@ -5,9 +5,9 @@ import type { CommandContext, DigestSource, Storage } from '../storage.ts'
 import type { TableStorage } from './table-storage.ts'
 
 /**
- * The storage of a machine whose early versions have an immutable state, and whose later ones have tables. It forwards
- * each call to whichever of the two storages is active, and switches when a migration or a snapshot crosses that
- * border.
+ * The storage of a machine whose early versions have an immutable state (they are _plain_), and whose later ones have
+ * tables. It forwards each call to whichever of the two storages is active, and switches when a migration or a snapshot
+ * crosses that border. A command or a migration is _tentative_ until `commit` or `rollback` ends it.
  */
 export class ConvertingStorage implements Storage<unknown, unknown, unknown, unknown>, RecordingStorage {
   private readonly plain: PlainStorage
@@ -28,6 +28,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     return this.active.state
   }
 
+  /** Only tables can record a command's writes for `execution: 'leader'`, so it is undefined at a plain version. */
   get writeRecorder(): WriteRecorder | undefined {
     return this.active === this.tables ? this.tables.writeRecorder : undefined
   }
@@ -49,6 +50,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     this.tables.migrate(version, context)
   }
 
+  /** Keeps the tentative change. Returns false if the state is certainly unchanged. */
   commit(): boolean {
     if (this.isConverting) this.activate(this.tables)
     this.isConverting = false

@@ -1,7 +1,10 @@
 // These limits and the error decide the outcomes of commands, so they must never change.
 import type { Tree } from './tree.ts'
 
-/** A row costs its length and this much. Counting rows alone would let growing keys exhaust the memory first. */
+/**
+ * Reading a row costs its length in characters, plus this much. If only the rows were counted, a command whose keys keep
+ * growing would exhaust the memory before its budget.
+ */
 const rowCost = 160
 /** About 100,000 short rows. */
 const initialBudget = 16 * 1024 * 1024

@@ -7,6 +7,7 @@ import { decodeValue } from '../values.ts'
  */
 export type TableKey = string | number | readonly (string | number)[]
 
+/** Whether the value can be a key by itself, or an element of an array key. */
 function isPart(value: unknown): boolean {
   return typeof value === 'string' || Number.isFinite(value)
 }
@@ -52,6 +53,7 @@ function rankOf(key: TableKey): number {
   return typeof key === 'string' ? 1 : 2
 }
 
+/** Whether a string or an array begins with `prefix`. A number is a prefix only of itself. */
 export function hasPrefix(key: TableKey, prefix: TableKey): boolean {
   if (typeof prefix === 'object') return typeof key === 'object' && prefix.every((part, i) => part === key[i])
   return typeof key === 'string' && typeof prefix === 'string' ? key.startsWith(prefix) : key === prefix

@@ -46,12 +46,13 @@ export function findRow(page: Page, key: TableKey): number {
   if (page.startsWith(text)) return 0
 
   // A page beyond the limit has only one row, so there is no other to search for.
-  const before = page.length > pageLengthMax ? -1 : page.indexOf(`\n${text}`)
-  return before < 0 ? -1 : before + 1
+  const lineBreakAt = page.length > pageLengthMax ? -1 : page.indexOf(`\n${text}`)
+  return lineBreakAt < 0 ? -1 : lineBreakAt + 1
 }
 
 /** The position after the last row whose key `isBefore` accepts. */
 export function boundaryIn(page: Page, isBefore: IsBefore): number {
+  // A page beyond the limit has only one row. Otherwise, do a binary search over the page's characters.
   if (page.length > pageLengthMax) return isBefore(keyAt(page, 0)) ? page.length : 0
 
   let low = 0

@@ -50,6 +50,7 @@ export function headerOf(trees: Trees): string {
 export class TablesSource implements SnapshotSource {
   /** The texts that remain, last first. A page is released once it is written. */
   private texts: Page[]
+  /** Encoded bytes that did not fit into the previous chunk. */
   private pending: Uint8Array = new Uint8Array(0)
 
   constructor(trees: Trees) {
@@ -57,6 +58,7 @@ export class TablesSource implements SnapshotSource {
     this.texts = [headerOf(trees)].concat(...pages).toReversed()
   }
 
+  /** Returns the next chunk, or undefined at the end of the snapshot. */
   next(): Uint8Array | undefined {
     let text = ''
     while (this.pending.length + text.length < chunkBytesMax && this.texts.length > 0) text += this.texts.pop()
@@ -84,6 +86,7 @@ export class TablesSink implements SnapshotSink {
   private readonly texts: string[] = []
   /** How many of those texts are in the trees. */
   private indexed = 0
+  /** The last key that was read in the current table. The next one must be greater. */
   private lastKey: TableKey | undefined
   /** The beginning of a line whose end has not arrived. */
   private partial: Uint8Array[] = []
@@ -103,12 +106,14 @@ export class TablesSink implements SnapshotSink {
     if (end < bytes.length) this.partial.push(Uint8Array.from(bytes.subarray(end)))
   }
 
+  /** Indexes one more text. Returns true if others remain. */
   prepare(): boolean {
     explainDamage('the tables', () => this.index())
     return this.indexed < this.texts.length
   }
 
   private decode(lines: Uint8Array): void {
+    // The snapshot's first line is the header. `start` is where the rows begin.
     const start = this.expected === undefined ? lines.indexOf(lineBreak) + 1 : 0
     this.expected ??= readHeader(lines.subarray(0, start))
     this.texts.push(decodeUtf8(lines.subarray(start)))

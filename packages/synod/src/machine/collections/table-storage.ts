@@ -65,6 +65,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private speculative: Replaced[] | undefined
   /** Set while a command is recorded. */
   private writes: Writes | undefined
+  /** True only while the user's `apply` or `migrate` runs. */
   private isWritable = false
 
   constructor(definitions: readonly TablesDefinition[], checksum: Checksum, rules: RulesInForce = standaloneRules) {
@@ -85,6 +86,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return tree
   }
 
+  /** Replaces the row with this key, and returns the previous one. An empty string stands for no row. */
   put(name: string, key: TableKey, row: string): string {
     if (!this.isWritable) throw new TypeError(`table ${name} can be changed only inside \`apply\`: propose a command`)
 
@@ -93,6 +95,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return old
   }
 
+  /** Writes to the tree, and notes the previous row in the undo log. An array key is copied, since its owner may change it. */
   private replace(tree: Tree, key: TableKey, row: string): string {
     const old = tree.put(key, row)
     if (old !== row && this.beforeMigration === undefined)
@@ -100,6 +103,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return old
   }
 
+  /** Whether an iteration that begins now gets an `IterationBudget`. Queries never do. */
   limitsIteration(): boolean {
     return this.isWritable && this.rules.cluster.iterationLimit
   }
@@ -108,7 +112,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     const { definition, views } = this.contents
     const result = this.withWrites('apply', () => definition.apply(views, command, context))
 
-    // A table or an iterator would show the effects of later commands.
+    // The result must be storable data. If it were a table or an iterator, it would show the effects of later commands.
     if (result !== undefined) checkValue(result, 'result')
     return result
   }
@@ -185,6 +189,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     }
   }
 
+  /** Keeps the tentative change, and returns whether there was one. A speculation still undoes it when it ends. */
   commit(): boolean {
     const isChanged = this.undo.length > 0 || this.beforeMigration !== undefined
     if (this.speculative !== undefined) for (const replaced of this.undo) this.speculative.push(replaced)
@@ -206,6 +211,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   }
 
   digest(): DigestSource {
+    // The snapshot's header has each table's running checksum, so no rows are read: hence the length of 0.
     const digest = { sum: this.checksum(encodeUtf8(headerOf(this.contents.trees))), length: 0 }
     return { step: () => digest }
   }

@@ -9,7 +9,10 @@ import type { Tree } from './tree.ts'
 /** Gives a view the current rows of its table. */
 export interface TableAccess {
   tree(name: string): Tree
-  /** As `Tree.put`. Throws a `TypeError` if the table may not be changed now. */
+  /**
+   * Replaces the row with this key, and returns the previous one. An empty string stands for no row. Throws a `TypeError`
+   * if the table may not be changed now.
+   */
   put(name: string, key: TableKey, row: string): string
   /** Whether a command or a migration is running, and must fail instead of iterating forever. */
   limitsIteration?(): boolean
@@ -77,8 +80,11 @@ export class TableView implements Table<TableKey, unknown> {
   }
 
   /**
-   * Yields the entries on one side of the boundary `start`, until one `isOutside` the range. It takes a page of rows at
-   * a time. If the table is changed meanwhile, it drops the rest of that page, and searches again from the last key.
+   * Yields the entries on one side of the boundary `start`, until one `isOutside` the range. A _boundary_ is a place
+   * between two keys, given as a function that is true for the keys before it.
+   *
+   * It takes a page of rows at a time. If the table is changed meanwhile, it drops the rest of that page, and searches
+   * again from the last key.
    */
   private *entries(
     start: IsBefore,
@@ -94,6 +100,7 @@ export class TableView implements Table<TableKey, unknown> {
       let rows = tree.rowsAt(boundary, side)
       if (rows === '') return
 
+      // `rows` is stale once the tree has counted another write, or a migration or a snapshot has replaced the tree.
       while (rows !== '' && tree.writes === writes && this.#access.tree(this.#name) === tree) {
         // Take the first row when going forward, and the last one when going backward.
         const at = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
@@ -104,6 +111,7 @@ export class TableView implements Table<TableKey, unknown> {
         if (isOutside(key)) return
 
         budget?.spend(row, tree)
+        // Move the boundary past this key, in the direction of the iteration.
         boundary = (other) => (side === 'after' ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0)
         // The boundary keeps `key`, so the caller gets a copy.
         yield [typeof key === 'object' ? [...key] : key, valueOf(row)]

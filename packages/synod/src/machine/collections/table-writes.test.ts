@@ -9,6 +9,9 @@ import { table, type Table } from './table.ts'
 
 // Goal: every member ends up with the rows that a command saw on the leader, and a speculation leaves nothing behind.
 // Method: record a command's writes in one storage, and replay them in another. A command is a function of the tables.
+//
+// With `execution: 'leader'`, the leader runs commands in a _speculation_, which undoes them at its end. A _run_ is a
+// command's recorded writes. It is _in flight_ until the log commits it, and all members replay it.
 
 type Views = Record<string, Table<TableKey, unknown>>
 type Work = (tables: Views) => void
@@ -35,6 +38,7 @@ function contentsOf(store: Store): unknown {
   return { sum: sumOf(store), rows: Object.values(store.state as Views).map((rows) => Array.from(rows)) }
 }
 
+/** Runs the command tentatively, and returns its writes. Each is a line with the table, the key and the value. */
 function record(store: Store, work: Work): string {
   const writes = new Writes()
 
@@ -47,6 +51,7 @@ function replay(store: Store, writes: string): void {
   store.commit()
 }
 
+// Names, keys and values that are hard to encode in a line with tabs.
 const names = ['plain', 'with\t"tab"\n']
 const keys: TableKey[] = [0, -0, 1.5, '', 'a', 'a\t\n', '\ud800', '~', [], ['a'], ['a', 1], [1, '\t']]
 const values = [null, '', 'x'.repeat(2000), '\t\n\udc00', 7n, new Date(5), new Map([[1, Uint8Array.of(10)]]), { a: [] }]

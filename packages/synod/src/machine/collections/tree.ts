@@ -139,6 +139,7 @@ function rebalance({ keys, children }: Branch, index: number): void {
   const child = present(children[index], 'the child exists')
   const length = typeof child === 'string' ? child.length : child.children.length
 
+  // An empty child is removed together with the key that separates it from its neighbor.
   if (length === 0) {
     children.splice(index, 1)
     keys.splice(Math.max(0, index - 1), 1)
@@ -163,6 +164,7 @@ function rebalance({ keys, children }: Branch, index: number): void {
   }
 }
 
+/** Adds a page after the last one below this branch. It takes the place of an empty page, as a new tree has. */
 function appendTo(branch: Branch, page: Page): void {
   const last = branch.children.length - 1
   const child = childAt(branch, last)

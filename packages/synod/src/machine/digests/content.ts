@@ -8,8 +8,8 @@ const chunkLength = 16 * 1024
  * the machine's `snapshot`, so members with different snapshot formats can compare it. The order of a `Map` or `Set`
  * matters, because `apply` can observe it. The contents of each object are written in parentheses.
  *
- * Returns false as soon as it finds something that could hide a difference: a function, a symbol, an object with
- * private fields, or a cycle.
+ * The generator returns true once it has yielded the whole state. It returns false as soon as it finds something that
+ * could hide a difference: a function, a symbol, an object with private fields, or a cycle (nesting beyond `depthMax`).
  */
 export function* contentOf(state: unknown): Generator<string, boolean> {
   // One iterator for each object that is being visited, the innermost last.
@@ -61,6 +61,7 @@ function partsOf(value: object, privateFields: Map<object, boolean>): Iterable<u
   if (!privateFields.has(prototype)) privateFields.set(prototype, hasPrivateFields(prototype))
   if (privateFields.get(prototype) === true) return undefined
 
+  // An instance without any visible field must keep its content elsewhere.
   const parts = namesAndValues(value)
   return parts.length === 0 ? undefined : parts
 }

@@ -25,7 +25,10 @@ const lengthPerCommand = 100
 /** Number of characters that one step reads. */
 const lengthPerStep = 64 * 1024
 
-/** Whether a digest is due after this command. The first ones come early, since most bugs show up quickly. */
+/**
+ * Returns whether a digest is due after this many commands, and if so advances the schedule. The interval doubles up to
+ * `commandsBetween`, so the first digests come early, when most bugs show up.
+ */
 export function isDue(schedule: DigestSchedule, commands: number): boolean {
   if (commands < schedule.next) return false
 
@@ -35,6 +38,7 @@ export function isDue(schedule: DigestSchedule, commands: number): boolean {
 
 /**
  * Records a member's digest. Only its first report for an index counts, since a restart may compute a different one.
+ * `commands` is the number of commands that the cluster has applied so far.
  */
 export function addReport(schedule: DigestSchedule, report: Digest, commands: number): void {
   const { reports } = schedule
@@ -60,12 +64,16 @@ export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
    * different sums: with a machine's own `snapshot`, or with SQLite. It is null if it could not be computed.
    */
   readonly content?: number | null
+  /** Checksums of the parts of the state that `sum` omits. Only some storages have them. */
   readonly extra?: ExtraSums | undefined
 }
 
 type Computed = Omit<OwnDigest, 'index'>
 
-/** A state with many references to the same objects is not worth inspecting beyond this multiple of its snapshot. */
+/**
+ * An object with many references to it is read once for each, so the content can be far longer than the snapshot. The
+ * content's checksum is given up beyond this multiple of the snapshot's length.
+ */
 const contentPerSnapshotMax = 32
 
 /** Computes the digest of an immutable state in small steps. */
@@ -73,6 +81,7 @@ export class DigestWork implements DigestSource {
   private readonly steps: Generator<number, Computed>
   private readonly checksum: Checksum
 
+  /** `texts` are the state's snapshot. `content` is a result of `contentOf`, if the state needs that second checksum. */
   constructor(texts: Iterator<string>, content: Iterator<string, boolean> | undefined, checksum: Checksum) {
     this.checksum = checksum
     this.steps = this.compute(texts, content)
@@ -105,6 +114,7 @@ export class DigestWork implements DigestSource {
     let sum = 0
     for (let left = contentPerSnapshotMax * (digest.length + lengthPerStep); left > 0;) {
       const next = content.next()
+      // The final value of `content` says whether it has covered the whole state.
       if (next.done === true) return { ...digest, content: next.value ? sum : null }
 
       sum = this.checksum(encodeUtf8(next.value), sum)

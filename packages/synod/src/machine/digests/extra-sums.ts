@@ -8,12 +8,16 @@ export type ExtraSums = readonly (number | null)[]
 /** A storage that keeps such checksums, as that of `sqlite` does. */
 export interface ExtraSumsKeeper {
   extraSums(): ExtraSums
-  /** Whether a running checksum is unknown until `resetRunningSum` is called. */
+  /**
+   * One of the checksums is _running_: each command updates it, so it is unknown once a command was applied without
+   * that. This is true from then until `resetRunningSum` is called.
+   */
   readonly lacksRunningSum: boolean
-  /** Called at the same place in the log on every member, so all known checksums cover the same commands. */
+  /** Restarts the running checksum. All members call it at the same place in the log, so theirs cover the same commands. */
   resetRunningSum(): void
 }
 
+/** Returns undefined if the storage keeps no extra checksums. */
 export function extraSumsKeeperOf(storage: object): ExtraSumsKeeper | undefined {
   return 'resetRunningSum' in storage ? (storage as ExtraSumsKeeper) : undefined
 }

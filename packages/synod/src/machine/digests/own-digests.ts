@@ -14,7 +14,9 @@ interface Work {
   readonly source: DigestSource
   /** The checksum of the timers, keys, events and clients at the start. */
   readonly systemSum: number
+  /** Whether a member serves no calls until it has this digest. */
   readonly isUrgent: boolean
+  /** Whether `step` has been called for it. */
   hasBegun: boolean
 }
 
@@ -28,7 +30,7 @@ const earlyCommands = 1000
  */
 export class OwnDigests {
   private readonly state: MachineState
-  /** The newest decided entry that asks for a digest. A replay skips the earlier ones. */
+  /** The newest decided entry that asks for a digest, or 0 if none has. A replay skips the earlier ones. */
   private requested: Index = 0
   /** Whether a member waits for that digest, or for one that it has replaced. */
   private isRequestUrgent = false
@@ -59,6 +61,7 @@ export class OwnDigests {
     const isRequested = index === state.lastMigrationIndex || (index === this.requested && state.isSupported)
     if (!this.isScheduled() && !isRequested) return
 
+    // The new digest replaces the one in progress, so it inherits that one's urgency.
     const isUrgent = this.isUrgent || (index === this.requested && this.isRequestUrgent)
     if (index >= this.requested) this.isRequestUrgent = false
     this.begin(index, isUrgent)
@@ -69,13 +72,16 @@ export class OwnDigests {
     const { schedule, commands, rules } = this.state
     if (!isDue(schedule, commands)) return false
 
-    // Under load, members would report different ones of these digests, which displace those that they all report.
+    // The scheduled digests end after the early commands. Under load, each member would finish different ones of them,
+    // and those reports would displace the ones that all members have, and that can be compared.
     if (rules.comparisonOnRequest && commands > earlyCommands) return false
 
-    // During a replay the newest digest replaces the earlier ones: only the newest reports are kept for comparison.
+    // A digest that is partly computed is finished first. One that has not had a step yet, as during a replay, is
+    // replaced, because only the newest reports are kept for comparison.
     return this.work?.hasBegun !== true
   }
 
+  /** Starts a digest of the current state, which is that after the entry at `index`. Cancels any other. */
   begin(index: Index, isUrgent = false): void {
     const { storage, commands, system } = this.state
     this.cancel()
@@ -85,7 +91,7 @@ export class OwnDigests {
     this.work = { known, systemSum: system.sum, source: storage.digest(), isUrgent, hasBegun: false }
   }
 
-  /** Returns the digest once it is complete. */
+  /** Does a part of the work. Returns the digest once it is complete, and otherwise undefined. */
   step(): CountedDigest | undefined {
     const { work } = this
     if (work === undefined) return undefined
@@ -104,7 +110,10 @@ export class OwnDigests {
   }
 }
 
-/** Two states count as equal if either of their checksums is, so both must cover the system state. */
+/**
+ * Mixes in the checksum of the timers, keys, events and clients, which is 0 if there are none. Two states count as equal
+ * if either `sum` or `content` is, so both must include it.
+ */
 function withSystemSum(systemSum: number, digest: CountedDigest): CountedDigest {
   if (systemSum === 0) return digest
 

@@ -14,6 +14,7 @@ import { isNote, type Note, type Operation } from './operations.ts'
 import { encodingOf, encodingOfKind } from './plain-encoding.ts'
 
 export function writeOperation(operation: Operation, rules: Rules, out: Writer): void {
+  // Below level 2, `writeEarlier` writes the operation and returns true, unless it has only the plain encoding.
   const { type } = operation
   if (!rules.plainEncoding && writeEarlier(operation, out)) return
   assert(type !== 'content' && type !== 'nothing', 'the operation has a plain encoding')
@@ -35,9 +36,10 @@ export function readEntry(entry: Uint8Array): Operation[] {
 
 /**
  * Limits the reader to the entry's next operation, which follows its length. Returns false at the end of the entry. One
- * reader serves all operations, because a view and a reader for each would cost more than reading it.
+ * reader serves all operations, because a view and a reader for each would cost more than reading the operation.
  */
 export function nextOperation(input: Reader): boolean {
+  // Lift the previous operation's limit. `control` is the reader's whole buffer, which here is the entry.
   input.end = input.control.length
   if (input.at === input.end) return false
 
@@ -48,8 +50,8 @@ export function nextOperation(input: Reader): boolean {
 }
 
 /**
- * Reads an operation as it is written. An earlier encoding may hide another operation in it, which `revealed` returns.
- * Throws `Malformed`.
+ * Reads an operation as it is written. Below level 2, some operations are disguised as others, such as a note as a
+ * command. Pass the result to `revealed` to get the real one. Throws `Malformed`.
  */
 export function readWritten(input: Reader): Operation {
   const kind = input.u8()
@@ -68,6 +70,7 @@ export function notesIn(entry: Uint8Array): Note[] {
   const notes: Note[] = []
   const view = new DataView(entry.buffer, entry.byteOffset, entry.byteLength)
 
+  // Each operation begins with its length in four bytes, little-endian.
   for (let at = 0; at + 4 < entry.length;) {
     const start = at + 4
     at = start + view.getUint32(at, true)
@@ -92,6 +95,7 @@ function mayBeNote(view: DataView, start: number): boolean {
   return sessionAt + 4 <= view.byteLength && view.getUint32(sessionAt, true) === 0
 }
 
+/** Returns undefined if the operation is malformed, or is not a note. */
 function readNote(bytes: Uint8Array): Note | undefined {
   try {
     const operation = revealed(readWritten(new Reader(bytes)))

@@ -10,6 +10,9 @@
  * | A note, or the inputs of an entry | JSON in a command of session 0, which never exists |
  * | The raise to level 1 or 2 | A switch to `reservedVersion` of the machine, with one of `reservedKinds` |
  *
+ * A _strict_ command is checked for mistakes in the user's code. A command _among dialects_ was proposed while members
+ * had libraries that behave differently. A _note_ is a message between members. A _raise_ increases the cluster level.
+ *
  * @module
  */
 import { Malformed, present, type Reader, type Writer } from '../../core/index.ts'
@@ -37,15 +40,18 @@ export const reservedKinds: ReadonlyMap<number, string> = new Map([
   [2, "newer Synod release's level-2"],
 ])
 
-/** The first level in which a raise has a plain field. */
+/** The first level that uses plain-encoding.ts. From there on, a raise is an operation of its own, with any level. */
 export const firstPlainLevel = 2
 
-/** Returns the level to which one operation can take the cluster on its way to `target`. */
+/**
+ * Returns the level to which one operation can take the cluster on its way to `target`. The earlier encoding can name no
+ * level above `firstPlainLevel`, so a cluster stops there first.
+ */
 export function nextLevel(current: number, target: number): number {
   return current < firstPlainLevel ? Math.min(target, firstPlainLevel) : target
 }
 
-/** Returns false, and writes nothing, if the operation has only its plain encoding. */
+/** Writes the operation and returns true. Returns false, and writes nothing, if it has only its plain encoding. */
 export function writeEarlier(operation: Operation, out: Writer): boolean {
   // oxlint-disable-next-line switch-exhaustiveness-check -- an operation that is added later has no earlier encoding
   switch (operation.type) {
@@ -86,6 +92,7 @@ const noteCarrier: CommandOperation = {
   isAmongDialects: false,
 }
 
+/** Returns the command's text with the space and the tab that the table above describes. */
 function markedText({ text, isStrict, isAmongDialects }: CommandOperation): string {
   const prefix = isStrict && !isRichText(text) ? ' ' : ''
   const suffix = isAmongDialects ? '\t' : ''
@@ -137,7 +144,7 @@ function readCommand(kind: number, input: Reader): CommandOperation {
   const key = readKey(input, parts)
   const client = readClient(input, parts)
 
-  // A space before a rich value makes the text invalid, and it must stay so.
+  // No writer puts a space before a rich value. That text is invalid, so the space is kept for the decoder to refuse.
   const hasSpace = marked.startsWith(' ') && !isRichText(marked.slice(1))
   const isStrict = hasSpace || isRichText(marked)
   const isAmongDialects = marked.endsWith('\t')
@@ -151,6 +158,7 @@ function readParts(kind: number, input: Reader): number {
   if (kind === kinds.timedCommand) return commandParts.time
 
   const parts = input.u8()
+  // A key or a client must be present, and no bit above that of the client may be set.
   const isValid = parts > commandParts.time && parts < 2 * commandParts.client
   if (!isValid) throw new Malformed(`a command has the invalid flags ${parts}`)
   return parts

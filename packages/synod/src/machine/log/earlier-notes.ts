@@ -19,7 +19,7 @@ export function noteText(operation: JsonOperation): string {
   return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
 }
 
-/** Every entry begins with its inputs, and matching them costs less than `JSON.parse`. */
+/** Every entry begins with its _inputs_, the time and random seed of its commands. This costs less than `JSON.parse`. */
 const usualInputs = /^\{"type":"inputs","time":([1-9]\d{0,14}),"seed":"([\w-]*)"\}$/
 
 /**
@@ -44,6 +44,7 @@ function parseObject(text: string): Fields | undefined {
   }
 }
 
+/** Whether the object has a known type, and the fields of that type. */
 function isValid(fields: Fields): boolean {
   const { type, voters, rejected, applied, index, sum, content, extra = [], id, time, seed } = fields
   switch (type) {
@@ -60,6 +61,7 @@ function isValid(fields: Fields): boolean {
   }
 }
 
+/** A checksum is null if it is unknown. */
 function isSum(value: unknown): boolean {
   return value === null || Number.isSafeInteger(value)
 }

@@ -57,7 +57,7 @@ export function readClient(input: Reader, parts: number): ClientCall | undefined
   return { id: input.text(), sequence: input.u53(), lowest: input.u53(), since: input.u53() }
 }
 
-/** Omits the digest's details. */
+/** Writes a member's checksum of its state. It omits the field `details`, which only the plain encoding has. */
 export function writeDigest(out: Writer, { member, index, sum, length }: Digest): void {
   out.text(member)
   out.u53(index)
@@ -76,6 +76,7 @@ export function writeTexts(out: Writer, texts: readonly string[]): void {
 
 export function readTexts(input: Reader): string[] {
   const texts: string[] = []
+  // `count` reads the number of items, and checks that the input has at least one byte for each.
   for (let left = input.count(1); left > 0; left--) texts.push(input.text())
   return texts
 }

@@ -36,11 +36,14 @@ export interface Head {
   /** The kind of machine that wrote the state. Absent at version 0, and before the first command if there is no state. */
   readonly kind?: string | undefined
   readonly level: number
-  /** See `InputsOperation`. Absent in a cluster that was never restored. */
+  /** Names the cluster's history since its last restore or recovery. Absent in a cluster that was never restored. */
   readonly lineage?: string
-  /** Absent until the cluster has set it. */
+  /** How long idempotency keys are kept. Absent until the cluster has set it. */
   readonly keyRetention?: KeyRetention
-  /** The stamp of the run that has last changed the state. Absent if something else has changed it since. */
+  /**
+   * With `execution: 'leader'`, the unique number (_stamp_) of the state after the last command that the leader ran.
+   * Absent if something else has changed the state since.
+   */
   readonly lastRun?: number
   /** Present in a snapshot in which the pages of the `SystemState` follow the head. */
   readonly hasPages?: true
@@ -48,6 +51,7 @@ export interface Head {
 
 const newestFormat = 4
 
+/** Returns the field `v`, as in the table above. */
 function formatOf({ version, level }: Head): number {
   if (level >= firstPlainLevel) return newestFormat
   if (level === 1) return 3

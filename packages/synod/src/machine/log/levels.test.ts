@@ -13,8 +13,11 @@ import { newestLevel, rulesAt } from './levels.ts'
 import type { Operation } from './operations.ts'
 import { readUntrustedEntry } from './untrusted-entry.ts'
 
+// The cluster _level_ selects the formats of the log and of snapshots, and a `raise` operation increases it.
+//
 // Goal: a level reaches snapshots, and a release that lacks it stops with its files intact. Method: a machine without a
-// member. `npm run upgrade` shows the same data to the earlier releases themselves.
+// member. `apply` takes a log index, an entry, and its callers, of which there are none. `entryAt(level, operation)`
+// encodes an entry as that level does. `npm run upgrade` shows the same data to the earlier releases themselves.
 
 const adder = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 
@@ -36,9 +39,11 @@ test.each([
   [2, "newer Synod release's level-2"],
 ])('a snapshot of level %i begins with a head at which earlier builds stop', (level, kind) => {
   const bytes = snapshotOf(machineAt(level))
+  // The first head is JSON behind its length in four bytes. It names a machine version that no code can have.
   const firstHead: unknown = JSON.parse(bytes.toString('utf8', 4, 4 + bytes.readUInt32LE()))
   expect(firstHead).toMatchObject({ v: 2, version: 2 ** 53 - 1, kind })
 
+  // This release skips that head, even if the snapshot arrives byte by byte.
   const copy = standaloneMachine(adder)
   const sink = copy.install()
   for (const byte of bytes) sink.write(Uint8Array.of(byte))
@@ -108,6 +113,7 @@ test.each(operations)(
 )
 
 test('a space before a rich value stays invalid, as it is for earlier builds', () => {
+  // A text that begins with ~ is a rich value: one that JSON cannot carry, here a bigint.
   const entry = entryOf(commandWith({ text: ' ~["n","1"]' }))
 
   expect(() => readUntrustedEntry(entry, { rules: rulesAt(1), version: 0, allKnowStrict: true })).toThrow(Malformed)

@@ -7,6 +7,9 @@ import type { CommandRules } from './levels.ts'
 
 /**
  * What members put into the log, however it is encoded. An entry is a list of operations from one member, its origin.
+ *
+ * A _rule_, such as `keptTimers`, is a behavior that a cluster level turns on. levels.ts lists them.
+ *
  * Numbers of sessions, commands and effects begin at 1.
  */
 export type Operation =
@@ -15,13 +18,19 @@ export type Operation =
   /** The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation. */
   | InputsOperation
   | CommandOperation
-  /** Applies the earliest timer, if it is due at `time`. */
+  /**
+   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` says that the members' libraries were known to
+   * behave differently when it was proposed.
+   */
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
   | RunOperation
   /** Gives a call the outcome that it already has, or refuses it. It does nothing if the call's command would have to run. */
   | { readonly type: 'repeat'; readonly command: CommandOperation }
-  /** Records that this executor is about to run the commands of these timers. See `TimerTables.attempt`. */
+  /**
+   * Records that an _executor_, a leader with `execution: 'leader'`, is about to run the commands of these timers. If one
+   * of them crashes it, the next leader can tell.
+   */
   | { readonly type: 'attemptTimers'; readonly executor: number; readonly names: readonly string[] }
   /** A batch of a client that trusts no single member, as the client has written it. `time` is the proposer's clock. */
   | { readonly type: 'signedCommands'; readonly text: string; readonly time: number }
@@ -29,6 +38,7 @@ export type Operation =
   | { readonly type: 'orderedQueries'; readonly text: string }
   /** Sets the retention of all idempotency keys, in milliseconds. */
   | { readonly type: 'retainKeys'; readonly retention: number; readonly time: number }
+  /** Removes the effect with this ID, which the leader has performed. */
   | { readonly type: 'performed'; readonly effect: number }
   | { readonly type: 'digest'; readonly digest: Digest }
   /** Switches to a version of the user's machine. */
@@ -85,12 +95,12 @@ export interface CommandOperation extends CallIdentity, CommandRules {
 }
 
 /**
- * What a command did when the leader ran it. It is _void_, and changes nothing, unless the state is the one on which the
- * command ran, and its subject has no outcome yet.
+ * What a command did when the leader alone ran it. It changes nothing unless the state is the one on which the command
+ * ran, and its _subject_, the call or the timer behind the command, has no outcome yet.
  */
 export interface RunOperation {
   readonly type: 'run'
-  /** The `MachineState.stamp` and the version of the state on which the command ran. */
+  /** The _stamp_, a unique number, of the state on which the command ran. `version` is the machine's version in it. */
   readonly basis: number
   readonly version: number
   /** The stamp of the state after it. */
@@ -139,7 +149,7 @@ export interface Digest {
 }
 
 export interface DigestDetails {
-  /** See `contentOf`. It is null if the state has no such checksum. */
+  /** A checksum that does not depend on the snapshot's format. It is null if the state has none. */
   readonly content: number | null
   readonly extra: ExtraSums
   /** Whether the state came from a peer's snapshot, and has not been confirmed since. */

@@ -17,7 +17,10 @@ export type PlainOperation = Exclude<Operation, { type: 'content' | 'nothing' }>
 export interface Encoding<Op> {
   /** A kind is never reused. Earlier encodings have 2, 4, 5 and 7. */
   readonly kind: number
-  /** The rule without which an earlier release could not read the operation. */
+  /**
+   * The rule of a cluster level (see levels.ts) that must be in force before the operation is written, because earlier
+   * releases cannot read it. Undefined if every release can.
+   */
   readonly needs: Rule | undefined
   write(out: Writer, operation: Op): void
   /** Throws `Malformed`. */
@@ -217,7 +220,7 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
 /** A command's flag for `isAmongDialects`. It is the next bit above those of `commandParts`. */
 const amongDialectsBit = 8
 
-/** A command in this encoding is always strict. */
+/** A command in this encoding is always _strict_ (see `CommandRules`), so no flag is written for that. */
 export function writeCommand(out: Writer, command: CommandOperation): void {
   out.u53(command.session)
   out.u53(command.sequence)
@@ -234,6 +237,7 @@ export function readCommand(input: Reader): CommandOperation {
   const text = input.text()
 
   const flags = input.u8()
+  // No bit above `amongDialectsBit` may be set.
   if (flags >= 2 * amongDialectsBit) throw new Malformed(`a command has the invalid flags ${flags}`)
   const isAmongDialects = (flags & amongDialectsBit) !== 0
 
@@ -268,6 +272,7 @@ function readDetailedDigest(input: Reader): Digest {
   return { ...digest, details: { content, extra, isCopy: input.flag(), isDisputed: input.flag() } }
 }
 
+/** Writes a checksum, which is null if it is unknown. */
 function writeSum(out: Writer, sum: number | null): void {
   out.flag(sum !== null)
   if (sum !== null) out.u32(sum)
@@ -283,5 +288,6 @@ function writeNumbers(out: Writer, numbers: readonly number[]): void {
 }
 
 function readNumbers(input: Reader): number[] {
+  // `count` reads the number of items, and checks that the input has eight bytes for each.
   return Array.from({ length: input.count(8) }, () => input.u53())
 }

@@ -8,7 +8,7 @@ import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import { commandParts, partsOf, readClient, readKey, readTexts, writeParts, writeTexts } from './fields.ts'
 import type { Requested, RunOperation } from './operations.ts'
 
-/** The first byte of a timer's subject. That of a call has the bits of its key and its client. */
+/** The first byte of a subject that is a timer. For a call, that byte has the flags that announce its key and its client. */
 const timerMark = 0x80
 
 export function writeRun(out: Writer, run: RunOperation): void {
@@ -73,6 +73,7 @@ function readSubject(input: Reader): RunOperation['subject'] {
   }
 }
 
+/** Each item is a timer to set, or the name alone of a timer to cancel. */
 function writeTimers(out: Writer, timers: Requested['timers']): void {
   out.u32(timers.length)
 
@@ -93,6 +94,7 @@ function readTimers(input: Reader): Requested['timers'] {
   for (let left = input.count(1); left > 0; left--) {
     const name = input.text()
     const isCancelled = input.flag()
+    // A row's `unchecked` lists the attempts to run the timer. A new one has none.
     timers.push(isCancelled ? name : { name, time: input.u53(), value: input.text(), unchecked: '' })
   }
   return timers

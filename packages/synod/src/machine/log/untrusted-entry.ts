@@ -20,7 +20,10 @@ export interface Readers {
   readonly rules: Rules
   /** The version of the machine. */
   readonly version: number
-  /** False if a member claims to run a build without strict commands. */
+  /**
+   * False if a member claims to run a build without _strict_ commands. Those are checked for mistakes in the user's code,
+   * and may contain _rich_ values, which are not JSON.
+   */
   readonly allKnowStrict: boolean
 }
 
@@ -30,6 +33,7 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
   const input = new Reader(entry)
 
   while (nextOperation(input)) {
+    // The operation's first byte is its kind. An empty operation is refused by `readWritten` below.
     const needs = encodingOfKind(entry[input.at] ?? 0)?.needs
     if (needs !== undefined && !readers.rules[needs]) throw new Malformed('an operation needs a higher cluster level')
 

@@ -57,7 +57,10 @@ export class Speculation {
     this.now = Math.max(state.clock, Math.min(time, clockMax))
   }
 
-  /** Repeats a run that is in flight, so that later commands see its writes. Returns false if it will not be applied. */
+  /**
+   * Repeats the writes of a run that is proposed but not yet applied, so that later commands see them. Returns false, and
+   * changes nothing, if members will not apply it: it was made on another state, or its writes fail.
+   */
   follow(run: RunOperation): boolean {
     const { state } = this.parts
     if (run.basis !== this.stamp || run.version !== state.version) return false
@@ -79,13 +82,14 @@ export class Speculation {
     return true
   }
 
+  /** Runs a caller's command, and returns the run to propose. */
   runCall({ session, sequence, lowest, key, client, text }: CommandOperation): RunOperation {
     const stamp = this.parts.nextStamp()
     const changes = this.record(stamp, text, undefined)
     return this.append({ type: 'call', session, sequence, lowest, key, client }, stamp, changes)
   }
 
-  /** With `failure`, the timer's command does not run, and is rejected with that error. */
+  /** Runs a timer's command, and returns the run to propose. With `failure`, it is rejected with that error instead. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
     const { system, rules } = this.parts.state
     const { name, time, value } = timer
@@ -109,6 +113,7 @@ export class Speculation {
     const { state, rules, thrown } = this.parts
     const command = decodeValue(text)
 
+    // The index is 0 because the command has no place in the log yet. The last argument makes the command strict.
     const transaction = new Transaction(state, 0, state.version, this.now, true)
     transaction.requests = requests
     state.inForce.command = rules
@@ -152,6 +157,7 @@ function changesOf(transaction: Transaction, answer: unknown, writes: Writes): C
   return { outcome, writes: writes.textBeside(texts), effects, requested }
 }
 
+/** A rejected command changes nothing. `isLogged` says that the log has its error, so members need not vote on it. */
 function rejection(error: unknown): Changes {
   const outcome = outcomeText({ ...thrownOf(error), isLogged: true })
   return { outcome, writes: '', effects: [], requested: nothingRequested }

@@ -6,13 +6,13 @@ import type { Writes } from './writes.ts'
  * the command's writes and undoes them. Every member then replays them from the log.
  */
 export interface WriteRecorder {
-  /** Calls `work`, and then undoes everything that it has changed, even with `Storage.commit`. */
+  /** Calls `work`, and then undoes everything that it has changed, even what it has kept with `Storage.commit`. */
   speculate(work: () => void): void
   /** Like `Storage.apply`, but also adds the command's writes to `writes`. */
   record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown
   /**
-   * Repeats recorded writes as a tentative change, like `Storage.apply`. `inputs` begin as those of the command's context
-   * did. Throws if a write has another outcome than it had then.
+   * Repeats recorded writes as a tentative change, like `Storage.apply`. `inputs` has the command's time, and a new
+   * generator of the same random numbers. Throws if a write has another outcome than it had on the leader.
    */
   replay(writes: string, inputs: Pick<CommandContext, 'now' | 'random'>): void
 }
@@ -26,6 +26,7 @@ export function isRecording(storage: object): storage is RecordingStorage {
   return 'writeRecorder' in storage
 }
 
+/** Returns undefined if the storage cannot record writes, at all or at its current version. */
 export function recorderOf(storage: object): WriteRecorder | undefined {
   return isRecording(storage) ? storage.writeRecorder : undefined
 }

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { Writes } from './writes.ts'
 
-// A command's writes, result and requests may have 19 MiB together. A euro sign has three bytes in UTF-8.
+// A command's writes, result and requests may have 19 MiB together. `textBeside` takes the result and the requests, and
+// returns the writes, each with a line break. A euro sign has three bytes in UTF-8.
 
 const mebibyte = 2 ** 20
 
@@ -9,6 +10,7 @@ test('the limit applies to the bytes of the writes and the other texts together'
   const writes = new Writes()
   writes.add('€'.repeat(3 * mebibyte))
 
+  // 9 MiB of writes fit beside another 9 MiB, but not beside 12 MiB.
   expect(writes.textBeside(['€'.repeat(3 * mebibyte)]).length).toBe(3 * mebibyte + 1)
   expect(() => writes.textBeside(['€'.repeat(4 * mebibyte)])).toThrow('split the work into several commands')
 })

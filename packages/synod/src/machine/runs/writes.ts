@@ -15,7 +15,7 @@ export class Writes {
   add(line: string): void {
     this.length += line.length + 1
 
-    // The command is rejected even if it catches this, and should not block the leader for any longer.
+    // Fail early, so that the command does not keep the leader busy. If it catches this error, `textBeside` rejects it.
     if (this.length > runBytesMax) throw tooLarge(this.length)
     this.lines += `${line}\n`
   }
@@ -25,7 +25,7 @@ export class Writes {
     let length = this.length
     for (const text of others) length += text.length + textOverhead
 
-    // A UTF-16 code unit takes at most three bytes.
+    // A UTF-16 code unit takes at most three bytes of UTF-8. The exact size is computed only if that could be too much.
     if (3 * length <= runBytesMax) return this.lines
 
     let bytes = length

@@ -59,7 +59,7 @@ export function writeCommandBatch(
 
 /** Throws `Malformed`. It does not verify the signature. */
 export function readCommandBatch(text: string): CommandBatch {
-  // The limit lets through one call too many, which `checkCalls` then refuses.
+  // The three further fields are the signature, the head, and one call too many, which `checkCalls` then refuses.
   const [signature = '', headText = '', ...commands] = text.split('\t', batchCallsMax + 3)
   if (!signatureForm.test(signature)) throw new Malformed('a batch of commands has no signature')
   checkCalls(commands)
@@ -75,6 +75,7 @@ export function writeQueryBatch(nonce: string, queries: readonly string[]): stri
 
 /** Throws `Malformed`. */
 export function readQueryBatch(text: string): readonly string[] {
+  // The two further fields are the nonce, which is dropped, and one call too many, which `checkCalls` then refuses.
   const queries = text.split('\t', batchCallsMax + 2).slice(1)
   checkCalls(queries)
   return queries

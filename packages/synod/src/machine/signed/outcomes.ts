@@ -26,6 +26,7 @@ export function outcomeTexts(outcomes: readonly Outcome[]): string[] {
   })
 }
 
+/** Unlike `outcomeText`, this keeps a result of any length. */
 function wholeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return outcomeText(outcome)
 
@@ -52,7 +53,7 @@ export function rejectionOfCall(thrown: Thrown): Rejected {
   const { detail } = rejection
   if (thrown.name !== refusalName || detail.code !== 'thrown') return rejection
 
-  // Very long issues are left out of an outcome.
+  // The data is missing only if it was too long to store, which happens with the issues of an invalid input.
   const fields = detail.data ?? { issues: [] }
   return new Rejected(thrown.message, { ...fields, code: detail.errorCode } as RejectedDetail)
 }

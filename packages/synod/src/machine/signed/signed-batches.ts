@@ -44,6 +44,7 @@ export class SignedBatches {
    */
   apply(batch: CommandBatch, applyCommand: (text: string, signer: string) => Outcome): string[] | undefined {
     const { host } = this
+    // A batch that continues after a postponed command was admitted when it began.
     if (this.progress === undefined && !this.admits(batch)) return undefined
 
     this.progress ??= { commandsBefore: host.commands, outcomes: [] }
@@ -58,6 +59,7 @@ export class SignedBatches {
     return texts
   }
 
+  /** Whether the batch is new, not too old, and really signed by its signer. */
   private admits(batch: CommandBatch): boolean {
     const { system, commands } = this.host
     assert(this.verify !== undefined, 'a member that meets a signed batch can verify it')
@@ -66,7 +68,10 @@ export class SignedBatches {
     return system.signers.admits(callOf(batch.head), commands) && this.verify(batch)
   }
 
-  /** A full table keeps no further outcomes. If it evicted records instead, a few large batches could remove them all. */
+  /**
+   * Records that the batch was applied, with its outcomes. If the table is full, it records them as forgotten. If it
+   * evicted other records instead, a few large batches could remove them all.
+   */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
     const hasSpace = signers.length < options.limits.clientsLength
@@ -80,7 +85,7 @@ export class SignedBatches {
     const { system, commands: count } = this.host
     const call = callOf(head)
 
-    // A member that lags has not reached `since` yet.
+    // `since` is a count of commands that the client has seen. A member that has applied fewer lags, and cannot tell yet.
     if (count < head.since || system.signers.admits(call, count)) return undefined
 
     const stored = system.signers.outcomeOf(call)

@@ -9,16 +9,22 @@ import { systemLimits } from './limits.ts'
 
 // Goal: under PBFT, a faulty member may propose a forged command under a client's ID and sequence number. The client's
 // real call must then get `Unknown`, and never the forged outcome. That check must not affect the replicated state.
-// Method: apply operations to a machine without a member. Its table holds only one client.
+// Method: apply operations to a machine without a member. Its table of clients holds only one, so another evicts it.
+//
+// A client numbers its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the
+// count of commands that it saw before the call. The member that proposes a call also numbers it, in its own session.
 
 const appender = { initial: () => '', apply: (text: string, add: string) => text + add }
 const call: ClientCall = { id: 'client', sequence: 1, lowest: 1, since: 0 }
+/** A fixed number in the member's session. Using it twice is a retry by that member. */
+const sessionSequence = 50
 
 class TestMachine {
   readonly machine: ReplicatedMachine
   private index = 0
 
-  constructor(isByzantine = true) {
+  constructor({ isByzantine } = { isByzantine: true }) {
+    // `standaloneMachine` takes a machine with a filter for Byzantine. This one admits every entry.
     const filter = isByzantine ? { admit: (_: number, entry: Uint8Array) => readEntry(entry) } : undefined
     this.machine = standaloneMachine(appender, { filter, limits: { ...systemLimits, clients: 1 } })
     this.perform({ type: 'raise', level: 1 })
@@ -38,7 +44,10 @@ class TestMachine {
     return response
   }
 
-  /** By default, each command has a new number in the member's session, as if it came through another member. */
+  /**
+   * Proposes to append `add`, as this call of the client. By default, each command has a new number in the member's
+   * session, as if it came through another member.
+   */
   run(add: string, client: ClientCall, fields: Partial<CommandOperation> = {}): unknown {
     const numbers = { session: 1, sequence: this.index, lowest: 1 }
     return this.perform(commandWith({ text: JSON.stringify(add), client, ...numbers, ...fields }))
@@ -63,7 +72,7 @@ test('a call is unknown if another command has used its number, also when its me
   const machine = new TestMachine()
   machine.run('forged', call)
 
-  const responses = [1, 2].map(() => machine.run('real', call, { sequence: 50 }))
+  const responses = [1, 2].map(() => machine.run('real', call, { sequence: sessionSequence }))
 
   expect(responses).toEqual(['Unknown', 'Unknown'])
 })
@@ -88,6 +97,7 @@ test('a call does not get the outcome of a copy that was made after its record w
   const machine = new TestMachine()
   machine.run('real', call)
   machine.run('forged', { ...call, id: 'other' })
+  // With a later `since`, the forged copy looks like a new call, and is applied again.
   expect(machine.run('real', { ...call, since: 2 })).toBe('realforgedreal')
 
   expect(machine.run('real', call)).toBe('Unknown')
@@ -97,19 +107,21 @@ test('an outcome that came in a snapshot is unknown, from the client’s record 
   const sender = new TestMachine()
   const receiver = new TestMachine()
   sender.run('forged', call)
-  sender.run('real', call, { sequence: 50 })
+  sender.run('real', call, { sequence: sessionSequence })
   const sink = receiver.machine.install()
   sink.write(sender.snapshot())
   sink.finish()
 
-  const responses = [50, 51].map((sequence) => receiver.run('real', call, { sequence }))
+  // The first number is found in the session. The second is new to it, so the client's record answers.
+  const sequences = [sessionSequence, sessionSequence + 1]
+  const responses = sequences.map((sequence) => receiver.run('real', call, { sequence }))
 
   expect(responses).toEqual(['Unknown', 'Unknown'])
 })
 
 test('the digests leave no trace in the replicated state', () => {
-  const withDigests = new TestMachine(true)
-  const without = new TestMachine(false)
+  const withDigests = new TestMachine({ isByzantine: true })
+  const without = new TestMachine({ isByzantine: false })
 
   for (const machine of [withDigests, without]) {
     machine.run('forged', call)

@@ -28,7 +28,7 @@ type ClientLimits = Pick<SystemLimits, 'clients' | 'clientsLength'>
 
 interface Client {
   readonly id: string
-  /** The horizon when this record was created. An evicted record of the same client had no later command. */
+  /** The horizon when this record was created. The record is complete for the client's calls after that command. */
   readonly floor: number
   /** The number of its latest command in the cluster. */
   latest: number
@@ -68,9 +68,13 @@ export class Clients implements Paged {
   private latestSum = 0
   /** Ordered from least to most recently used. */
   private readonly clients = new Map<string, Client>()
+  /** The most recently used record. */
   private newest: Client | undefined
   private readonly limits: ClientLimits
-  /** The ID under which each changed client was last saved, or 0. */
+  /**
+   * The records that have changed since the last save, each with the ID of the page that it had then, or 0 if it had none.
+   * Undefined unless the storage has its own files.
+   */
   private readonly unsaved: Map<Client, number> | undefined
   /** See `isVerified`. */
   private readonly verified = new WeakSet<Outcome>()
@@ -84,6 +88,7 @@ export class Clients implements Paged {
     return this.latestSum ^ this.horizon
   }
 
+  /** Returns the stored outcome of the call, or undefined if there is none. */
   outcomeOf({ id, sequence }: ClientCall): Outcome | undefined {
     const text = this.clients.get(id)?.outcomes.get(sequence)
     return text === undefined ? undefined : parseOutcome(text)
@@ -129,9 +134,9 @@ export class Clients implements Paged {
   }
 
   /**
-   * Whether this process has seen that an outcome of `once` is the one and only outcome of the call that got it. It has
-   * not if another command had the call's number, or if the outcome came in a snapshot. Nor is `expired` verified: a
-   * Byzantine member can have a call applied, and then make the table forget it.
+   * Whether this process knows that a result of `once` is the one and only outcome of the call that got it. It does not
+   * know that if another command had the call's number, or if the outcome came in a snapshot. The refusal `expired` is
+   * never verified: a Byzantine member can have a call applied, and then make the table forget it.
    */
   isVerified(outcome: Outcome): boolean {
     return this.verified.has(outcome)
@@ -161,7 +166,7 @@ export class Clients implements Paged {
     this.length += text.length + outcomeOverhead
   }
 
-  /** An outcome that has arrived out of order is forgotten a little later. */
+  /** Deletes the outcomes below `lowest`, in the order of arrival. One that has arrived out of order goes a little later. */
   private forgetBelow(client: Client, lowest: number): void {
     client.lowest = lowest
     for (const [sequence, text] of client.outcomes) {
@@ -191,6 +196,7 @@ export class Clients implements Paged {
       return
     }
 
+    // A record's page has its fields with tabs between them, as `textOf` writes it.
     const [id = '', floor, lowest, ...outcomes] = text.split('\t')
     const client = { id, floor: countIn(floor), latest: 0, lowest: countIn(lowest), outcomes: new Map(), text }
     this.markUsed(client, countIn(page))
@@ -212,6 +218,7 @@ export class Clients implements Paged {
     return horizon === 0 ? { ids: [], texts: [] } : { ids: [0], texts: [String(horizon)] }
   }
 
+  /** Returns the pages to write or, with undefined, to delete. A record that is used moves to a page with a new ID. */
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
     for (const [client, savedId] of this.unsaved ?? []) {
@@ -226,6 +233,10 @@ export class Clients implements Paged {
   }
 }
 
+/**
+ * Whether the call must be refused: its client has stopped waiting for it, it may have been in an evicted record, or it
+ * claims to have seen more commands than the cluster has applied.
+ */
 function hasExpired({ sequence, since }: ClientCall, client: Client, commands: number): boolean {
   return sequence < client.lowest || since < client.floor || since > commands
 }

@@ -7,7 +7,10 @@ export interface LoggedEvent {
   readonly text: string
 }
 
-/** The events after a position are no longer kept, it is beyond the newest event, or another history has produced it. */
+/**
+ * Why the events after a position cannot be read. `expired`: they are no longer kept. `ahead`: the position is beyond the
+ * newest event. `foreign`: it comes from another history, such as the one that a restore has discarded.
+ */
 export type Unreadable = 'expired' | 'ahead' | 'foreign'
 
 const countDigits = 16
@@ -24,17 +27,20 @@ export function isPosition(value: unknown): value is string {
  * events so far and a hash of them and their times. After a restore, a position therefore stays valid exactly if the
  * backup contains its event.
  *
- * A page begins with a line that has the position before it. Each further line is a position, a tab and an event.
+ * Events are stored in _pages_, which are short numbered texts. A page begins with a line that has the position before
+ * it. Each further line is a position, a tab and an event.
  */
 export class EventLog {
   readonly pages: Pages
   /** The position of the newest event. */
   position: string = positionOf(0, 0)
+  /** The running hash of all events so far and their times. */
   sum = 0
   private count = 0
   private firstPage = 0
   private readonly lengthMax: number
 
+  /** `isSaved` is true if the storage has its own files. About `lengthMax` characters of events are kept. */
   constructor(isSaved: boolean, lengthMax: number) {
     this.pages = new Pages(isSaved)
     this.lengthMax = lengthMax

@@ -2,6 +2,9 @@
  * Idempotency keys, as part of the replicated state. A caller may give a command a key. If the key was used within its
  * retention, the command does not run, and the caller gets the first outcome.
  *
+ * Keys expire in one of two ways. Below cluster level 2, each key has the retention that its proposer gave it. From then
+ * on the rule `sharedKeyRetention` is in force, and one retention applies to all keys.
+ *
  * @module
  */
 import { encodeUtf8, sha256 } from '../../core/index.ts'
@@ -17,7 +20,7 @@ import type { TimedRow, TimedTable } from './timed-table.ts'
 /** A command's idempotency key. */
 export interface CommandKey {
   readonly name: string
-  /** See `fingerprintOf`. */
+  /** A hash of the request, by which a key that is reused for another command is noticed. */
   readonly fingerprint: number
   /** The proposer's clock. A command of version 0 has no other time. */
   readonly time: number
@@ -81,6 +84,7 @@ export class Keys {
     return this.byUse.sum ^ this.byExpiry.sum
   }
 
+  /** Sets the retention of all keys to `duration`. `time` is the cluster's clock. */
   retain(duration: number, time: number): void {
     this.retention = { duration, since: this.retention?.since ?? time }
   }
@@ -98,6 +102,7 @@ export class Keys {
     const { name, fingerprint, time } = key
     const known = this.rowOf(key)
     if (known !== undefined) {
+      // Compare the commands in the form that the row has. `#` marks a hash that the members have computed themselves.
       const isVerified = known.value.startsWith('#')
       const isSame = known.value === identityOf(fingerprint, command, isVerified)
       return attempt.conclude(isSame ? parseOutcome(known.unchecked) : { type: 'refused', code: 'key-reused' })
@@ -137,7 +142,8 @@ export class Keys {
     const duration = this.retention?.duration ?? Infinity
     if (table === this.byUse) return rowTime + duration
 
-    // The first use is unknown, so the latest possible one counts.
+    // A row of `byExpiry` expires at its own time, or earlier under a shorter shared retention. Its first use is unknown,
+    // so that retention counts from the latest possible one, which is `since`.
     return Math.min(rowTime, (this.retention?.since ?? 0) + duration)
   }
 
@@ -167,6 +173,7 @@ export class Keys {
 
 /** Hashes an encoded request, whatever the order of its fields. Keys store the result, so it must never change. */
 export function fingerprintOf(text: string): number {
+  // A rich text is JSON behind a one-character mark.
   const sorted = canonicalText(JSON.parse(isRichText(text) ? text.slice(1) : text), 'command')
 
   // The top 26 bits of two hashes make an integer of 52 bits.

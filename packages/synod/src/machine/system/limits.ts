@@ -5,15 +5,18 @@ const mebi = 2 ** 20
  * of clients' calls. Lengths count the characters of the encoded values.
  */
 export interface SystemLimits {
+  /** The idempotency keys, with their outcomes. */
   readonly keysLength: number
   /** The pending and the waiting timers. */
   readonly timersLength: number
+  /** The number of failed timers. */
   readonly failedTimers: number
   /** The commands of the failed timers. */
   readonly failedTimersLength: number
   readonly eventsLength: number
   /** The timers and events of one command. */
   readonly commandLength: number
+  /** The number of clients that have a record, and below, the length of the outcomes in those records. */
   readonly clients: number
   readonly clientsLength: number
 }

@@ -1,5 +1,6 @@
 interface Node {
   readonly page: number
+  /** The earliest time of a row in the page. */
   time: number
   /** The node's index in the heap. */
   at: number
@@ -38,7 +39,7 @@ export class PageHeap {
     }
   }
 
-  /** Yields the pages whose time is at most `time`, in no particular order. */
+  /** Yields the pages whose time is at most `time`, in no particular order. `at` is the root of the subtree to search. */
   *through(time: number, at = 0): Generator<number> {
     const node = this.heap[at]
     if (node === undefined || node.time > time) return
@@ -72,6 +73,7 @@ export class PageHeap {
     const right = heap[2 * at + 2]
     const child = isBefore(right, left) ? right : left
 
+    // The node moves up if it is earlier than its parent, or down if its earlier child is earlier than it.
     let other: Node | undefined
     if (isBefore(node, parent)) other = parent
     else if (isBefore(child, node)) other = child

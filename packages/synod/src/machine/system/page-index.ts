@@ -2,7 +2,10 @@
 const shardBits = 8
 
 interface Shard {
-  /** Pairs of a hash and a page number plus one, with linear probing. The second is 0 in an empty slot. */
+  /**
+   * Each slot is two numbers: a hash, and a page number plus one. The second is 0 in an empty slot. The array's length is
+   * a power of two.
+   */
   slots: Float64Array
   count: number
 }
@@ -20,14 +23,14 @@ export class PageIndex {
   add(hash: number, page: number): void {
     const shard = this.shardOf(hash)
 
-    // A shard grows once more than three quarters of its slots are taken.
+    // A shard grows once more than three quarters of its slots are taken. The array has two numbers for each slot.
     shard.count++
     if (shard.count * 8 > shard.slots.length * 3) shard.slots = doubled(shard.slots)
 
     insert(shard.slots, hash, page + 1)
   }
 
-  /** Returns the first result of `search` for a page that has a row with this hash. */
+  /** Calls `search` for each page that has a row with this hash, and returns its first result that is not undefined. */
   find<Found>(hash: number, search: (page: number) => Found | undefined): Found | undefined {
     const { slots } = this.shardOf(hash)
     for (let at = firstSlot(slots, hash); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
@@ -61,10 +64,12 @@ export class PageIndex {
   }
 }
 
+/** The array index of the slot at which probing for this hash starts. */
 function firstSlot(slots: Float64Array, hash: number): number {
   return (hash << 1) & (slots.length - 1)
 }
 
+/** The array index of the following slot. It wraps around at the end. */
 function nextSlot(slots: Float64Array, at: number): number {
   return (at + 2) & (slots.length - 1)
 }

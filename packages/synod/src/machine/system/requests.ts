@@ -17,6 +17,7 @@ export class Requests implements Requested {
   readonly timers: (TimedRow | string)[] = []
   readonly events: string[] = []
   private readonly system: SystemState
+  /** The length of all requests so far, which counts toward the limit for one command. */
   private length = 0
 
   constructor(system: SystemState, rules: Rules) {
@@ -41,10 +42,12 @@ export class Requests implements Requested {
       throw new TypeError(`the time of timer ${name} must be a valid Date or milliseconds since 1970`)
 
     const value = this.encodeWithinLimit(command, 'command', name.length)
-    // A recurring timer must not end because others have filled the table.
+    // When the table is full, a timer may still replace one whose command is no shorter. Otherwise a recurring timer
+    // would end because others have filled the table.
     if (timers.length >= options.limits.timersLength && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
 
+    // A row's `unchecked` lists the attempts to run the timer. A new one has none.
     this.timers.push({ name, time: Math.max(0, Math.ceil(time)), value, unchecked: '' })
   }
 

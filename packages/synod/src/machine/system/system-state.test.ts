@@ -14,6 +14,7 @@ import { outcomeText, parseOutcome } from './outcome-text.ts'
 import { SystemState } from './system-state.ts'
 
 // Goal: the rules for keys, clients, timers and events at their boundaries. Method: operations on a machine without a member.
+// The cluster _level_ selects the rules in force. By default it is the newest.
 
 /** Tells the test's machine what to do. Its state is a text, to which `add` is appended, and is also the result. */
 interface Command {
@@ -99,15 +100,22 @@ class TestMachine {
     return this.machine.state.storage.state
   }
 
+  /** The checksum of the state, which members would compare. */
   get sum(): number | undefined {
     this.machine.digests.begin(0)
     return this.machine.digests.step()?.sum
   }
 }
 
-/** The field of a command with an idempotency key, which is proposed at `time`. */
+/**
+ * The field of a command with an idempotency key, which is proposed at `time`. `fingerprint` stands for the proposer's
+ * hash of the command.
+ */
 const key = (name: string, time = 0, fingerprint = 0) => ({ key: { name, fingerprint, time, retention: 100 } })
-/** The field of a client's call. `since` is the count of commands that the client saw before it first sent the call. */
+/**
+ * The field of a client's call, with the client's number for it. `since` is the count of commands that the client saw
+ * before it first sent the call, and `lowest` is the oldest call that it still waits for.
+ */
 const call = (id: string, sequence: number, since: number, lowest = 1) => ({ client: { id, sequence, lowest, since } })
 const limited = (limits: object) => new TestMachine({ limits: { ...systemLimits, ...limits } })
 const byzantine = { options: { directory: undefined, isByzantine: true, checksum: crc32 } }
@@ -123,7 +131,7 @@ test.each([{}, byzantine])(
 
     // Just before the retention ends, each key has its first outcome.
     expect(subject.run({}, { ...key('k', 99), text: ' {"add":"a"}\t' })).toBe('a')
-    // A Byzantine member copies the fingerprint.
+    // Another command is refused. Under PBFT that holds even if it has the same fingerprint, which a member could copy.
     expect(subject.run({ add: 'b' }, key('k', 99, parts === byzantine ? 0 : 1))).toBe('key-reused')
     expect(subject.run({ fails: true }, key('bad', 99))).toBe('failed after ""')
 
@@ -139,6 +147,7 @@ test('a full table of keys refuses new ones, and a large result is not applied t
 
   expect(subject.run(large, key('k'))).toHaveLength(20_000)
   expect(subject.run({ add: 'b' }, key('new', 99))).toBe('too-many-keys')
+  // The result was too long to be stored, but the key still knows that the command was applied.
   expect(subject.run(large, key('k', 99))).toBe('forgotten')
   expect(subject.run({ add: 'b' }, key('new', 100))).toHaveLength(20_001)
 })
@@ -161,6 +170,7 @@ test('a key from level 1 expires as it was stored, or one retention after the cl
   subject.run({ add: 'a' }, key('early', 0))
   subject.run({ add: 'b' }, key('late', 80))
 
+  // The keys were stored to expire at 100 and 180. The shared retention ends both at 90 + 20 at the latest.
   subject.perform({ type: 'raise', level: 2 })
   subject.retain(20, 90)
 
@@ -208,9 +218,21 @@ test('timers fire once, in order and never early, unless they are replaced or ca
   subject.run({ cancel: 'x', schedule: ['again', 30, { schedule: ['again', 40, { add: 'd' }] }] })
   subject.run({ schedule: ['bad', 15, { fails: true }] })
 
-  const states = [9, 10, 10, 10, 20, 20, 30, 39, 99, 99].map((time) => subject.fire(time))
+  // Each step fires at most one timer.
+  const steps = [
+    { time: 9, state: '' },
+    { time: 10, state: 'a' },
+    { time: 10, state: 'ab' },
+    { time: 10, state: 'ab' },
+    { time: 20, state: 'ab' }, // The timer "bad" fails.
+    { time: 20, state: 'abc' },
+    { time: 30, state: 'abc' }, // The timer "again" sets itself for 40.
+    { time: 39, state: 'abc' },
+    { time: 99, state: 'abcd' },
+    { time: 99, state: 'abcd' },
+  ]
 
-  expect(states).toEqual(['', 'a', 'ab', 'ab', 'ab', 'abc', 'abc', 'abc', 'abcd', 'abcd'])
+  expect(steps.map(({ time }) => ({ time, state: subject.fire(time) }))).toEqual(steps)
 })
 
 /** Sets and fires one failing timer for each letter of `names`. */
@@ -260,6 +282,7 @@ test('failed and waiting timers are in digests, snapshots and backups', () => {
   timers.schedule({ name: 'p', time: 1, value: '["kept","gone"]', unchecked: '' })
   const sums = [subject.sum]
 
+  // Timer w has the command "gone", and must wait. Timer p only has that word as its input.
   subject.perform({ type: 'suspendTimers', command: 'gone' })
   sums.push(subject.sum)
   const copy = new TestMachine()
@@ -273,6 +296,7 @@ test('failed and waiting timers are in digests, snapshots and backups', () => {
 })
 
 test('effect IDs jump once in each lineage, and the records have the effects on both sides', () => {
+  // A lineage is the cluster's history since a restore. Entering one makes the IDs jump to 1000 times the time.
   const subject = new TestMachine()
   const enter = (lineage: string, time: number) => subject.perform({ type: 'inputs', time, seed: '', lineage })
   subject.run({ effect: 'pending' })
@@ -383,6 +407,7 @@ function bytesOf({ machine }: TestMachine, source = machine.snapshot()): Uint8Ar
 
 function install({ machine }: TestMachine, bytes: Uint8Array): void {
   const sink = machine.install()
+  // An odd size, so that the parts end anywhere within the snapshot's texts.
   for (let at = 0; at < bytes.length; at += 97) sink.write(bytes.subarray(at, at + 97))
   sink.finish()
 }

@@ -16,7 +16,10 @@ export interface SystemOptions {
   readonly seed: number
 }
 
-/** A faulty member can fill the table of signers with keys of its own. A larger one takes it longer. */
+/**
+ * The table of signing clients has this many times the records of that of other clients. A faulty member can fill it with
+ * keys of its own, and a larger table takes longer to fill.
+ */
 const signersPerClient = 10
 const pagesPerStep = 256
 const pageName = /^(keys|timers|events|clients|signers|used-keys|waiting-timers|failed-timers):(\d+)$/
@@ -64,14 +67,15 @@ export class SystemState {
     this.paged = [...ofTables, ['events', events.pages], ['clients', clients], ['signers', signers]]
   }
 
-  /** A running checksum. It is 0 while nothing is stored, so digests then equal those of earlier releases. */
+  /** A running checksum. It is 0 while nothing is stored, so digests then equal those of releases without this state. */
   get sum(): number {
     return this.keys.sum ^ this.timers.sum ^ this.events.sum ^ this.clients.sum ^ this.signers.sum
   }
 
   /** Returns each page as its name, a line break and its text, or undefined if there are none. Commands may continue. */
   snapshot(isBackup = false): Iterator<string> | undefined {
-    // The last results of a client that has left could keep deleted data readable in every later backup.
+    // A backup leaves out the clients' records. The last results of a client that has left could otherwise keep deleted
+    // data readable in every later backup.
     const pagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
     const parts = this.paged.map(([kind, part]) => ({ kind, ...pagesOf(part) }))

@@ -5,12 +5,19 @@ import { PageIndex } from './page-index.ts'
 import { hashOf } from './pages.ts'
 import { TimedTable, type TimedRow } from './timed-table.ts'
 
-// `TimedTable` holds timers and idempotency keys as lines of text in pages, ordered by time.
+// `TimedTable` holds timers and idempotency keys as lines of text in pages, ordered by time. A row's `unchecked` is a
+// second value, which the table's checksum (`sum`) omits.
+
+/** Returns a table that tracks its changed pages for `takeUnsaved`. The seed affects only its index of names. */
+function newTable(indexSeed = 0): TimedTable {
+  const isSaved = true
+  return new TimedTable(isSaved, indexSeed)
+}
 
 test('a table behaves like a sorted list, also when it is reloaded from its saved pages', () => {
   const dice = seeded(1)
   const saved = new Map<number, string | undefined>()
-  let table = new TimedTable(true, 0)
+  let table = newTable()
   let rows: TimedRow[] = []
 
   for (let step = 1; step <= 3000; step++) {
@@ -42,7 +49,7 @@ test('a table behaves like a sorted list, also when it is reloaded from its save
 
     // Continue with a table that is loaded from the saved pages, with another seed for its index.
     for (const [page, text] of table.pages.takeUnsaved()) saved.set(page, text)
-    const loaded = new TimedTable(true, step)
+    const loaded = newTable(step)
     for (const [page, text] of saved) if (text !== undefined) loaded.load(String(page), text)
     expect([loaded.size, loaded.sum, loaded.pages.all()]).toEqual([rows.length, table.sum, table.pages.all()])
     table = loaded
@@ -54,16 +61,17 @@ test('a table behaves like a sorted list, also when it is reloaded from its save
 })
 
 test("a row's new unchecked value is saved, and changes neither the order nor the checksum", () => {
-  const table = new TimedTable(true, 0)
+  const table = newTable()
   const rows = ['a', 'b', 'c'].map((name) => ({ name, time: 1, value: 'value', unchecked: '' }))
   for (const row of rows) table.put(row)
   const { sum } = table
+  // Forget the changes so far, so that only `setUnchecked` can mark the page as unsaved.
   table.pages.takeUnsaved()
 
   for (const name of ['a', 'b', 'missing']) table.setUnchecked(name, 'longer than before')
   table.setUnchecked('a', 'short')
 
-  const loaded = new TimedTable(true, 0)
+  const loaded = newTable()
   for (const [page, text = ''] of table.pages.takeUnsaved()) loaded.load(String(page), text)
   const expected = [{ ...rows[0], unchecked: 'short' }, { ...rows[1], unchecked: 'longer than before' }, rows[2]]
   expect(loaded.earliest(1, 3)).toEqual(expected)

@@ -42,7 +42,10 @@ export class TimedTable {
   private readonly seed: number
   private readonly countValue: CountValue | undefined
 
-  /** `seed` affects only the index. If callers cannot guess it, they cannot choose names that collide. */
+  /**
+   * `isSaved` is true if the storage has its own files, so that changed pages must be tracked. `seed` affects only the
+   * index. If callers cannot guess it, they cannot choose names that collide.
+   */
   constructor(isSaved: boolean, seed: number, countValue?: CountValue) {
     this.pages = new Pages(isSaved)
     this.seed = seed
@@ -63,7 +66,10 @@ export class TimedTable {
     return this.rowAt(this.placeOf(JSON.stringify(name)))
   }
 
-  /** Returns the first rows that `matches` accepts, in the order of their insertion. Pages without `part` are skipped. */
+  /**
+   * Returns up to `limit` rows that `matches` accepts, in the order of their insertion. `part` is a text that each such
+   * row contains, so that pages without it can be skipped unparsed.
+   */
   find(limit: number, part = '', matches: (row: TimedRow) => boolean = () => true): TimedRow[] {
     const rows: TimedRow[] = []
     for (const text of this.pages.all().texts) {
@@ -155,6 +161,7 @@ export class TimedTable {
     return { page: first.page, start }
   }
 
+  /** Finds the row whose name, as JSON, is `quoted`. */
   private placeOf(quoted: string): Place | undefined {
     return this.index.find(hashOf(this.seed, quoted), (page) => {
       const text = this.pages.get(page)

@@ -7,12 +7,16 @@ import { attemptsOfOthers, TimerTables } from './timer-tables.ts'
 // crashes one leader after another can be given up.
 
 test('an executor that attempts a timer again counts once', () => {
-  const timers = new TimerTables(false, 0, systemLimits)
+  const isSaved = false
+  const indexSeed = 0
+  const timers = new TimerTables(isSaved, indexSeed, systemLimits)
   timers.schedule({ name: 'expire', time: 5, value: '["expire"]', unchecked: '' })
 
-  for (const executor of [71, 72, 71, 72, 71]) timers.attempt('expire', executor)
+  const executors = { first: 71, second: 72, newcomer: 73 }
+  const { first, second, newcomer } = executors
+  for (const executor of [first, second, first, second, first]) timers.attempt('expire', executor)
 
   const timer = present(timers.pending.get('expire'), 'the timer is still pending')
-  expect(attemptsOfOthers(timer, 71)).toBe(1)
-  expect(attemptsOfOthers(timer, 73)).toBe(2)
+  expect(attemptsOfOthers(timer, first)).toBe(1)
+  expect(attemptsOfOthers(timer, newcomer)).toBe(2)
 })

@@ -8,13 +8,14 @@ import { TimedTable, type TimedRow } from './timed-table.ts'
 /** An operation that moves or deletes timers, and runs no command. */
 export type TimerChange = Exclude<TimerOperation, { type: 'fireInVersion' }>
 
-/** How many timers one operation suspends or resumes. It cannot be interrupted. */
+/** How many timers one operation suspends or resumes at most. The limit keeps it short, since it cannot be interrupted. */
 const movedMax = 1000
 const errorLengthMax = 1000
 
 /**
  * The timers that commands have set, as part of the replicated state. When a timer is due, its command is applied. Each
- * name is in at most one table, and a row's value is the encoded command.
+ * name is in at most one of three tables. A row's `value` is the encoded command. Its `unchecked` is a second text, which
+ * members do not compare.
  *
  * ```text
  * waiting ◀── its command is missing ─── pending ─── its command throws ──▶ failed
@@ -30,7 +31,7 @@ export class TimerTables {
   readonly waiting: TimedTable
   /** A row has the time of the failure. Its error is unchecked, because members may word it differently. */
   readonly failed: TimedTable
-  /** The number of timers for each name of a declared command. */
+  /** For each declared command, by name, how many pending timers and how many waiting timers have it. */
   readonly pendingCommands: Map<string, number> = new Map()
   readonly waitingCommands: Map<string, number> = new Map()
   /** The length of the failed timers' commands. It omits the errors, so that all members reach the limit together. */
@@ -120,7 +121,7 @@ export class TimerTables {
   }
 }
 
-/** Tells a timer from an earlier one with the same name and time. */
+/** A hash of the timer's command, which tells it from an earlier timer with the same name and time. */
 export function sumOfTimer({ value }: TimedRow): number {
   return hashOf(0, value) >>> 0
 }

@@ -4,8 +4,10 @@ import { versioned } from '../../machine/versioned.ts'
 import { simulateReplicas } from './simulate-replicas.ts'
 
 // Goal: code that is deployed after `close` does not change the past. Method: the new code charges another price, so a
-// replay would change the total.
+// replay would change the total. A command is a quantity. `deploy` starts a member again with the given machine, and
+// `replica()` without a name picks any member.
 
+/** Two runs without random faults. */
 const calm = { disturbances: false, seeds: 2 }
 
 const plain = (price: number, initial = 0): Machine<number, number, number> => ({

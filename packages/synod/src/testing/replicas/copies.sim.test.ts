@@ -6,6 +6,9 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 
 // Goal: a member that has installed a snapshot does not count as confirming that state. Method: a and b compute
 // different states while c is down for so long that it needs a snapshot from one of them.
+//
+// Members compare checksums of their states. In a _dispute_, they differ and no majority agrees, so no member is ready.
+// `deploy` restarts a member, with other code if that is given. `fault` is the error that would fail the simulation.
 
 /** A sum of its commands. The command 0 adds `local` instead, so members with different values of it diverge. */
 const adding = (local: number) => ({ initial: () => 0, apply: (total: number, add: number) => total + (add || local) })
@@ -40,7 +43,7 @@ async function dispute(replicas: Cluster): Promise<void> {
   await replicas.sleep(500)
 }
 
-/** A member whose state is disputed serves no reads. */
+/** Reads the total from the member's storage, because a member whose state is disputed serves no reads. */
 function totalAt(replicas: Cluster, member: string): unknown {
   return internalsOf(replicas, member).machine.state.storage.state
 }
@@ -62,6 +65,7 @@ test.each(engines)('a copy of a disputed state stops nobody, also after its rest
     expect(readiness(replicas)).toEqual([false, false, false])
     expect(replicas.fault).toBeUndefined()
 
+    // Stop the members, since this test leaves their dispute unresolved.
     for (const member of replicas.members) replicas.crash(member)
   })
 })
@@ -97,6 +101,7 @@ test.each(engines)('a copy from before the dispute lets its member decide: $engi
     replicas.start('c')
 
     expect((await replicas.replica('b').closed)?.message).toContain('differs from the majority')
+    // b was meant to stop, so that must not fail the simulation.
     replicas.fault = undefined
   })
 })
@@ -108,6 +113,7 @@ test.each(engines)('a copy of an undisputed state makes a quorum with its source
 
     replicas.start('c')
 
+    // `leaveCBehind` has added 41.
     expect(await replicas.replica('c').propose(1)).toBe(42)
   })
 })

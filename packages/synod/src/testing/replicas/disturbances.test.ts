@@ -3,7 +3,8 @@ import { seeded } from '../../core/index.ts'
 import type { SimulatedNode, World } from '../../simulator/index.ts'
 import { Disturbances } from './disturbances.ts'
 
-// Method: a stand-in for the world records the links that each fault cuts. Timers are fired by hand.
+// `Disturbances` injects the random faults of a simulation. Method: a stand-in for the world records the links that each
+// fault cuts. Timers are fired by hand. The link from a to b is named `a>b`.
 
 /** The links that the first fault of this seed cuts, between two members whose names end alike. */
 function linksCutBy(seed: number): string[] {
@@ -22,14 +23,17 @@ function linksCutBy(seed: number): string[] {
   }
 
   void new Disturbances(world as unknown as World<SimulatedNode>, { crash: () => undefined, start: () => undefined })
+  // The first timer injects the first fault.
   timers[0]?.()
 
   return cut
 }
 
 test("a one-way partition cuts only the link to the member, also if another name ends with the member's", () => {
+  // With this many seeds, each kind of fault hits each member.
   const faults = Array.from({ length: 200 }, (_, seed) => linksCutBy(seed))
 
+  // A one-way partition of a cuts only the link to a. The link to ba stays, although its name also ends with "a".
   expect(faults).toContainEqual(['ba>a'])
   expect(faults).toContainEqual(['a>ba'])
 })

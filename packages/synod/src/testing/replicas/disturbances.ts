@@ -21,9 +21,11 @@ const kinds = ['powerCut', 'crash', 'pause', 'lossyLinks', 'partition', 'oneWayP
 export class Disturbances<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   private readonly processes: Processes
+  /** The source of all random choices here. */
   private readonly stream: RandomState
   /** Functions that end the active faults. */
   private readonly endings = new Set<() => void>()
+  /** False once `end` was called. */
   private active = true
 
   constructor(world: World<Simulated>, processes: Processes) {
@@ -40,13 +42,14 @@ export class Disturbances<Simulated extends SimulatedNode> {
 
   /** Ends all active faults, and injects no more. */
   end(): void {
-    this.active = false
+    this.injectsFaults = false
     for (const end of this.endings) end()
   }
 
+  /** Injects the next fault in 100 to 800 ms. */
   private scheduleNext(): void {
     this.world.schedule.after(100 + 700 * random(this.stream), () => {
-      if (!this.active) return
+      if (!this.injectsFaults) return
 
       const members = [...this.world.nodes.keys()]
       const member = members[choose(this.stream, members.length)]
@@ -79,12 +82,14 @@ export class Disturbances<Simulated extends SimulatedNode> {
       case 'pause': {
         const node = world.node(member)
         node.busyUntil = Math.max(node.busyUntil, world.now + 1000 * random(stream))
+        // A pause ends by itself.
         return () => undefined
       }
       case 'lossyLinks':
       case 'partition':
       case 'oneWayPartition': {
         const others = [...world.nodes.keys()].filter((other) => other !== member)
+        // The link from a to b is named `a>b`.
         const bothWays = others.flatMap((other) => [`${member}>${other}`, `${other}>${member}`])
         // In a one-way partition, the member can send but not receive.
         const names = kind === 'oneWayPartition' ? bothWays.filter((name) => name.endsWith(`>${member}`)) : bothWays

@@ -12,8 +12,14 @@ import type { SimulatedReplicas } from './simulated-replicas.ts'
 // Goal: a result from a correct member means that this very command was applied, once, and a rejection means that it
 // was not. Method: callers use the correct members a, b and c, and lose some responses. The faulty member d knows each
 // call in advance. Before and between its attempts, d proposes commands in the name of its client, key or session.
+//
+// A client numbers its calls with `sequence`. `lowest` is the oldest call that it still waits for, and `since` is the
+// count of commands that it saw before the call. Members keep each client's outcomes in a record, which can be evicted.
 
-/** The state lists the applied commands, and a result is a command's position there. `close` and `open` are d's. */
+/**
+ * The state lists the applied commands, and a command's result is that list. d uses the commands `close` and `open`:
+ * between them, every command is rejected.
+ */
 const machine = {
   initial: (): string[] => [],
   apply(applied: string[], command: string): string[] {
@@ -58,6 +64,7 @@ function asResponse(error: unknown): Failure {
 async function callAsClient(cluster: Cluster, record: CallRecord, client: ClientCall): Promise<unknown> {
   const send = async (): Promise<unknown> => attempt(replicaOf(cluster, pick(cluster, correct)), record.command, record)
 
+  // In half of the calls, a first attempt is made and its response is lost.
   let isInDoubt = cluster.choose(2) === 0
   if (isInDoubt) await send()
   await forgeForClient(cluster, record, client)
@@ -105,6 +112,7 @@ async function forgeForClient(cluster: Cluster, record: CallRecord, client: Clie
     case 'evict':
       return evict(faulty)
     case 'record a rejection': {
+      // Once the real outcome is evicted, try to store a rejection of the same call in its place.
       await evict(faulty)
       await attempt(faulty, 'close', {})
       const since = faulty.machine.state.commands
@@ -172,7 +180,8 @@ async function scenario(cluster: Cluster, calls: number): Promise<unknown[]> {
   return records.map(({ response }) => response)
 }
 
-async function expectTrueOutcomes(seeds: number, calls: number, disturbances: boolean): Promise<void> {
+async function expectTrueOutcomes(runs: { seeds: number; calls: number; disturbances: boolean }): Promise<void> {
+  const { seeds, calls, disturbances } = runs
   const limits = { ...systemLimits, clients: 1 }
   const options = { machine, engine: 'pbft', members: ['a', 'b', 'c', 'd'], limits, seeds, disturbances } as const
   const responses: unknown[] = []
@@ -187,10 +196,10 @@ async function expectTrueOutcomes(seeds: number, calls: number, disturbances: bo
 }
 
 test('a correct member reports only true outcomes despite forged commands', async () => {
-  await expectTrueOutcomes(1, 4, false)
+  await expectTrueOutcomes({ seeds: 1, calls: 4, disturbances: false })
 })
 
 test('a correct member reports only true outcomes in longer runs, also with crashes and partitions', async () => {
-  await expectTrueOutcomes(2, 25, false)
-  await expectTrueOutcomes(1, 15, true)
+  await expectTrueOutcomes({ seeds: 2, calls: 25, disturbances: false })
+  await expectTrueOutcomes({ seeds: 1, calls: 15, disturbances: true })
 })

@@ -9,6 +9,7 @@ const minute = 60_000
 const day = 1440 * minute
 const calm = { seeds: 1, disturbances: false }
 
+/** Sets a timer `times` more times, each after `every` ms. `due` is when this one should have fired, if it is a timer's. */
 interface Reminder {
   readonly every: number
   readonly times: number
@@ -55,6 +56,7 @@ test('a scenario can await the event of a distant timer, while one member is dow
     await replicas.replica('a').commands.remind({ every: 7 * day, times: 1 })
     replicas.crash('c')
 
+    // Wait for the first event, which the last reminder emits.
     for await (const _ of replicas.replica('a').subscribe()) break
 
     expect(await replicas.replica('a').queries.delays()).toEqual([expect.toSatisfy((delay) => delay < 2000)])
@@ -70,8 +72,9 @@ test('time passes without a quorum, and the timer fires once it is back', async 
     await replicas.heal()
     await replicas.sleep(2000)
 
+    // The timer was due after one day, and fires after three.
     const [delay = 0] = await replicas.replica().queries.delays()
-    expect(Math.round(delay / minute)).toBe(2 * 1440)
+    expect(Math.round(delay / minute)).toBe((2 * day) / minute)
   })
 })
 
@@ -87,7 +90,7 @@ test('a failing effect is retried every minute during a long sleep', async () =>
     await replicas.sleep(60.5 * minute)
   })
 
-  // The first seven attempts take 63 seconds.
+  // The pause doubles at first, so seven attempts take 63 seconds. After that there is one each minute.
   expect(attempts).toBe(7 + 59)
 })
 

@@ -21,13 +21,19 @@ const settleMs = 3000
 /** A cluster that gets nothing done for this long, as without a quorum, counts as idle. Any call has timed out by then. */
 const stalledMs = 35_000
 /** How long a scenario may wait without a call or a sleep, if the cluster has nothing scheduled. */
-const hopelessMs = 10_000
+const quietMsMax = 10_000
 /** How long it may do so in any case. */
-const unattendedMs = 60_000
+const withoutCallMsMax = 60_000
 
-/** An alarm with at most this delay only polls, as the leader does while a timer is pending. It does not limit a skip. */
+/**
+ * An _alarm_ is a replica's own timer. One with at most this delay only polls, as the leader does while a timer of the
+ * state machine is pending. The clock may skip past it.
+ */
 const pollMs = 1000
-/** In the scenario's time. After this long, a scenario may sleep only `pollsMax` times while the cluster has no work. */
+/**
+ * A scenario counts as polling forever if it sleeps more than `pollsMax` times while the cluster has no work, and its
+ * clock has passed `pollingMs`.
+ */
 const pollingMs = 600_000
 const pollsMax = 1000
 
@@ -41,6 +47,7 @@ const pollsMax = 1000
 export class IdleTime {
   private readonly parts: IdleTimeParts
   private nextReview = 0
+  /** The applied commands, and the finished proposals and reads, as of the last review. */
   private counts = { applied: 0, proposed: 0, read: 0 }
   /** When the scenario last changed the cluster, and when one of its calls or sleeps last ended. */
   private changedAt = 0
@@ -76,6 +83,7 @@ export class IdleTime {
     const replicas = running()
     this.noteActivity(replicas)
     this.throwIfScenarioIsStuck()
+    // No time is skipped during a fault, or while the members may still be reacting to a change.
     if (isDisturbed() || world.now - this.changedAt < settleMs) return
 
     const untilTimer = this.untilTimer(replicas)
@@ -84,7 +92,8 @@ export class IdleTime {
     const isStalled = world.now - Math.max(this.idleAt, this.appliedAt, this.attendedAt) >= stalledMs
     if (!isIdle && !isStalled) return
 
-    // A timer that is still overdue cannot fire.
+    // Find the next thing that can happen. A timer that is overdue although the cluster has stalled cannot fire, so it
+    // does not count.
     const timerDue = untilTimer > 0 ? clock.now + untilTimer : Infinity
     const next = Math.min(timerDue, this.nextWakeUp(replicas))
     if (timerDue < Infinity) this.polls = 0
@@ -110,13 +119,13 @@ export class IdleTime {
     }
   }
 
-  /** The time until the state machine's first timer is due. */
+  /** The time until the state machine's first timer is due. It is Infinity if none is set, and negative if it is overdue. */
   private untilTimer(replicas: readonly Replica[]): number {
     const times = replicas.map(({ machine }) => machine.state.system.timers.pending.firstTime)
     return Math.min(...times) - this.parts.clusterTime()
   }
 
-  /** When a sleep ends, a call times out, or an effect is retried. */
+  /** The scenario's time at which a sleep next ends, a call times out, or an effect is retried. Infinity if none will. */
   private nextWakeUp(replicas: readonly Replica[]): number {
     const hasEffects = replicas.some(
       ({ machine, parts }) => parts.perform !== undefined && machine.state.effects.size > 0,
@@ -136,14 +145,14 @@ export class IdleTime {
           'no command was applied, and no timer or effect was pending',
       )
 
-    if (world.now - this.attendedAt < unattendedMs) return
+    if (world.now - this.attendedAt < withoutCallMsMax) return
     const isSleeping = [...clock.timers].some(({ kind }) => kind === 'sleep')
     if (!isSleeping) throw hangError('has long made no call')
   }
 
   private throwIfNothingCanHappen(): void {
     const quietMs = this.parts.world.now - Math.max(this.attendedAt, this.appliedAt)
-    if (quietMs >= hopelessMs) throw hangError('the cluster has nothing more that it can do')
+    if (quietMs >= quietMsMax) throw hangError('the cluster has nothing more that it can do')
   }
 }
 

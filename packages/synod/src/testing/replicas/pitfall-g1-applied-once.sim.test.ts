@@ -17,6 +17,7 @@ const three = { members: ['a', 'b', 'c'], seeds }
 const pbft = { engine: 'pbft', members: ['a', 'b', 'c', 'd'], seeds: 4 } as const
 const settings = [{ engine: 'raft', ...three } as const, { engine: 'multi-paxos', ...three } as const, pbft]
 
+/** One test for each engine and seed. */
 const runs = settings.flatMap(({ engine, members, seeds: length }) =>
   Array.from({ length }, (_, i) => ({ engine, members, seed: i + 1 })),
 )
@@ -26,6 +27,7 @@ test.each(runs)('over $engine, a command is applied exactly once, with seed $see
     const results = new Map<number, readonly number[]>()
     const rejected: number[] = []
 
+    /** Appends 25 numbers from `first` on. A number whose outcome is unknown may or may not end up in the list. */
     const client = async (first: number): Promise<void> => {
       for (let item = first; item < first + 25; item++) {
         try {
@@ -42,6 +44,7 @@ test.each(runs)('over $engine, a command is applied exactly once, with seed $see
     await replicas.heal()
     const list = await replicas.replica().read()
 
+    // No number is there twice, every acknowledged one is there, and no rejected one is.
     expect(new Set(list).size).toBe(list.length)
     expect(list).toEqual(expect.arrayContaining([...results.keys()]))
     expect(rejected.filter((item) => list.includes(item))).toEqual([])

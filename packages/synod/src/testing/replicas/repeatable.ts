@@ -18,6 +18,7 @@ export interface Repeatable {
  */
 export function repeatable(context: CommandContext<unknown>): Repeatable {
   const randomNumbers: number[] = []
+  // What the original context did with each request, in order: an empty object, or the error that it threw.
   const outcomes: { readonly error?: unknown }[] = []
 
   /** Returns a context that appends each of its requests to `requests`, as its name and arguments. */
@@ -39,6 +40,7 @@ export function repeatable(context: CommandContext<unknown>): Repeatable {
           requests.push([name])
           throw outcome.error
         }
+        // Further arguments, such as those that `forEach` passes, are ignored by the context, and so not compared.
         requests.push([name, ...given.slice(0, request.length)])
       }
     }

@@ -7,6 +7,7 @@ export interface ScenarioTimer {
   readonly kind: 'sleep' | 'alarm'
   readonly delay: number
   readonly due: number
+  /** Called when the timer is due. */
   readonly ring: () => void
 }
 

@@ -61,7 +61,7 @@ const slow = {
   latency: { kind: 'stragglers', min: 1, max: 10, straggle: 100 },
   syncTime: { kind: 'uniform', min: 1, max: 10 },
 } as const
-/** A short timeout, so that commands are retried while their first attempts are still in flight. */
+/** A short wait (`patience`) before a proposal is repeated, so that retries overlap with their first attempts. */
 const shortTimeout = { proposals: { ...defaultMemberOptions.proposals, patience: 200 } }
 /** How long the final comparison waits for lagging members. Without a quorum, they never catch up. */
 const catchUpMs = 10_000
@@ -70,7 +70,10 @@ const longestScenario = 600_000
 /** The number of microtasks to run between events, so that code after an `await` continues immediately. */
 const ticksPerEvent = 20
 const timing = { electionTimeoutMin: 150, heartbeatInterval: 15, maxMessageBytes: 4096 }
-/** The limits on bottlenecks, which are low because a scenario needs progress throughout. Only `slow` delays its links. */
+/**
+ * Each seed makes some members slow. These are the limits on how long they take to apply a command or to sync, which are
+ * low because a scenario needs progress throughout. Round trips get no further delay, since `slow` has that.
+ */
 const bottleneckLimits = { apply: 12, sync: 5, roundTrip: 0 }
 /** Byzantine agreement takes more rounds, each as long as the slowest member of a quorum. */
 const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
@@ -78,6 +81,9 @@ const byzantineTiming = { electionTimeoutMin: 800, heartbeatInterval: 100 }
 /**
  * A simulated cluster that replicates a state machine, as passed to a `simulateReplicas` scenario. It runs the
  * production code, with clocks, links and disks driven by a seed.
+ *
+ * The `world` simulates the machines, links and disks, event by event. The scenario's `clock` follows the world's time,
+ * but skips ahead while the cluster is idle. An _incarnation_, or `life`, is one run of a member from start to stop.
  */
 export class SimulatedReplicas<
   State,
@@ -101,14 +107,17 @@ export class SimulatedReplicas<
   private readonly replicas = new Map<NodeId, Replica>()
   /** The members that `deploy` has given other code. */
   private readonly deployed = new Map<NodeId, Deployed>()
+  /** How far `skewClock` has set each member's wall clock ahead, in milliseconds. */
   private readonly clockErrors = new Map<NodeId, number>()
   private failedMigration: Error | undefined
   private readonly disturbances: Disturbances<MachineMember> | undefined
+  /** The source of the scenario's random choices. */
   private readonly stream: RandomState
   private readonly signatures = new VirtualSignatures()
 
   constructor(options: SimulatedReplicasOptions<State, Command, Result, Piece, Effect>, seed: number) {
     this.options = options
+    // Make the platform's clock and random functions deterministic inside commands, as `replicate` does.
     wrapPlatform(nodeModules())
     this.members = options.members ?? ['a', 'b', 'c']
 
@@ -150,6 +159,7 @@ export class SimulatedReplicas<
     const strict = strictMachine(machine, fault, () => this.world.spendApplyTime(self))
     const { isByzantine } = faultModels[engine]
 
+    // Free the storage of the member's previous incarnation.
     this.replicas.get(self)?.machine.close()
     const contacts = this.members.map((name) => [name, writeContact({ name })])
     const membership = simpleMembership(this.members, Object.fromEntries(contacts) as Record<NodeId, string>)
@@ -238,6 +248,7 @@ export class SimulatedReplicas<
   replica(member?: NodeId): Replicated<State, Command, Result, Api> {
     if (member !== undefined) this.checkMember(member)
 
+    // If no member is running, the first one is returned, and its calls fail.
     const running = this.members.filter((each) => this.world.isUp(each))
     const isFreeChoice = member === undefined && running.length > 0
     const choices = isFreeChoice ? running : [member ?? this.members[0]]
@@ -369,6 +380,7 @@ export class SimulatedReplicas<
     while (this.world.now < until && new Set(counts()).size > 1)
       await new Promise<void>((resolve) => this.clock.start('sleep', pollEveryMs, resolve))
 
+    // Compute a checksum of each member's state. Its log index does not matter here.
     const digests = this.running().flatMap(([member, { machine }]) => {
       if (machine.state.commands === 0) return []
       machine.digests.begin(0)

@@ -11,7 +11,8 @@ type Attempt = { readonly text: string } & ({ readonly result: unknown } | { rea
 
 /**
  * Wraps the machine of a `simulateReplicas` test to report, through `fault`, bugs that members would notice only much
- * later. It calls `spendTime` once for each command.
+ * later. It calls `spendTime` once for each command, to charge its simulated duration. A machine with an immutable state
+ * is checked in this file, and one with its own storage in strict-storage.ts.
  */
 export function strictMachine(
   given: AnyMachine<unknown, never, unknown, unknown, unknown>,
@@ -76,6 +77,8 @@ class StrictDefinition implements Definition {
     context: CommandContext<unknown>,
     run: (given: CommandContext<unknown>) => unknown,
   ): unknown {
+    // Both contexts give the same random numbers, and note what their run requests. `rewindCommand` lets `Math.random()`
+    // and its like repeat their values too.
     const { real, realRequests, trial, trialRequests } = repeatable(context)
     const first = this.attempt(() => run(real))
     rewindCommand()
@@ -119,6 +122,7 @@ class StrictDefinition implements Definition {
     return this.machine.snapshot === undefined ? [state] : [...this.machine.snapshot(state)]
   }
 
+  /** Checks the machine's own `snapshot` and `restore`, if it has them. */
   private checkSnapshot(state: unknown, at: string): void {
     const { machine } = this
     if (machine.restore === undefined) return

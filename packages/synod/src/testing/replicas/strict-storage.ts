@@ -19,7 +19,10 @@ import { repeatable, type Fault } from './repeatable.ts'
 type AnyStorage = Storage<unknown, unknown, unknown, unknown>
 type AnyStorageMachine = StorageMachine<unknown, unknown, unknown, unknown>
 
-/** Wraps a machine that has its own storage, such as SQLite, so that `simulateReplicas` checks it with `StrictStorage`. */
+/**
+ * Wraps a machine that has its own storage, such as SQLite, so that `simulateReplicas` checks it with `StrictStorage`.
+ * `fault` reports a bug in the machine. `spendTime` is called before each command, to charge its simulated duration.
+ */
 export function strictStorageMachine(
   machine: AnyStorageMachine,
   fault: Fault,
@@ -38,7 +41,8 @@ export function strictStorageMachine(
 
 /**
  * Reports, through `fault`, bugs that members would notice only much later. It runs each command and migration twice,
- * with a rollback in between, and checks that the state survives a snapshot. A command that the leader records runs once.
+ * with a rollback in between, and checks that the state survives a snapshot. With `execution: 'leader'`, a command need
+ * not be deterministic, so it runs once, and only the replay and the undoing of its writes are checked.
  */
 class StrictStorage implements AnyStorage, RecordingStorage {
   private readonly machine: AnyStorageMachine
@@ -52,7 +56,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
   private commits = 0
   /** Whether the storage is running commands whose writes will be undone. */
   private isSpeculating = false
-  /** Describes the change in progress. */
+  /** Describes the change in progress for an error message, as in "at the command …". */
   private at = ''
 
   constructor(machine: AnyStorageMachine, options: StorageOptions, fault: Fault, spendTime: () => void) {
@@ -147,6 +151,7 @@ class StrictStorage implements AnyStorage, RecordingStorage {
     storage.rollback()
     if (checksumOf(storage.digest()) !== before) this.fault(`a rollback does not restore the state ${at}`)
 
+    // Let `Math.random()` and its like return the same values again.
     rewindCommand()
     const second = attempt(() => run(contexts.real), contexts.realRequests)
     if (first.text !== second.text) this.fault(nondeterminism(name, at, `gives ${first.text}, and then ${second.text}`))
