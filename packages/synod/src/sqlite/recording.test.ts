@@ -13,7 +13,8 @@ import { execute, kysely } from './orm/kysely.ts'
 // Goal: with `execution: 'leader'`, every member ends up with the rows that a command saw on the leader, and the
 // leader's tentative run leaves nothing behind. Method: `speculate` records a command and undoes it, and `replay`
 // repeats it. Both helpers assert that all rows and checksums are as they should be.
-// `speculate(store, inFlight, now, commands)` first repeats the recordings in `inFlight`, of which these tests have none.
+// `speculate(store, inFlight, stamp, commands)` first repeats the recordings in `inFlight`, of which these tests have
+// none. It numbers the new recordings from `stamp` on.
 
 const keyedTable = 'CREATE TABLE t (id INTEGER PRIMARY KEY, v UNIQUE)'
 const keylessTable = 'CREATE TABLE t (v)'

@@ -8,7 +8,7 @@ import { sqlite, type Database } from './index.ts'
 // caches the planner's statistics and the options of FTS5 in memory. Method: compare a connection that may have stale
 // ones with a fresh one.
 //
-// `run` applies SQL as a command, and `perform` a function. `speculate(store, inFlight, now, commands)` runs commands as
+// `run` applies SQL as a command, and `perform` a function. `speculate(store, inFlight, stamp, commands)` runs commands as
 // a leader does, records their writes, and undoes them. `replay` applies such a recording.
 
 /** Two tables of different sizes, whose statistics decide which of them a join reads first. */

@@ -26,7 +26,7 @@ export class Disturbances<Simulated extends SimulatedNode> {
   /** Functions that end the active faults. */
   private readonly endings = new Set<() => void>()
   /** False once `end` was called. */
-  private active = true
+  private injectsFaults = true
 
   constructor(world: World<Simulated>, processes: Processes) {
     this.world = world
