@@ -78,6 +78,9 @@ export class StoreLiveness<Message, Durable> {
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((id) => {
       const { member, disk } = this.world.node(id)
+      // An initial member starts its engine, and with it the repair, only after all the others have accepted its disk.
+      if (member?.phase === 'joining') return false
+
       return member?.status.repairing === true && !disk.hasMissedBlock
     })
   }
