@@ -39,6 +39,7 @@ const stepInvariant = 'votes are kept'
 
 /** Proposes at startup, because the time of the proposal makes no difference. */
 class ProposesAtStart extends BenOr {
+  /** The node's input. */
   private readonly first: Bit
 
   constructor(first: Bit, ...parts: ConstructorParameters<typeof BenOr>) {
@@ -62,7 +63,9 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
     nodes,
     make: (env, self) =>
       new ProposesAtStart(nodes.indexOf(self) < ones ? 1 : 0, env, nodes, { ...defaultBenOrOptions, f: faults }),
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide'],
+    // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: decidedValues(({ bytes }) => decodeUtf8(bytes)),
@@ -83,10 +86,12 @@ export function benOrModel(bounds: BenOrBounds): System<BenOr, BenOrEnvironment,
     steps: benOrInvariants.filter(({ name }) => name === stepInvariant).map(betweenTwo<BenOrState>),
     bounds: {
       crashes,
+      // The `repeat` timer never fires.
       timeouts: { repeat: 0 },
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
+    // Dead messages can no longer have an effect, so dropping them saves states.
     dead: (message, from, state) => isIrrelevant(message, from, state),
   }
 }

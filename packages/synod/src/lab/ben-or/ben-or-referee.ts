@@ -31,8 +31,11 @@ export class BenOrReferee implements Referee<Message, Durable> {
   private readonly check: Check
   /** Each sender's first vote, by exchange and round. */
   private readonly votes = new Map<string, Map<NodeId, Choice>>()
+  /** The first decision that each sender has reported. */
   private readonly decisions = new Map<NodeId, Decided>()
+  /** The node's stored votes, by exchange and round. */
   private readonly ownVotes = new Map<string, Choice>()
+  /** The round and exchange of the node's last vote, whose other votes it is waiting for. Round 0 means no vote yet. */
   private round = 0
   private waitsFor: Exchange = 'report'
   private decision: Decided | undefined
@@ -53,11 +56,13 @@ export class BenOrReferee implements Referee<Message, Durable> {
   received(message: Message, from: NodeId): void {
     this.checkNotIdle()
 
+    // A `missing` message only asks for votes to be repeated.
     if (message.type === 'missing') return
     if (message.type === 'decided') {
       if (!this.decisions.has(from)) this.decisions.set(from, message)
       return
     }
+    // The node keeps no votes from rounds that are too far ahead.
     if (message.round > this.round + roundsKeptAhead) return
 
     const key = keyOf(message.type, message.round)
@@ -131,6 +136,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
   }
 
   private checkDecision({ round, value }: Decided): string | undefined {
+    // A node may adopt a decision that more nodes report than can be Byzantine. Otherwise it needs enough votes.
     const reports = [...this.decisions.values()].filter((report) => report.value === value)
     if (reports.length > this.liars) {
       const latest = Math.max(...reports.map((report) => report.round))
@@ -142,7 +148,10 @@ export class BenOrReferee implements Referee<Message, Durable> {
     return isJustified ? undefined : `it has only the votes ${votes.join(' ')}, and ${reports.length} such decisions`
   }
 
-  /** What a node must do after a round's last exchange. */
+  /**
+   * Returns the bit that a node must report after a round's last exchange. If it must first decide or toss a coin, and
+   * has not, the result is a text that says so, which equals no vote.
+   */
   private nextValue(votes: readonly Choice[], round: number): number | string {
     const canDecide = bits.some((bit) => this.decides(countOf(bit, votes)))
     if (canDecide && this.decision === undefined) return 'a decision'
@@ -154,10 +163,12 @@ export class BenOrReferee implements Referee<Message, Durable> {
     return coin.type === 'common' ? commonCoin(coin.seed, round) : (this.toss ?? 'a coin toss')
   }
 
+  /** The bit that has a majority even without the Byzantine votes, or '?' if neither has. */
   private majorityOf(votes: readonly Choice[]): Choice {
     return bits.find((bit) => 2 * countOf(bit, votes) > this.n + this.liars) ?? '?'
   }
 
+  /** Whether this many votes for one bit, in a round's last exchange, are enough to decide it. */
   private decides(count: number): boolean {
     const { faults, f } = this.options
     return faults === 'crash' ? count > f : 2 * count > this.n + f
@@ -168,6 +179,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
     return this.options.faults === 'crash' ? 0 : this.options.f
   }
 
+  /** The exchange whose votes determine a vote in this one. For a report, it is the last of the previous round. */
   private exchangeBefore(exchange: Exchange): Exchange {
     if (exchange === 'proposal') return 'report'
     if (exchange === 'confirmation') return 'proposal'

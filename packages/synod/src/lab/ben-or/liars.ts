@@ -16,6 +16,7 @@ export type Attack = (typeof attacks)[number]
 export interface Conspiracy {
   readonly attack: Attack
   readonly honest: readonly NodeId[]
+  /** The number of faulty nodes that the algorithm is configured for. */
   readonly f: number
 }
 
@@ -44,7 +45,7 @@ export function byzantineEnvironment(env: BenOrEnvironment, conspiracy: Conspira
 }
 
 function randomLie(message: Exclude<Message, { type: 'missing' }>, env: BenOrEnvironment): readonly Message[] {
-  // A report cannot be '?', which is therefore last.
+  // '?' is a vote for neither bit. A report cannot have that value, so reports draw only from the first three.
   const lies = [0, 1, 'nothing', '?'] as const
   const lie = lies[env.choose(message.type === 'report' ? 3 : 4)] ?? 'nothing'
   if (lie === 'nothing') return []
@@ -53,6 +54,7 @@ function randomLie(message: Exclude<Message, { type: 'missing' }>, env: BenOrEnv
   return [{ ...message, value: lie === 0 ? 0 : 1, round: 1 + env.choose(distantRound) }]
 }
 
+/** The `split` attack: returns what is sent to `to` in place of a vote. */
 function split(vote: Vote, to: NodeId, { honest }: Conspiracy): readonly Message[] {
   const value: Bit = honest.indexOf(to) % 2 === 0 ? 0 : 1
   return [
@@ -61,6 +63,7 @@ function split(vote: Vote, to: NodeId, { honest }: Conspiracy): readonly Message
   ]
 }
 
+/** The `desert` attack: returns what is sent to `to` in place of a vote. */
 function desert(vote: Vote, to: NodeId, { honest, f }: Conspiracy): readonly Message[] {
   const rank = honest.indexOf(to)
   const isFavored = rank === 0

@@ -1,6 +1,7 @@
 // Adversarial message schedulers for Ben-Or's algorithm, which measure how many rounds it needs with each kind of coin.
 // They run the production class in a `ManualWorld`, where a message arrives only when the scheduler delivers it.
-// `state.said` holds a node's own votes, by round, and `world.underWay` holds the messages in flight.
+// `state.said` holds a node's own votes, by round, and `world.underWay` holds the messages in flight. A round consists
+// of exchanges of votes: reports, and then proposals. The proposal '?' is one for neither bit.
 
 import { assert, choose, present, seeded, type NodeId } from '../../core/index.ts'
 import {
@@ -51,11 +52,13 @@ export function roundsAgainstTheWorst(n: number, options: Pick<BenOrOptions, 'f'
       const votes = honest.map((from) => ({ from, value: voteOf(world, from, exchange, round) }))
       const lie = exchange === 'report' ? opposite(leadingValue(votes)) : '?'
       for (const from of world.ids.slice(n - liars)) votes.push({ from, value: lie })
+      // Each participant gets just `enough` votes to go on.
       const shown = leadingValueLast(votes).slice(0, enough)
 
       for (const to of honest) deliverVotes(world, to, exchange, round, shown)
     }
 
+    // The votes were handed over directly, so drop this round's messages.
     const laterMessages = world.underWay.filter(({ message }) => message.round > round)
     world.underWay.splice(0, world.underWay.length, ...laterMessages)
     if (world.decided.length > 0) return round - 1
@@ -148,18 +151,18 @@ export function keepApart(seed: number, rounds: number): readonly KeptApart[] {
 
     // p1 has tossed: from now on the adversary knows the coin of this round.
     const coin = commonCoin(seed, round)
-    const against = opposite(coin)
-    enterRound(world, round, against)
+    const oppositeOfCoin = opposite(coin)
+    enterRound(world, round, oppositeOfCoin)
 
-    // p3 sees a majority for `against` and proposes it, which makes p2 adopt it.
-    const ally = voteOf(world, p1, 'report', round) === against ? p1 : p2
+    // p3 sees a majority for `oppositeOfCoin` and proposes it, which makes p2 adopt it.
+    const ally = voteOf(world, p1, 'report', round) === oppositeOfCoin ? p1 : p2
     deliverVote('report', p3, p3)
     deliverVote('report', ally, p3)
     deliverVote('proposal', p3, p2)
     deliverVote('proposal', p2, p2)
 
-    // p3 needs one more vote, which makes it either adopt `against` or toss. The adversary chooses once it knows the
-    // next coin.
+    // p3 needs one more vote, which makes it either adopt `oppositeOfCoin` or toss. The adversary chooses once it knows
+    // the next coin.
     const next = Object.fromEntries(world.ids.map((id) => [id, nextValueOf(world, id, round)]))
     results.push({ round, coin, next })
     assert(world.decided.length === 0, 'no process may have decided')

@@ -3,7 +3,7 @@ import type { NodeId, Signs } from '../../core/index.ts'
 
 /** A request to pay from a simulated account. */
 export interface Give {
-  /** The position of the receiver among the nodes. */
+  /** The position of the receiver among the nodes. A larger number wraps around. */
   readonly to: number
   readonly amount: number
   /** The number of blocks after which the payment expires. Default: 20. */

@@ -11,10 +11,12 @@ type State = Pick<ChainState<unknown, unknown>, 'applied'>
  * chain.
  */
 export class AdoptionWatch {
+  /** The host's chain, as the node's reports have built it. */
   private readonly reported: BlockId[] = []
 
   /** Called for each `env.adopt`, with the number of its commands. Returns a description of the violation, if any. */
   adopted({ applied }: State, kept: number, count: number): string | undefined {
+    // The last kept block must be the same in both chains.
     const keepsTooMuch = this.reported[kept - 1] !== applied[kept - 1]?.id
     if (keepsTooMuch) return `reports that its first ${kept} blocks are unchanged, but they are not`
     if (kept + count !== applied.length) return `reports ${kept + count} blocks, but has ${applied.length}`

@@ -38,6 +38,7 @@ type AnyState = ChainNodeState<ChainBlock, unknown>
 
 /** A protocol with an account named after each node. */
 type ChainParticipant<State, Message, Durable> = Protocol<State, Message, Durable> & {
+  /** Signs a payment from the node's own account, and submits it. Both methods return whether it was accepted. */
   give(order: Give): boolean
   pay(payment: Payment): boolean
 }
@@ -132,6 +133,7 @@ export function chainSubject<
   description: ChainDescription<P, State, Message, Durable, Options>,
 ): Subject<Participant<P, Message, Durable>, ParticipantNode<State>> {
   return {
+    // The first description serves only to draw plans. `play` creates another for each run, with that plan's options.
     ...describeRun(description, description.options(null, []), noRun),
     longPartitions: true,
     play(plan, stage) {
@@ -140,6 +142,7 @@ export function chainSubject<
       const options = { ...description.options(settings, plan.nodes), ...responseLimits }
       const invariants = description.invariants(options, description.liars?.(settings) ?? [])
 
+      // Declare the checks of `watchedNode`, as not yet put to the test.
       for (const check of watchedChecks) stage.checks?.set(check, false)
       const play = describeRun(description, options, { plan, stage }, invariants).play(plan, stage)
       play.waitsFor = (id) => statusOf(stage.world.node(id).member?.protocol.state)
@@ -169,6 +172,8 @@ function describeRun<
   return describeProtocol<P, Message, Durable>({
     name: description.name,
     make: (env: ParticipantEnvironment<Message, Durable>, nodes: readonly NodeId[], settings: Json) => {
+      // A node's wall clock is the genesis time (in seconds) plus the simulated time, a small offset for each node,
+      // and the error that the plan's faults cause.
       const { clocks } = sharedSettingsOf(settings)
       const errorAt = clocks === undefined ? () => 0 : clockErrorOf(env.self, plan, clocks)
       const clockOffset = clockDifference * options.blockInterval * nodes.indexOf(env.self)
@@ -207,7 +212,7 @@ function sharedSettingsOf(settings: Json): SharedSettings {
   return (settings ?? {}) as SharedSettings
 }
 
-/** Most payments outlast the run, because expiry would hide that one is stuck. */
+/** Draws a payment. Half of them never expire within a run, because expiry would hide that one is stuck. */
 function drawGive(stream: RandomState): Json {
   const blocksToWait = pick(stream, [2, 20, 100_000, 100_000])
   return { to: choose(stream, 5), amount: 1 + choose(stream, 100), blocksToWait }
@@ -224,6 +229,7 @@ function progressCheck<State extends AnyState>(
   let heightAfterFaults: number | undefined
 
   return (core) => {
+    // The simulator first calls this when the faults end.
     heightAfterFaults ??= Math.max(...core.map(({ state }) => state.applied.length))
     const settled = Math.min(...core.map(({ state }) => settledHeight(state)))
     const heads = new Set(core.map(({ state }) => state.applied.at(-1)?.id))

@@ -5,7 +5,10 @@ import { ManualWorld } from '../../testing/manual-world.ts'
 /** The environment of any blockchain node. */
 export type ChainEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & Reorganizes & Dated & Signs
 
-/** A `ManualWorld` of blockchain nodes that take their steps together. */
+/**
+ * Blockchain nodes for tests that deliver messages and fire timers by hand. It adds to `ManualWorld` the steps that all
+ * nodes take together.
+ */
 export class ChainWorld<
   P extends Protocol<unknown, Message, Durable> & Exchanges<Block, Derived>,
   Message,

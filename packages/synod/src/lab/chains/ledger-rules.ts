@@ -9,6 +9,7 @@ import {
 import { present, type Invariant, type NodeId } from '../../core/index.ts'
 
 type State = ChainState<ChainBlock, unknown>
+/** Each account's balance, and the sequence number of its last payment. */
 type Accounts = Map<NodeId, { readonly balance: number; readonly sequence: number }>
 
 /** The options that determine the balances. */
@@ -18,7 +19,10 @@ export interface AccountRules extends LedgerRules {
 
 const emptyAccount = { balance: 0, sequence: 0 }
 
-/** Recomputes the accounts from the chain's blocks. It does not use `Ledger`, so that it finds errors in that class. */
+/**
+ * An invariant of simulated blockchains: whenever a node's head changes, its accounts must equal those that result from
+ * its chain's blocks (`applied`). It recomputes them without `Ledger`, so that it finds errors in that class.
+ */
 export function accountsFollowTheRules(rules: AccountRules): Invariant<WatchedChain<State>> {
   const balances = Object.entries(rules.genesis.balances)
   const initial: Accounts = new Map(balances.map(([id, balance]) => [id, { balance, sequence: 0 }]))

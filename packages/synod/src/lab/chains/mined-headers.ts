@@ -4,6 +4,8 @@ import { readHeader, requiredBits, writeHeader } from '../../chain/bitcoin/index
 import type { AcceptedHeader, Header, HeaderTree, Network } from '../../chain/bitcoin/index.ts'
 import { targetOf } from '../../chain/index.ts'
 
+// Mines Bitcoin block headers with real but trivial proof of work, so that valid and invalid chains can be made up.
+
 /** The easiest target, in Bitcoin's compact encoding. About half of all hashes meet it. */
 const easiestBits = 0x207fffff
 const blockIntervalSeconds = 600
@@ -30,6 +32,7 @@ function mine(header: Header): Uint8Array {
   const target = hashOfText(targetHex)
   const bytes = writeHeader(header)
 
+  // The hasher takes the whole header once, and then only each new nonce.
   const hasher = new DoubleSha256()
   let { nonce } = header
   hasher.header(bytes)
@@ -38,6 +41,7 @@ function mine(header: Header): Uint8Array {
     hasher.nonce(nonce)
   }
 
-  new DataView(bytes.buffer).setUint32(nonceOffset, nonce, true)
+  const littleEndian = true
+  new DataView(bytes.buffer).setUint32(nonceOffset, nonce, littleEndian)
   return bytes
 }

@@ -11,6 +11,7 @@ type State = ChainState<ChainBlock, unknown>
  */
 export class PaymentWatch {
   private readonly poolMax: number
+  /** The watched payments, by payer and sequence number. */
   private readonly payments = new Map<string, Payment>()
 
   constructor(poolMax: number) {
@@ -34,6 +35,7 @@ export class PaymentWatch {
       )
       if (isInPool) continue
 
+      // The payment is gone. That is allowed only if the node could no longer accept it.
       if (this.isAcceptable(payment, state)) return `has dropped payment ${payment.sequence} of ${payment.from}`
       this.payments.delete(key)
     }

@@ -7,16 +7,23 @@ export const noRequestLoop = 'no request loop'
 /** Duplicated and reordered responses can cause a few identical requests. */
 const repeatsMax = 4
 
-/** Checks that a node repeats a request only when the peer announces its head again, and not after each response. */
+/**
+ * Checks a simulated blockchain node's requests for blocks. It may repeat a request when the peer announces its head
+ * again, but not after each response, which would be an endless loop.
+ */
 export class RequestWatch {
   /** How often each request was sent to each peer since that peer's last announcement. */
   private readonly counts = new Map<NodeId, Map<string, number>>()
 
+  /** Called when a peer announces its head. */
   announced(peer: NodeId): void {
     this.counts.delete(peer)
   }
 
-  /** Returns a description of the violation, if this request is one. */
+  /**
+   * Called when the node asks a peer for the block `wanted`, naming the blocks that it has as `known`. Returns a
+   * description of the violation if it has repeated this request too often, and otherwise undefined.
+   */
   requested(peer: NodeId, { wanted, known }: Ask): string | undefined {
     const counts = this.counts.get(peer) ?? new Map<string, number>()
     this.counts.set(peer, counts)

@@ -16,6 +16,7 @@ export const reorganization: Situation<AnyChain> = onChange('a reorganization', 
   before.some((block, i) => after[i] !== undefined && after[i] !== block),
 )
 
+/** An account's `sequence` counts its payments in the chain. */
 export const paymentInBlock: Situation<AnyChain> = whenever('a payment in a block', ({ state }) =>
   Object.values(state.ledger.accounts).some(({ sequence }) => sequence > 0),
 )
@@ -24,7 +25,7 @@ export const paymentInBlock: Situation<AnyChain> = whenever('a payment in a bloc
 export const punishedBlocks: Situation<
   ParticipantNode<ChainNodeState<ChainBlock & { readonly equivocations: readonly Equivocation[] }, unknown>>
 > = whenever('a producer was caught with two blocks', ({ state }) => {
-  // This runs after every event, and most blocks are the head of some node for a while.
+  // Looking at the head alone is cheap enough for every event, and most blocks are some node's head for a while.
   const head = state.tree.entries[state.applied.at(-1)?.id ?? '']
   return head !== undefined && head.block.equivocations.length > 0
 })

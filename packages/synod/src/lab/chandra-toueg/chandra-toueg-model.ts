@@ -39,6 +39,7 @@ export interface ChandraTouegBounds {
 
 /** The first value that any process decided, and any later disagreement. */
 export interface ChandraTouegPast {
+  /** The value's sequence number. */
   readonly decided?: number
   readonly broken?: string
 }
@@ -47,7 +48,8 @@ export interface ChandraTouegPast {
 const suspicion = 'suspicion'
 
 /**
- * The invariants that are checked in each state. `locked value` needs earlier rounds, and agreement covers its purpose.
+ * The invariants that are checked in each state. `locked value` is left out, because it needs earlier rounds.
+ * Agreement, which it serves to prove, is checked directly.
  */
 const stateInvariants: ReadonlySet<string> = new Set(['counts what is durable'])
 /** The invariants that compare the states of one participant before and after an event. */
@@ -108,6 +110,7 @@ export function chandraTouegModel(
     nodes,
     make: (env) => {
       const process: ChandraToueg = new make(env, nodes, {
+        // `place` returns the part of the node's state in which a detector keeps its own.
         detector: (detectorEnv, _, place) =>
           new ArbitraryDetector(
             detectorEnv,
@@ -119,7 +122,9 @@ export function chandraTouegModel(
       })
       return process
     },
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide'],
+    // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: decisionHistory,
@@ -145,6 +150,7 @@ export function chandraTouegModel(
     steps: invariants.filter(({ name }) => stepInvariants.has(name)).map(betweenTwo<ChandraTouegState>),
     bounds: {
       crashes,
+      // The `again` timer, which repeats messages, never fires.
       timeouts: { again: 0, [`detector:${suspicion}`]: suspicions },
       fires: (timer, { round, decided }) => timer === `detector:${suspicion}` && round > 0 && decided === undefined,
       firesText: 'a suspicion before the first round and after the decision: nothing comes of it',
@@ -155,6 +161,7 @@ export function chandraTouegModel(
       within: ({ round }) => round <= rounds,
       withinText: `round ${rounds}`,
     },
+    // Dead messages can no longer have an effect, so dropping them saves states.
     dead: isIrrelevant,
   }
 }

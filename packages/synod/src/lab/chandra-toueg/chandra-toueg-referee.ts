@@ -75,6 +75,7 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
       this.report(`acknowledges round ${message.round}`, 'it has not stored that proposal')
   }
 
+  /** Counts the check as put to the test, and fails it if a rule was broken. */
   private report(action: string, broken: string | undefined): void {
     this.check.inForce()
     if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
@@ -93,7 +94,7 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
   private checkEstimate({ round, estimate, timestamp }: Estimate): string | undefined {
     const { stand } = this
     const isStored = round === stand.round && timestamp === stand.timestamp
-    // A node's own proposal need not be durable, because no decision depends on it.
+    // An estimate with timestamp 0 is the node's own input. It need not be durable, because no decision depends on it.
     return isStored && (timestamp === 0 || isSame(estimate, stand.estimate)) ? undefined : 'it has stored another one'
   }
 
@@ -115,6 +116,7 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
     return isNewest ? undefined : `an estimate from round ${newest} has another value`
   }
 
+  /** A node may decide a value that it was told is decided, or its own proposal once a majority has acknowledged it. */
   private checkDecision(value: Command): string | undefined {
     if (this.announced.has(value.checksum)) return undefined
 

@@ -56,7 +56,10 @@ export interface ChandraTouegSettings {
   readonly lossyRounds?: number
 }
 
-/** The detectors of class ◊S. */
+/**
+ * Returns a function that creates the chosen detector. `place` returns the part of the node's state in which detectors
+ * keep theirs: `output` for the one that the node asks, and `inner` for one that it wraps.
+ */
 function detectorOf({ detector, timeout }: ChandraTouegSettings): DetectorMaker {
   const timing = { ...interval, timeout, growth: pace / 50, grace: pace / 400 }
   const gossip = { gossipMin: interval.intervalMin, gossipMax: interval.intervalMax }
@@ -131,6 +134,7 @@ function spreadsValue(message: Message): message is Extract<Message, { type: 'pr
   return message.type === 'proposal' || (message.type === 'estimate' && message.timestamp > 0)
 }
 
+/** Whether a coordinator has different estimates that were adopted in earlier rounds. An input has the timestamp 0. */
 function hasRivalEstimates({ estimates }: ChandraTouegState): boolean {
   const adopted = Object.values(estimates).filter(({ timestamp }) => timestamp > 0)
   return new Set(adopted.map(({ estimate }) => estimate?.checksum)).size > 1
@@ -150,6 +154,7 @@ function coverageGoals(): readonly Situation<Node>[] {
         state.proposal !== undefined && Object.values(state.estimates).some(({ timestamp }) => timestamp > 0),
     ),
     whenever('estimates from earlier rounds differ', ({ state }) => hasRivalEstimates(state)),
+    // A nack is a negative response to a coordinator.
     whenever('a nack', ({ state }) => Object.values(state.answers).includes(false)),
     whenever('a coordinator is suspected by mistake', (node, nodes) =>
       nodes.some(
@@ -157,7 +162,9 @@ function coverageGoals(): readonly Situation<Node>[] {
           id !== node.id && state.decided !== undefined && node.state.detection.output.suspected.includes(id),
       ),
     ),
+    // A "life" is an incarnation: the node reported its decision again after a restart.
     whenever('decided in two lives', ({ decided }) => new Set(decided.map(({ incarnation }) => incarnation)).size > 1),
+    // The node has skipped a round.
     onChange(
       'taken along into a later round',
       ({ state }) => state.round,

@@ -11,6 +11,7 @@ export function recentIntervals(options: DetectorOptions): Invariant<Participant
     name: 'φ is based on the recent intervals',
     precondition: () => options.kind === 'accrual',
     watch: () => {
+      /** Each node's detector state after its previous event. */
       const last = new Map<NodeId, AccrualState>()
 
       return ({ id, state }) => {
@@ -19,6 +20,7 @@ export function recentIntervals(options: DetectorOptions): Invariant<Participant
         const before = last.get(id)
         last.set(id, after)
 
+        // Only two states of the same process can be compared.
         if (before?.incarnation !== after.incarnation) return undefined
         const violations = Object.keys(after.heard).map((other) => checkWindow(other, before, after, options.samples))
         const first = violations.find((text) => text !== undefined)
@@ -28,7 +30,10 @@ export function recentIntervals(options: DetectorOptions): Invariant<Participant
   }
 }
 
-/** Describes what is wrong with the window for `other` after one event. `heard` holds each process's last heartbeat. */
+/**
+ * Describes what is wrong with the window for `other` after one event, or returns undefined. `heard` holds each
+ * process's last heartbeat, and `samples` is the size of the window.
+ */
 function checkWindow(other: NodeId, before: AccrualState, after: AccrualState, samples: number): string | undefined {
   const previous = before.heard[other]
   const latest = after.heard[other]
@@ -37,6 +42,7 @@ function checkWindow(other: NodeId, before: AccrualState, after: AccrualState, s
   const intervals = after.arrivals[other]?.intervals ?? []
   if (intervals.length > samples) return `keeps ${intervals.length} intervals of ${other}, instead of ${samples}`
 
+  // Recording an interval replaces the array.
   const isRecorded = intervals !== before.arrivals[other]?.intervals
   const hasRestarted = latest?.incarnation !== previous.incarnation
   if (hasRestarted && isRecorded) return `records the downtime of ${other} as an interval`

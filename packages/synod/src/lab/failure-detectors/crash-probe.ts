@@ -41,7 +41,8 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const stream = world.draws.for('crash probe')
     const victim = pick(stream, candidates)
 
-    // The accrual detector first forgets the run's other faults. The perfect detector does not tolerate a partition.
+    // The accrual detector first needs a full window of healthy intervals, to forget the run's other faults. The
+    // perfect detector does not tolerate a partition, and gets none.
     const cutAt = options.kind === 'accrual' ? options.samples * options.intervalMax : recovery
     const partition = options.kind === 'perfect' ? 0 : within(stream, partitionMin, partitionMax)
     if (partition > 0) world.schedule.after(cutAt, () => this.isolate(victim, partition))
@@ -49,7 +50,7 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const crashAt = cutAt + partition + recovery
     world.schedule.after(crashAt, () => this.crash(victim))
 
-    // The bound may still grow by a few mistakes.
+    // Allow twice the bound, because false suspicions before the crash may still raise it.
     return crashAt + 2 * this.boundFor(victim)
   }
 
@@ -78,12 +79,13 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     this.check.inForce()
 
     const unaware = observers.filter((id) => !suspects(id, victim))
+    // With strong completeness, every observer must suspect the victim. With weak completeness, one is enough.
     const allowed = promises[options.kind].completeness === 'strong' ? 0 : observers.length - 1
     if (unaware.length > allowed)
       this.check.fail(`${Math.round(bound)} ms after ${victim} crashed, it is not suspected by ${unaware.join(', ')}`)
   }
 
-  /** The time from the crash until the suspicion. The last message may still be in flight when it begins. */
+  /** The longest allowed time from the crash to the suspicion. The victim's last message may arrive after the crash. */
   private boundFor(victim: NodeId): Milliseconds {
     const { options, mistakesAbout } = this.detectors
     if (options.kind === 'perfect') return delayMax + options.intervalMax + options.delayMax

@@ -5,7 +5,9 @@ const hour = 3_600_000
 
 /** A monitoring process and the process that it monitors. */
 interface Pair {
+  /** The monitoring process. */
   readonly by: NodeId
+  /** The monitored process. */
   readonly of: NodeId
   suspected: boolean
   /** The start of the current suspicion, if it is false. */
@@ -38,7 +40,7 @@ export class DetectorQuality {
     for (const id of nodes) this.down.set(id, 0)
   }
 
-  /** Called after each event at node `at`. */
+  /** Called after each event at node `at`. `suspects` tells whom that node's detector suspects now. */
   observe(at: NodeId, now: Milliseconds, isUp: (id: NodeId) => boolean, suspects: (id: NodeId) => boolean): void {
     this.addWatchedTime(now)
 
@@ -122,6 +124,7 @@ export class DetectorQuality {
     pair.mistakenSince = undefined
   }
 
+  /** Returns the measurements, under the name `series`. Crashes that still last are included. */
   figures(series: string): readonly Figure[] {
     const rate = this.watchedTime === 0 ? [] : [(this.mistakes * hour) / this.watchedTime]
     return [

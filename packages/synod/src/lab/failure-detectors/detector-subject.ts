@@ -45,10 +45,13 @@ export interface DetectorSettings {
   readonly options: DetectorOptions
 }
 
+/** The time scale of a run's faults and of the detectors' timing. */
 const pace: Milliseconds = 1000
 const interval = { intervalMin: pace / 20, intervalMax: pace / 10 }
+/** The accrual (φ) detector's options. */
 const arrivals = { expected: pace / 13, samples: 100, deviationMin: pace / 100, lookEvery: pace / 50 }
 const timeouts: readonly Milliseconds[] = [150, 300, 600, 1200]
+/** The values of φ at which the accrual detector suspects a process. */
 const thresholds: readonly number[] = [1, 3, 8, 12]
 
 /** The detectors that are compared, each with several timeouts. */
@@ -70,6 +73,7 @@ export const detectorSettings: readonly AsJson<DetectorSettings>[] = [
   ),
 ]
 
+/** The coverage goals. "All others are" means that a process suspects all others, and "another life" is a restart. */
 const situations: readonly Situation<Node>[] = [
   whenever('somebody is suspected', (node) => suspectedBy(node).length > 0),
   whenever('all others are', (node, nodes) => nodes.length > 2 && suspectedBy(node).length === nodes.length - 1),
@@ -114,6 +118,7 @@ export const perfectDetectorSubject: Subject<Simulated, Node> = withClassChecks(
     pace,
     settings: (): Json => ({ name: 'P', options: perfectOptions }),
     invariants: detectorInvariants,
+    // P never withdraws a suspicion, and nothing restarts, so only the first goal applies.
     situations: situations.slice(0, 1),
     quorum: 'all that work',
     recovers: false,
@@ -201,7 +206,10 @@ class ClassChecker {
     return node === undefined ? [] : suspectedBy(node)
   }
 
-  /** Called after every event. P must never be wrong; the others may be, and are measured. */
+  /**
+   * Called after every event. Describes a false suspicion by P, which must never be wrong, and otherwise returns
+   * undefined. The other detectors may be wrong, and are only measured.
+   */
   observe(node: Node): string | undefined {
     this.seen.set(node.id, node)
     this.withdrawals.observe(node)
@@ -232,8 +240,8 @@ class ClassChecker {
   }
 
   /**
-   * Gossip is always believed, so a running process that receives nothing would accuse all others forever. The inner
-   * detector would then not be in class ◊W.
+   * For the gossip detector, crashes the processes outside the core. Gossip is always believed, so a running process
+   * that receives nothing would accuse all others forever. The inner detector would then not be eventually weak (◊W).
    */
   private crashOthers(core: readonly NodeId[]): void {
     if (this.options.kind !== 'gossip') return
@@ -243,7 +251,7 @@ class ClassChecker {
     for (const id of others) world.schedule.after(0, () => world.kill(id))
   }
 
-  /** Whether the crashed processes are suspected. */
+  /** Whether each crashed process is suspected: by the whole core (strong completeness), or by any process (weak). */
   private isComplete(core: readonly NodeId[]): boolean {
     const watching = this.plan.nodes.filter((id) => this.isUp(id))
     return this.plan.nodes.every((crashed) => {

@@ -57,10 +57,12 @@ export function noEarlySuspicion(
   }
 }
 
+/** The shortest silence after which this detector may suspect a process. */
 function shortestTimeout(options: DetectorOptions): Milliseconds {
   if (options.kind === 'perfect') return options.intervalMax + options.delayMax
   if (options.kind !== 'accrual') return options.timeout + options.grace
 
-  // After a burst of heartbeats, the mean interval can be almost 0. From φ = 1 on, one deviation is still too early.
+  // The accrual detector has no fixed timeout: after a burst of heartbeats, its mean interval can be almost 0. But with
+  // a normal distribution and a threshold of at least 1, it must still wait for longer than one deviation.
   return options.distribution === 'normal' && options.threshold >= 1 ? options.deviationMin : 0
 }

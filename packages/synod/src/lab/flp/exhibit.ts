@@ -73,6 +73,7 @@ export function initialValence(inputs: string): string {
   return valenceText(valences.of(valences.initial()))
 }
 
+/** Returns the object that computes valences, for participants with these input bits. */
 function valencesOf(inputs: string): Valences {
   return new Valences(flpSpace(inputs))
 }
@@ -101,7 +102,10 @@ export interface TreeStep {
 /** The length of the run in which `firstDetour` searches. */
 const detourSearchSteps = 60
 
-/** The first stage in which the event that had waited longest would have led to a univalent configuration. */
+/**
+ * The first stage in which the event that had waited longest would have led to a univalent configuration. If there is
+ * no such stage, the tree has no steps.
+ */
 export function firstDetour(inputs: string): ValenceTree {
   const valences = valencesOf(inputs)
   const { space } = valences

@@ -1,6 +1,8 @@
 // Builds the run from the proof by Fischer, Lynch and Paterson (FLP): every message is delivered, but nobody ever
 // decides. It keeps the configuration bivalent, which means that both 0 and 1 can still be decided. Their Lemma 3 says
 // that any pending event can happen without losing bivalence, if suitable other events (a schedule) come first.
+//
+// An event is a number, which stands for the delivery of a message or the firing of a timer.
 
 import { assert, present } from '../../core/index.ts'
 import { isBivalent, isDelivery, type Configuration, type Next, type Valence, type Valences } from './valence.ts'
@@ -36,7 +38,7 @@ interface Reached {
   readonly before: readonly number[]
 }
 
-/** Searches breadth first, through the events that `matters` accepts. */
+/** Searches breadth first, through the events that `matters` accepts. Returns undefined if it reaches its limits. */
 function searchSchedule(
   valences: Valences,
   from: Configuration,

@@ -54,6 +54,7 @@ export function flpSpace(inputs: string): FlpSpace {
   const system: System<Paxos, PaxosEnvironment, FlpPast> = {
     nodes,
     make: (env, self) => new ProposesAtStart(inputs[nodes.indexOf(self)] ?? '0', env, nodes, options),
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide'],
     network: 'multiset',
     everyDelivery: true,
@@ -72,7 +73,9 @@ function undecided({ history }: Situation<PaxosState, FlpPast>): string | undefi
   return history.decided.length === 0 ? 'no process has decided' : undefined
 }
 
-/** Instead of visiting all states, this model searches for one schedule that never decides. */
+/**
+ * The model for `synod explore flp`. It does not visit all states, but searches for one schedule that never decides.
+ */
 export const explorableFlp: Explorable = describeModel({
   name: 'flp',
   description: 'Builds a fair run of Paxos that never decides (Fischer, Lynch and Paterson)',

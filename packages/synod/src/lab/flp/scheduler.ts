@@ -42,6 +42,7 @@ export class FlpScheduler {
   private readonly waiting = new Waiting()
   /** One entry for each step that has been replayed so far. */
   private readonly points: ChoicePoint[] = []
+  /** The configuration that the replay has reached. */
   private now: Configuration
 
   constructor(space: FlpSpace, path: readonly ToldStep[]) {
@@ -50,7 +51,10 @@ export class FlpScheduler {
     this.now = this.valences.initial()
   }
 
-  /** Computes the choice after `step` steps. It is slow, so it yields regularly to let a page render. */
+  /**
+   * Computes the choice after `step` steps, or returns undefined if the path does not get that far. It is slow, so it
+   * yields regularly to let a web page render.
+   */
   *consider(step: number): Generator<void, SchedulerChoice | undefined> {
     while (this.points.length <= step) {
       if (!this.replayStep()) return undefined

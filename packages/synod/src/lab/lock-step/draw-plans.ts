@@ -12,7 +12,7 @@ export function drawSettings<State, Message>(
   stream: RandomState,
   nodes: readonly NodeId[],
 ): Json {
-  // It takes two honest nodes to disagree, so a higher f is rare.
+  // It takes two honest nodes to disagree, so f usually leaves at least two. One run in ten draws any tolerated f.
   const tolerated = faultsOf(nodes.length)
   const highest = Math.max(0, Math.min(tolerated, nodes.length - 2))
   const usual = chance(stream, 0.6) ? highest : within(stream, Math.min(1, highest), highest)
@@ -21,8 +21,8 @@ export function drawSettings<State, Message>(
   const sender = pick(stream, nodes)
   const others = shuffled(stream, nodes).filter((id) => id !== sender)
   const candidates = chance(stream, 0.75) ? [sender, ...others] : others
-  const count = chance(stream, 0.7) ? faults : within(stream, 0, faults)
-  const liars = candidates.slice(0, count).toSorted()
+  const liarCount = chance(stream, 0.7) ? faults : within(stream, 0, faults)
+  const liars = candidates.slice(0, liarCount).toSorted()
 
   const strategies = ['random', ...Object.keys(attacks?.strategies ?? {})]
   const attack = attacks !== undefined && chance(stream, 0.3) ? attacks.strongest : pick(stream, strategies)
@@ -30,8 +30,9 @@ export function drawSettings<State, Message>(
 }
 
 /**
- * Makes the faults during the rounds hit as many honest nodes as f allows besides the liars, and no others. More would
- * void the guarantees. One run in ten keeps its faults anyway, because each node must still follow its own rules.
+ * Returns the faults for a plan. During the rounds, they hit as many honest nodes as f allows besides the liars, and no
+ * others, because more would void the guarantees. One run in ten keeps its original faults anyway, because each node
+ * must follow its own rules even then.
  */
 export function aimFaults<State, Message>(
   description: LockStepDescription<State, Message>,
@@ -42,7 +43,8 @@ export function aimFaults<State, Message>(
   const { sender, liars, faults } = settings
   const types = (['crash', 'stall'] as const).filter((type) => description.faults.includes(type))
 
-  // Earlier requests may be rejected, because the nodes are still connecting.
+  // The broadcast is expected to begin at the sender's first request after a quarter of `pace`. Earlier requests may be
+  // rejected, because the nodes are still connecting.
   const beginning = plan.operations.find(({ node, at }) => node === sender && at > pace / 4)?.at
   if (beginning === undefined || types.length === 0 || chance(stream, 0.1)) return plan.faults
 

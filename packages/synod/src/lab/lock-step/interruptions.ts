@@ -6,7 +6,7 @@ import type { ParticipantNode, Plan } from '../../simulator/index.ts'
 interface NodeStatus {
   readonly now: Milliseconds
   isUp(id: NodeId): boolean
-  /** `life` counts the node's starts. */
+  /** `life` increases at every start and crash of the node. */
   node(id: NodeId): { readonly life: number }
 }
 
@@ -15,9 +15,11 @@ interface NodeStatus {
  * their decision. The synchronous model counts them as faulty, so the checks of agreement leave them out.
  */
 export class Interruptions {
+  /** The interrupted nodes so far. */
   readonly nodes: Set<NodeId> = new Set()
   private readonly plan: Plan
   private readonly world: NodeStatus
+  /** The nodes that have decided. Later interruptions of these do not count. */
   private readonly finished = new Set<NodeId>()
   /** When the first node began, and each node's incarnation at that time. */
   private beginning: { readonly at: Milliseconds; readonly lives: ReadonlyMap<NodeId, number> } | undefined
@@ -51,7 +53,7 @@ export class Interruptions {
     }
   }
 
-  /** Uses the plan, because a pause may begin and end between two events. */
+  /** Whether a node has been paused since this time. It reads the plan, as a pause may fit between two events. */
   private wasPaused(id: NodeId, since: Milliseconds): boolean {
     const overlaps = (start: Milliseconds, duration: Milliseconds): boolean =>
       start <= this.world.now && start + duration >= since

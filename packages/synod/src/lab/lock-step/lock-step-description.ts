@@ -29,9 +29,11 @@ export interface LockStepSettings extends Timing {
 export interface LockStepDescription<State, Message> {
   readonly name: string
   readonly codec: Codec<LockStepMessage<Message>, Joined>
+  /** The cluster sizes to draw from. */
   readonly sizes: readonly number[]
   /** The number of faulty nodes that the algorithm tolerates in a cluster of this size. */
   readonly faultsOf: (nodes: number) => number
+  /** The values that the sender may propose. */
   readonly values: readonly Value[]
   readonly make: (
     env: SigningEnvironment,
@@ -40,7 +42,9 @@ export interface LockStepDescription<State, Message> {
   ) => Synchronous<State, Message>
   /** Returns the message that a Byzantine node sends in place of the correct one. It can sign only with its own key. */
   readonly lie: (env: SigningEnvironment, message: Message, value: Value) => Message
+  /** The types of fault that the simulator may inject. (`LockStepSettings.faults` is a number of nodes instead.) */
   readonly faults: readonly FaultType[]
+  /** The algorithm's own properties, which must hold after the last round. */
   readonly properties: readonly FinalProperty<State>[]
   /** Coverage goals. They see only honest nodes. */
   readonly situations: readonly Situation<SimulatedLockStep<State, Message>>[]
@@ -50,6 +54,7 @@ export interface LockStepDescription<State, Message> {
   readonly rules?: readonly RoundRule<State, Message>[]
 }
 
+/** A node as the simulator's invariants see it. */
 export type SimulatedLockStep<State, Message> = ParticipantNode<LockStepState<State, Message>>
 
 /** The time scale of a run, from which delays and the durations of faults are derived. */

@@ -52,7 +52,7 @@ export interface LockStepModel<State, Message, Memory> {
 /** The progress of a run. */
 interface Progress<Message, Memory> {
   readonly round: number
-  /** The index of the next receiver, or undefined at the start of a round. */
+  /** The index of the node that receives next, or undefined at the start of a round, before anyone has sent. */
   readonly turn: number | undefined
   /** This round's honest messages that have not been delivered yet. */
   readonly sent: readonly Sent<Message>[]
@@ -98,6 +98,7 @@ export function lockStepModel<State, Message, Memory>(
       else offerDeliveries(setup, state, turn, take)
     },
     properties: [
+      // The algorithm's properties are checked only after the last round.
       ...properties.map(({ name, broken }) => ({
         kind: 'always' as const,
         name,
@@ -148,6 +149,7 @@ function offerDeliveries<State, Message, Memory>(
   const undelivered = shared.sent.filter((message) => message.to !== to)
   const after = { ...shared, sent: undelivered, ...nextTurn }
 
+  // Many deliveries have the same effect, and only the first of them is offered.
   const outcomes = new Set<string>()
   for (const { timely, lost } of waysToDelay(shared.sent, to, parts.late - late)) {
     for (const received of parts.deliveries({ round, to, traitors, timely, memory, signatures })) {
@@ -184,6 +186,7 @@ function finished<State, Message, Memory>(
   })
 }
 
+/** One initial state for each set of traitors and each input. A traitorous sender needs no input. */
 function initialStates<State, Message, Memory>(
   { nodes, sender, traitors, values, remember }: LockStepModel<State, Message, Memory>,
   algorithms: readonly Synchronous<State, Message>[],
@@ -211,7 +214,10 @@ function sentBy<State, Message>(
   return algorithm.send(nodeState, round).map(({ to, message }) => ({ from, to, message }))
 }
 
-/** The honest messages to a node in this round, for each way of delaying up to the allowed number of them. */
+/**
+ * Splits this round's honest messages to a node into `timely` ones and late ones, in every way that has at most
+ * `lateMax` late ones. A late message is ignored by its receiver, so it counts as `lost`.
+ */
 function waysToDelay<Message>(
   sent: readonly Sent<Message>[],
   to: NodeId,

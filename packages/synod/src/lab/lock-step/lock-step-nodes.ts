@@ -11,6 +11,7 @@ import type { LockStepDescription, LockStepSettings } from './lock-step-descript
 import type { RoundChecks } from './round-checks.ts'
 import { treacherous, type Forgeries, type Strategy } from './traitors.ts'
 
+/** The name of the run's only broadcast. */
 const instance = 'simulated'
 
 /** What the nodes of one run share. */
@@ -32,6 +33,7 @@ export interface LockStepCast<State, Message> {
 export class LockStepNodes<State, Message> {
   private readonly cast: LockStepCast<State, Message>
   private readonly signatures = new VirtualSignatures()
+  /** The traitors' shared strategy, which is prepared when the first of them is made. */
   private strategy: Strategy<Message> | undefined
 
   constructor(cast: LockStepCast<State, Message>) {
@@ -115,7 +117,10 @@ export class LockStepNodes<State, Message> {
   }
 }
 
-/** Randomly drops a message, passes it on, changes its value, or changes its value and its round. */
+/**
+ * Randomly drops a message (returns undefined), passes it on, changes its value, or changes its value and its round. A
+ * `said` message is one that carries the algorithm's content for a round.
+ */
 function randomLie<State, Message>(
   { lie, values }: LockStepDescription<State, Message>,
   env: LockStepEnvironment<Message>,

@@ -17,7 +17,9 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
   private readonly timing: Timing
   private readonly check: Check
   private wasRestarted = false
+  /** Whether the node has persisted that it takes part, which is its only record. */
   private hasRecorded = false
+  /** The nodes that this one has told that the broadcast has begun. */
   private readonly notified = new Set<NodeId>()
   /** The times on the node's clock at which it began, and at which each round so far is due to end. */
   private readonly boundaries: Milliseconds[] = []
@@ -44,7 +46,7 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
     if (message.type === 'begin') this.notified.add(to)
   }
 
-  /** The timer is set once at the beginning of each round. */
+  /** Called when the node sets its timer, which it does once at the beginning of each round. */
   armed(now: Milliseconds, delay: Milliseconds): void {
     const { id, check, boundaries } = this
     const { delayMax, driftMax } = this.timing
@@ -57,7 +59,9 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
     const due = boundaries.at(-1) ?? now
     if (now - due > delayMax + tolerance) check.fail(`${id} goes on, although its timer was ${now - due} ms late`)
 
-    // The sender may have begun later, and have a slow clock. This node may have a fast one.
+    // Both times are real ones since this node began, in the worst case. The round's last message comes from a node
+    // that began `delayMax` later and has a slow clock, and takes `delayMax` to arrive. This node may have a fast
+    // clock.
     const lastArrival = delayMax + (due - began) / (1 - driftMax) + delayMax
     const end = (now + delay - began) / (1 + driftMax)
     if (end + tolerance < lastArrival)

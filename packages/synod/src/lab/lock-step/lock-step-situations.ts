@@ -27,6 +27,7 @@ export function lockStepSituations<State, Message>(
     whenever<Node>('a message arrives before its round', ({ state }) =>
       state.heard.some(({ round }) => round > state.round),
     ),
+    // A node that has joined the broadcast is in round 0 only if it has stopped taking part.
     whenever<Node>('a node drops out during the rounds', ({ state }) => state.joined && state.round === 0),
     ...(attacks?.flaws ?? []).map((flaw) => whenever<Node>(`a message has ${flaw}`, (node) => hasFlaw(node, flaw))),
   ]

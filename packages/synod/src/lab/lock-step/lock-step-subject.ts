@@ -64,6 +64,7 @@ export function lockStepSubject<State, Message>(
     pace,
     faults,
     durable: true,
+    // No node's disk may lose data.
     frail: () => 0,
     settings: (stream, nodes) => drawSettings(description, stream, nodes),
     operation: (stream) => ({ propose: pick(stream, values) }),
@@ -98,6 +99,7 @@ function play<State, Message>(
       liars: () => settings.liars,
       invariants: invariantsOf(description, settings, interruptions),
       situations: lockStepSituations(description, settings, forgeries),
+      // The run is complete once every node has decided, or was interrupted.
       settled: (core) => core.every(({ id, decided }) => decided.length > 0 || interruptions.nodes.has(id)),
     },
     prepareReferees(nodes, settings, stage),
@@ -135,6 +137,8 @@ function invariantsOf<State, Message>(
   const isTolerated = (): boolean =>
     interruptions.nodes.size === 0 || new Set([...liars, ...interruptions.nodes]).size <= faults
 
+  // Restricts an invariant to correct nodes and tolerated runs. It is put to the test (`precondition`) once two correct
+  // nodes have decided.
   const whileTolerated = ({ name, watch }: Invariant<Node<State, Message>>): Invariant<Node<State, Message>> => ({
     name,
     precondition: (_, nodes) =>
@@ -154,7 +158,10 @@ function invariantsOf<State, Message>(
   return [...conditional.map(whileTolerated), integrity]
 }
 
-/** Returns a `submit` that lets the instance begin only when the delay bound will hold until its end. */
+/**
+ * Returns a `submit` that lets the broadcast begin only if the delay bound will hold until its end. It rejects other
+ * proposals, or repeats them later.
+ */
 function timelySubmit<State, Message>(
   run: Run<State, Message>,
   plan: Plan,
@@ -185,7 +192,7 @@ function timelySubmit<State, Message>(
   }
 }
 
-/** Whether the nodes are connected: before that, no message arrives in time. */
+/** Whether all running nodes have accepted each other's handshake. Before that, no message arrives in time. */
 function areConnected<State, Message>({ world }: Stage<State, Message>): boolean {
   const up = [...world.nodes.values()].filter(({ id }) => world.isUp(id))
   return up.every(({ id, welcomedBy }) => up.every((other) => other.id === id || welcomedBy.has(other.id)))

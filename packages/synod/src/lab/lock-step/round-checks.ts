@@ -8,7 +8,9 @@ export interface Round<State, Message> {
   readonly self: NodeId
   readonly nodes: readonly NodeId[]
   readonly round: number
+  /** The total number of rounds. */
   readonly rounds: number
+  /** The node's state before and after it has received this round's messages. */
   readonly before: State
   /** The messages that the node has received in this round. */
   readonly heard: readonly Incoming<Message>[]
@@ -22,6 +24,7 @@ export interface Round<State, Message> {
 /** A rule of an algorithm that must hold in every round. */
 export interface RoundRule<State, Message> {
   readonly name: string
+  /** Describes a violation, or returns undefined. */
   readonly broken: (round: Round<State, Message>) => string | undefined
 }
 
@@ -77,6 +80,7 @@ export class RoundChecks<State, Message> {
     }
   }
 
+  /** Checks that the node sends no peer more messages in the next round than a receiver keeps. */
   private checkLimit(
     algorithm: Synchronous<State, Message>,
     { self, nodes, round, next }: Round<State, Message>,
@@ -92,7 +96,7 @@ export class RoundChecks<State, Message> {
       )
   }
 
-  /** Repeats the round without the invalid messages, which must give the same state. */
+  /** Repeats the round without the traitors' invalid messages, which must give the same state. */
   private checkForgeries(
     algorithm: Synchronous<State, Message>,
     { self, round, before, heard, after }: Round<State, Message>,
@@ -105,7 +109,7 @@ export class RoundChecks<State, Message> {
     const expected = algorithm.receive(before, round, valid)
     if (JSON.stringify(after) === JSON.stringify(expected)) return
 
-    const named = [...new Set(flaws.filter((flaw) => flaw !== undefined))].join(', or ')
-    this.forgeryCheck.fail(`in round ${round}, ${self} accepts a message with ${named}`)
+    const flawNames = [...new Set(flaws.filter((flaw) => flaw !== undefined))].join(', or ')
+    this.forgeryCheck.fail(`in round ${round}, ${self} accepts a message with ${flawNames}`)
   }
 }

@@ -20,7 +20,8 @@ export function senderDecidesItsInput(sender: NodeId): Invariant<SimulatedLockSt
       return ({ id, state, inputs, decided }) => {
         if (id !== sender || !state.joined) return undefined
 
-        // If another node has started the instance, the sender has had no input by then.
+        // The proposal is the input that the sender had when it joined. It has none if another node began the
+        // broadcast.
         if (!hasBegun) proposal = inputs[0]?.argument
         hasBegun = true
 

@@ -91,14 +91,18 @@ class SignedTraitors {
     }
   }
 
-  /** Sends any value to any honest node, with enough signatures. Without the sender, it relays to some nodes only. */
+  /**
+   * Sends any value to any honest node, with enough signatures. If the traitors lack the sender or enough signatures,
+   * they instead drop half of the messages that they should relay.
+   */
   equivocation(): Strategy<SignedValue> {
     const { conspiracy, signers, values } = this
 
     return (_self, round, correct) => {
       if (!this.hasSender || round > signers.length) return correct.filter(() => conspiracy.choose(2) === 0)
 
-      // Each honest node gets up to two messages.
+      // Each honest node is listed twice, and each entry is kept with a chance of 2 in 5. So it gets up to two
+      // messages.
       const receivers = [...conspiracy.honest, ...conspiracy.honest].filter(() => conspiracy.choose(5) < 2)
       return receivers.map((to) => {
         const count = round + conspiracy.choose(signers.length - round + 1)
@@ -159,7 +163,7 @@ class SignedTraitors {
     return { value, signatures: [...this.sign(value, genuine).signatures, ...madeUp] }
   }
 
-  /** Whether the sender is a traitor. */
+  /** Whether the traitors have the sender among them, and so can begin a valid chain. */
   private get hasSender(): boolean {
     return this.signers[0] === this.conspiracy.sender
   }

@@ -71,7 +71,7 @@ function* deliveries(
     for (const order of orders) yield order.flat()
   }
 
-  // A correct node ignores these, so one at a time is enough.
+  // An honest node ignores invalid messages, so it is enough to try one at a time.
   const honest = choice.values.flatMap((value) => view.timely.filter(({ message }) => message.value === value))
   for (const value of choice.values) {
     for (const invalid of invalidChains(view, choice.scope, value)) yield [invalid, ...honest]
@@ -128,6 +128,7 @@ function forgeries(
   const [from] = traitors
   if (ofSender === undefined || from === undefined) return []
 
+  // A chain is the sender's signature and a "tail" of others. In round r, a valid tail has at least r - 1.
   const others = available.filter(({ signer }) => signer !== scope.sender && signer !== to)
   const hasEnough = round > 1 && others.length >= round - 1
   const tooFew = hasEnough ? [others.slice(0, round - 2)] : []

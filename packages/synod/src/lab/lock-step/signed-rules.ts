@@ -35,7 +35,8 @@ export function signedRules<State>(
 
 /** Whether every node has signed the value, or is sent it in the next round. */
 function reachesAll(value: Value, { self, nodes, rounds, heard, next }: Round<unknown, SignedValue>): boolean {
-  // One of f + 1 signers is honest, and has relayed the value already.
+  // A chain with as many signatures as there are rounds (f + 1) includes an honest signer, which has already relayed
+  // the value.
   const isRelayed = heard.some(({ message }) => message.value === value && message.signatures.length >= rounds)
   if (isRelayed) return true
 

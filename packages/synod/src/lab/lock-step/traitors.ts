@@ -50,6 +50,7 @@ export class Forgeries<Message> {
     if (flaw !== undefined) this.flaws.set(keyOf(from, round, message), flaw)
   }
 
+  /** Returns why a message is invalid, or undefined if it was not marked as invalid. */
   flawOf(from: NodeId, round: number, message: Message): string | undefined {
     return this.flaws.get(keyOf(from, round, message))
   }
@@ -75,6 +76,7 @@ export function treacherous<State, Message>(
   })
 }
 
+/** Returns a random item. */
 export function anyOf<Item>({ choose }: Conspiracy, items: readonly Item[]): Item {
   return present(items[choose(items.length)], 'there is an item to choose')
 }

@@ -11,15 +11,18 @@ const quiet: Plan = {
   settings: { member: { segmentBytes: 1024 * 1024 } },
   latency: { kind: 'uniform', min: 1, max: 1 },
   syncTime: { kind: 'uniform', min: 1, max: 1 },
+  // No time for the liveness check: only safety is checked.
   patience: 0,
 }
+
+/** A bottleneck that slows nothing down, as the baseline. */
 const fastLink = { type: 'link', between: ['a', 'b'], roundTrip: 0, megabits: 1000 } as const
 
 function put(at: number, value: string): Plan['operations'][number] {
   return { at, client: `client ${at}`, node: 'a', operation: { type: 'put', key: 'a', value } }
 }
 
-/** Whether a put of 125 kB is acknowledged within 100 simulated milliseconds. */
+/** Whether a put of 125 kB, sent 100 simulated milliseconds before the run ends, is acknowledged in time. */
 function isQuick(bottleneck: Bottleneck): boolean {
   const plan = { ...quiet, duration: 4100, bottlenecks: [bottleneck], operations: [put(4000, 'x'.repeat(125_000))] }
   return simulate(raftSubject, plan).answers.ok === 1
@@ -28,6 +31,7 @@ function isQuick(bottleneck: Bottleneck): boolean {
 test('latency, bandwidth and sync time each delay a write', () => {
   expect(isQuick(fastLink)).toBe(true)
   expect(isQuick({ ...fastLink, roundTrip: 100 })).toBe(false)
+  // 125 kB are one megabit, which takes 100 ms at this rate.
   expect(isQuick({ ...fastLink, megabits: 10 })).toBe(false)
   expect(isQuick({ type: 'sync', node: 'b', time: 100 })).toBe(false)
 })
@@ -35,6 +39,7 @@ test('latency, bandwidth and sync time each delay a write', () => {
 /** Raft, with a planted check that fails as soon as b pauses between two batches of a backlog. */
 const failsOnBacklog: typeof raftSubject = {
   ...raftSubject,
+  // `play` creates the run, so this adds the polling to each run.
   play(plan, stage) {
     const { world } = stage
     const poll = (): void => {

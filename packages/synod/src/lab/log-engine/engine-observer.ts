@@ -22,6 +22,7 @@ export function countingDurable<Message, Durable>(
   }
 
   const durableCount = (): number => {
+    // The journal becomes durable in order, so count the oldest records that it has passed. Infinity stands for none.
     while ((positions[0] ?? Infinity) <= journal().durable) {
       positions.shift()
       count++
@@ -33,17 +34,21 @@ export function countingDurable<Message, Durable>(
 }
 
 /**
- * Tracks one member's engine across restarts, for invariants and coverage goals. Besides the live state, it maintains
- * the state that a recovery would produce, by applying each record once it is synced.
+ * Tracks one member's engine across restarts, for the simulator's invariants and coverage goals. Each engine has a
+ * subclass. Besides the live state, it maintains the state that a recovery would produce, by applying each record once
+ * it is synced. An "incarnation" is one process of the member, from a start to the next crash.
  */
 export abstract class EngineObserver<State, Durable> {
   readonly id: NodeId
+  /** The running engine's state, in memory. */
   state: State
+  /** The number of starts so far. */
   incarnation = 0
   /** The number of records persisted, in all incarnations. */
   persisted = 0
   /** Increases whenever the durable state changes. */
   protected diskChanges = 0
+  /** The durable state as of the last call of `applyDurable`. */
   private disk: State
   /** The records of this incarnation that have not been applied to `disk`. */
   private pending: Durable[] = []
@@ -58,6 +63,7 @@ export abstract class EngineObserver<State, Durable> {
     this.disk = initialState()
   }
 
+  /** The object that invariants receive as a node, which is the observer itself. */
   get node(): this {
     return this
   }
@@ -76,13 +82,14 @@ export abstract class EngineObserver<State, Durable> {
     return this.durableCount() >= this.applied + this.pending.length
   }
 
+  /** Brings `disk` up to date with the records that have become durable. */
   protected applyDurable(): void {
-    const ready = Math.min(this.durableCount() - this.applied, this.pending.length)
-    if (ready <= 0) return
+    const newlyDurable = Math.min(this.durableCount() - this.applied, this.pending.length)
+    if (newlyDurable <= 0) return
 
-    for (const record of this.pending.splice(0, ready)) this.restore(this.disk, record)
-    this.applied += ready
-    this.diskChanges += ready
+    for (const record of this.pending.splice(0, newlyDurable)) this.restore(this.disk, record)
+    this.applied += newlyDurable
+    this.diskChanges += newlyDurable
   }
 
   /** Wraps an engine's environment so that its records are tracked. */

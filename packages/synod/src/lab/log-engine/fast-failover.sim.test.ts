@@ -8,7 +8,9 @@ import { raftSubject } from '../raft/index.ts'
 // Goal: fast failover, in which a closed connection to the leader triggers an election, is safe with every engine.
 // Method: one run of each in which connections are reset again and again (`flapping`), and then a member crashes.
 
+/** A plan with five client operations per second, and without faults of its own. */
 const options = { nodes: 4, duration: 4000, load: 5, without: 'all' } as const
+/** The connections that are reset, each written as `from>to`. */
 const links = ['a>b', 'a>c', 'a>d', 'b>a', 'c>d']
 const faults: Plan['faults'] = [
   { type: 'flapping', at: 500, for: 2000, every: 170, links },
@@ -24,6 +26,7 @@ test.each([
   const { violation, fired, trace } = run()
 
   expect(violation).toBeUndefined()
+  // The resets really happened, and members were told of the closed connections.
   expect(fired.get('flapping')).toBeGreaterThan(10)
   expect(trace.steps?.filter(({ kind }) => kind === traced.closed).length).toBeGreaterThan(10)
 })

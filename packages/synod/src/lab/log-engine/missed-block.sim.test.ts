@@ -8,13 +8,14 @@ import { raftSubject } from '../raft/index.ts'
 const journal = 'journal-0000000001'
 const blockBytes = 4096
 const duration = 4000
-/** After the liveness check, and before the outage. */
+/** A time after the liveness check, and before the "outage": a final phase in which a minority of the members fails. */
 const beforeOutage = duration + 10_000
 
-/** Raft, with a bad block in the journal of `node` from time `at`. */
-function withMissedBlock(node: string, block: number, at: number): typeof raftSubject {
+/** Raft, with a bad block in the journal of `node` from time `at`. `block` counts from the start of the file. */
+function withMissedBlock(node: string, { block, at }: { block: number; at: number }): typeof raftSubject {
   const offset = block * blockBytes
   const miss = (disk: VirtualDisk): void => {
+    // The block goes bad. The write that would repair it, which is the journal's next write, lands elsewhere.
     expect(disk.spoil(journal, offset)).toBe(true)
     disk.read(journal, offset, blockBytes, () => {
       disk.faults.misdirects = [{ writes: 1, of: (name) => name === journal }]
@@ -31,12 +32,13 @@ function withMissedBlock(node: string, block: number, at: number): typeof raftSu
   }
 }
 
+/** A plan for a cluster of this size, without faults or client operations. */
 function idle(nodes: number): Plan {
   return { ...drawPlan(raftSubject, 7, { nodes, duration, without: 'all' }), operations: [] }
 }
 
 test.each(['a', 'b', 'c'])('%s is not required to make progress if its next write will fail', (node) => {
-  const { violation, progress } = simulate(withMissedBlock(node, 1, duration), idle(3))
+  const { violation, progress } = simulate(withMissedBlock(node, { block: 1, at: duration }), idle(3))
 
   expect(violation).toBeUndefined()
   // The core is the set of members that must make progress after the faults.
@@ -50,7 +52,9 @@ test('a member is not counted as healthy in an outage if a later write will fail
     { type: 'stalledDisk', role: 'follower' },
   ] as const
 
-  const { violation, minority } = simulate(withMissedBlock('b', 3, beforeOutage), { ...idle(5), outage })
+  const subject = withMissedBlock('b', { block: 3, at: beforeOutage })
+
+  const { violation, minority } = simulate(subject, { ...idle(5), outage })
 
   expect(violation).toBeUndefined()
   // Only one of the two planned faults is injected, because b already counts as failed.
@@ -60,7 +64,7 @@ test('a member is not counted as healthy in an outage if a later write will fail
 test('the timeline shows that a member halted, and why', () => {
   const plan = { ...idle(5), outage: [{ type: 'deaf', role: 'follower' }] } as const
 
-  expect(storyOf(withMissedBlock('b', 3, beforeOutage), plan)).toContainEqual(
+  expect(storyOf(withMissedBlock('b', { block: 3, at: beforeOutage }), plan)).toContainEqual(
     expect.stringMatching(/b halted: write journal-\d+: input\/output error/),
   )
 })

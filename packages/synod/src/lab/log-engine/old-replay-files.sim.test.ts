@@ -5,7 +5,11 @@ import { readArtefact, simulate, writeArtefact, type Outcome, type Plan } from '
 import { ownSubjects } from '../index.ts'
 import { settingsOf } from './old-replay-files.ts'
 
-// Earlier releases wrote these files, so never regenerate them. Today's members may take another course through them.
+// Goal: replay files from earlier releases still run. A replay file (an "artefact" in the API) stores the plan of a
+// simulated run. Method: read each file in testdata, and run it both as it is and after saving it again.
+//
+// Earlier releases wrote these files, so never regenerate them. Today's members may take another course through them,
+// so the runs are compared with each other, and not with the trace in the file.
 const folder = new URL('testdata/', import.meta.url)
 
 function replay(plan: Plan): Outcome {
@@ -24,7 +28,9 @@ test.each(readdirSync(folder))(
     const outcomeAfterSaving = replay(savedAgain.plan)
 
     expect(read.plan).toMatchObject(JSON.parse(text).plan)
+    // Watermarks are on by default today, but these files are from before they existed.
     expect(settingsOf(savedAgain.plan)).toMatchObject({ member: { watermarks: false } })
+    // `judged` means that the run reached its end and the final checks.
     expect(outcome).toMatchObject({ violation: undefined, judged: true })
     expect(outcomeAfterSaving.trace.hash).toBe(outcome.trace.hash)
   },

@@ -1,7 +1,9 @@
 import type { MemberOptions } from '../../member/index.ts'
 import type { Plan } from '../../simulator/index.ts'
 
-// A setting that an older replay file omits has the default of its release, and not today's.
+// A replay file stores the plan of a simulated run, so that the run can be repeated exactly. Files of format versions 2
+// and 3 were written before some settings existed. To replay such a file as it ran then, each setting that it omits
+// gets the value that matches its release, and not today's default.
 
 const oldMemberOptions: Partial<MemberOptions> = { fastFailover: false, watermarks: false }
 
@@ -13,7 +15,7 @@ const oldSettings = {
   pbft: { fastFailover: false },
 }
 
-/** Returns the settings with which a plan runs. */
+/** Returns the settings with which a plan runs. `fromVersion` is set only for a plan from an older replay file. */
 export function settingsOf({ settings, fromVersion }: Plan): unknown {
   if (fromVersion === undefined) return settings
 

@@ -10,6 +10,7 @@ export function logEngineDetails(settings: object): SubjectDetails {
   return {
     settings: {
       ...settings,
+      // The samples include the optional settings, which production's defaults leave out.
       member: {
         ...defaultMemberOptions,
         acknowledgesFirst: true,

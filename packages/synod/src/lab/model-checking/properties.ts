@@ -12,7 +12,7 @@ export interface WatchedNode<State> {
   readonly incarnation: number
 }
 
-/** The nodes of a global state, as invariants see them. */
+/** The nodes of a global state, as invariants see them. A single state shows no restart, so each incarnation is 1. */
 export function watchedNodes<State, History>({ nodes }: Situation<State, History>): readonly WatchedNode<State>[] {
   return nodes.map((node) => watched(node, 1))
 }
@@ -69,17 +69,20 @@ export function anyNode<State>(
   return ({ nodes }) => nodes.some(({ state }) => predicate(state))
 }
 
+/** The position of the command among the arguments of `decide(index, term, command)`. */
+const commandArgument = 2
+
 /** All values that any node has ever decided, sorted. */
 export interface DecidedValues {
   readonly decided: readonly string[]
 }
 
-/** The history variable for a model whose only output is `decide`. */
+/** The history of a search, for a model whose only output is `decide`. `textOf` names a decided command. */
 export function decidedValues(textOf: (value: Command) => string): HistoryFold<DecidedValues> {
   return {
     initial: { decided: [] },
     record: ({ decided }, output) => {
-      const [, , command] = output.arguments
+      const command = output.arguments[commandArgument]
       const distinct = new Set([...decided, textOf(command as Command)])
       return { decided: [...distinct].toSorted() }
     },

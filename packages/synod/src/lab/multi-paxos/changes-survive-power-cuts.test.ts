@@ -5,6 +5,9 @@ import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-
 // Goal: once any member treats the old voters as removed, the remaining members can recover without them. Method:
 // change the membership while disks are slow. As soon as a removed member leaves the joint phase, cut the power of all
 // members, and restart only the remaining ones.
+//
+// `world.until(condition)` runs until the condition holds, and returns false on timeout. `world.change` returns an
+// `index` if the change was accepted. During the "joint phase" of a change, the old voters are still needed.
 const parts = multiPaxosParts({
   electionTimeoutMin: electionTimeout,
   heartbeatInterval: electionTimeout / 5,
@@ -39,6 +42,7 @@ describe.each(changes)('$what', ({ members, learners, remove, deaf }) => {
 
     // Change the voters, and run until a removed member has left the joint phase.
     for (const id of deaf) world.cut.add(`a>${id}`)
+    // From here on, a sync takes 1 to 30 ms.
     world.options = { ...world.options, sync: [1, 30] }
     const promoted = learners.split('').map((id) => ({ type: 'promote', id }) as const)
     const removed = remove.split('').map((id) => ({ type: 'remove', id }) as const)

@@ -4,7 +4,8 @@ import { multiPaxosParts } from '../../../test/fixtures/multi-paxos/multi-paxos-
 
 // Goal: a member that joined with an empty disk needs a quorum of the initial members for the first α slots, like any
 // other member. Method: it becomes a voter in slot 3, and is the only follower to accept slot 4. It is then elected and
-// isolated.
+// isolated. (A change of voters takes effect α slots after it is chosen, and α is 32 here.) `world.until(condition)`
+// runs until the condition holds, and returns false on timeout.
 test('a newly added member cannot decide alone', () => {
   const parts = multiPaxosParts({ electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 5 })
   const world = new EngineWorld(parts, { members: ['a', 'b', 'c'], seed: 1, delay: [1, 2] })

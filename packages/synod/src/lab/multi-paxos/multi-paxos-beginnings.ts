@@ -23,6 +23,10 @@ import {
 // model checker reach states that are too far from the initial one. Each step selects an event by its text: see
 // log-engine/model/beginning.ts. The servers are a to e. A "canvass" asks for support before a ballot, like Raft's
 // Pre-Vote.
+//
+// `fires('a')` is a's election timeout, and `gets('b', 'accept', 'a')` delivers an accept from a to b. A server also
+// sends messages to itself, such as its own promise. `excluded` lists the events that the search then leaves out, and
+// `links('a', 'b')` stands for all deliveries between a and b.
 
 /** `receives`, restricted to the message types of Multi-Paxos. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives
@@ -80,7 +84,10 @@ const bGivesUpOnD = [
 /** The accepts without values that announce a new leader and its decisions. Those of reads have later rounds. */
 const announcements: Words = [' receives ', '"proposals":[],"round":1,']
 
-/** The `begin` bound selects one of these, counting from 1. All need `canvass`, and at least one round. */
+/**
+ * The `begin` bound selects one of these, counting from 1. All need the `canvass` bound, and at least one round of
+ * heartbeats.
+ */
 export const beginnings: readonly Beginning[] = [
   { what: 'a leads ballot 1, all have decided its first slot, and no message is in flight', events: aLeads },
   {

@@ -21,6 +21,7 @@ import {
 
 type Model = System<MultiPaxos, MultiPaxosEnvironment, EnginePast>
 
+/** The bounds from which each test starts. `MultiPaxosBounds` explains them. */
 const small: MultiPaxosBounds = {
   servers: 3,
   ballots: 1,
@@ -52,6 +53,7 @@ const modelOf = (bounds: Partial<MultiPaxosBounds>): Model => multiPaxosModel({ 
 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
+    // This searches twice, with and without the messages that can no longer have an effect, and compares the results.
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
 
     expect(pruned.findings.map(({ property }) => property)).toEqual(
@@ -89,6 +91,7 @@ describe('omitting a rule yields a shortest counterexample', () => {
     what: string
     bounds: Partial<MultiPaxosBounds>
     change: Partial<Model>
+    /** The property that must be violated, and the length of the shortest path to that. */
     property: string
     steps: number
   }>([

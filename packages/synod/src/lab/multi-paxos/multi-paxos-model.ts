@@ -70,6 +70,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
   const { crashes, duplicates, canvass, checkQuorum, lateDisk } = bounds
   const options: MultiPaxosOptions = { ...defaultMultiPaxosOptions, alpha }
   const membership = simpleMembership(nodes)
+  // The scripted events that run before the search, and those that the search leaves out.
   const { events: before = [], excluded } = beginnings[begin - 1] ?? {}
   const damage = damageOf(nodes, bounds)
 
@@ -85,6 +86,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
     // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (paxos) => [paxos.bootstrap(membership)],
+    // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: enginePast,
@@ -97,6 +99,8 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
       ...(excluded && { excluded }),
       timeouts: { election: elections, repair: bounds.retries ?? 0 },
       inputs: engineInputs(nodes, bounds),
+      // `promised.round` numbers the ballots, while `round` counts a leader's heartbeats. A canvasser is about to start
+      // the ballot after the highest that it has seen.
       within: ({ promised, round, role, highestRoundSeen, compacted, log }) =>
         isWithinEntries(compacted + log.length, bounds) &&
         promised.round <= ballots &&
@@ -116,6 +120,7 @@ export function multiPaxosModel(bounds: MultiPaxosBounds): System<MultiPaxos, En
   }
 }
 
+/** Tells the user that the search leaves out the `lease` timeouts of the last ballot. */
 const lastLeaseText = 'a member that no longer hears the leader of the last ballot: nothing comes of it'
 
 /** Drops the accept messages that have no proposals. */
@@ -126,7 +131,7 @@ function withoutHeartbeats(env: MultiPaxosEnvironment): MultiPaxosEnvironment {
   return Object.assign(Object.create(env) as MultiPaxosEnvironment, { sendAhead })
 }
 
-/** A variant whose canvass succeeds immediately, without sending any messages. */
+/** A variant whose canvass (the request for support before a ballot) succeeds at once, without any messages. */
 class WithoutCanvass extends MultiPaxos {
   private readonly voters: readonly NodeId[]
 

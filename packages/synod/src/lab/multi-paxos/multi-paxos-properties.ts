@@ -19,7 +19,10 @@ type MultiPaxosSituation = Situation<MultiPaxosState, EnginePast>
 /** This invariant compares the states of one member before and after an event. */
 const stepInvariant = 'monotonicity'
 
-/** These invariants demand that a quorum has something on disk. */
+/**
+ * These invariants demand that a quorum has something on disk. `onEitherDisk` lets a damaged server count for what its
+ * disk held before the damage.
+ */
 const countingDisks: ReadonlySet<string> = new Set(['durable quorum', 'promised by a quorum'])
 
 /** Properties between the states before and after an event. */
@@ -82,7 +85,10 @@ function twoLeaders({ history: { leaders } }: MultiPaxosSituation): boolean {
   return Object.keys(leaders).length > 1
 }
 
-/** A value's `term` is the round in which it was first proposed. */
+/**
+ * Whether a leader proposes a value of an older ballot again. A value's `term` is the round in which it was first
+ * proposed, or 0 for a no-op that fills a hole.
+ */
 function proposesAgain({ role, promised, log }: MultiPaxosState): boolean {
   const isOlder = (term: number): boolean => term > 0 && term < promised.round
   return (
@@ -91,7 +97,7 @@ function proposesAgain({ role, promised, log }: MultiPaxosState): boolean {
   )
 }
 
-/** The no-op that fills a hole has the term 0. */
+/** Whether a leader has filled a hole in the log. The no-op that does so has the term 0. */
 function fillsHole({ role, log }: MultiPaxosState): boolean {
   return role === 'leader' && log.some((accepted) => accepted?.value.term === 0)
 }

@@ -20,6 +20,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     return repair.known ? 'fetching' : 'asking'
   },
   reporters: ({ reports = {} }) => Object.keys(reports),
+  // The voters of every membership that may still be in force.
   candidates: ({ state, alpha }) => electorsOf(openElectorates(state, alpha)),
   term: ({ promised }) => promised.round,
   decided: ({ decided }) => decided,
@@ -29,7 +30,7 @@ export const multiPaxosRepairView: RepairView<MultiPaxosState, MultiPaxosNode> =
     const value = acceptedAt(state, slot)?.value
     return value && `${value.term} ${value.command?.origin} ${value.command?.sequence}`
   },
-  // A ballot without an ID has no candidate.
+  // A ballot with an empty ID belongs to no candidate, so it counts as round 0.
   latest: ({ promised }) => [promised.id === '' ? 0 : promised.round, 0],
   latestDecided: ({ decidedTerm }) => [decidedTerm, 0],
 }

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { drawPlan, simulate } from '../../simulator/index.ts'
 import { multiPaxosSubject } from './index.ts'
 
+/** The coverage goals that some run must reach. The rare ones are left to longer campaigns. */
 const situations = [
   'a leader was deposed',
   'two led at once, in different ballots',
@@ -20,6 +21,7 @@ const situations = [
 test('random runs violate no invariant and reach the coverage goals', () => {
   const missing = new Set(situations)
 
+  // Run at least ten seeds, and up to fifty while a goal is missing.
   for (let seed = 1; seed <= 10 || (missing.size > 0 && seed <= 50); seed++) {
     const { violation, reached } = simulate(multiPaxosSubject, drawPlan(multiPaxosSubject, seed))
     expect(violation, `seed ${seed}`).toBeUndefined()

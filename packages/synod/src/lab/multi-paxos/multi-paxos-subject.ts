@@ -36,6 +36,7 @@ const testedMultiPaxos: TestedEngine<Message, Durable, ObservedMultiPaxos> = {
   ],
   situations: multiPaxosSituations,
   membershipSituations,
+  // A read is confirmed by the voters of the next undecided slot.
   electorate: ({ state, alpha }) => electorateAt(state, state.decided + 1, alpha),
   // At most α slots are open at a time.
   commandsPerSync: (settings) => optionsOf(settings).alpha,
@@ -59,13 +60,14 @@ export function multiPaxosJudgedBy(
     name: 'multi-paxos',
     ...crashTolerantStore,
     settings: drawSettings,
+    // Creates the run for a plan.
     play: (plan, stage) => new StoreRun(testedMultiPaxos, plan, stage, judge, ExtraClients),
   }
 }
 
 /** Draws small limits and short intervals as well as production's, so that short runs reach them. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxosSettings {
-  const among = <T>(choices: readonly T[]): T => pick(stream, choices)
+  const drawOneOf = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
   const segmentBytes = drawSegmentBytes(stream, nodes)
 
@@ -73,17 +75,17 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): MultiPaxos
     multiPaxos: {
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
-      alpha: among([1, 2, 8, 32]),
+      alpha: drawOneOf([1, 2, 8, 32]),
       // A record must fit into a small segment.
-      maxMessageBytes: Math.min(segmentBytes / 4, among([512, 4096, 65_536])),
-      maxUncommittedBytes: among([1024, 64 * 1024, 64 * 1024 * 1024]),
+      maxMessageBytes: Math.min(segmentBytes / 4, drawOneOf([512, 4096, 65_536])),
+      maxUncommittedBytes: drawOneOf([1024, 64 * 1024, 64 * 1024 * 1024]),
     },
     member: memberSettings({
       electionTimeoutMin,
-      entries: among([20, 50, 200, 100_000]),
-      keepEntries: among([5, 20, 1000]),
+      entries: drawOneOf([20, 50, 200, 100_000]),
+      keepEntries: drawOneOf([5, 20, 1000]),
       segmentBytes,
-      chunkBytes: among([256, 1024, 65_536]),
+      chunkBytes: drawOneOf([256, 1024, 65_536]),
     }),
   }
   const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}

@@ -12,10 +12,12 @@ test('the core includes the old voters if no member remembers that the new ones 
   const decided = new DecidedMembership()
   decided.look({ memberships: [{ index: 1, membership: newVoters }], commitIndex: 1 })
 
-  // After a restart, it has only accepted that slot. The getter reads nothing but this state.
+  // After a restart, it has only accepted that slot. The getter `known` reads nothing but the state, so it is called on
+  // a stand-in.
   const log = [{ value: { membership: newVoters } }]
   const state = { activeMembership: { index: 0, membership: oldVoters }, decided: 0, compacted: 0, log }
   const known = Reflect.get(ObservedMultiPaxos.prototype, 'known', { state })
 
+  // b alone would be a quorum of the new voters, but a is needed too.
   expect(quorumOfAll(['b', 'a'], decided.pendingVoterSets([known]))).toEqual(['a', 'b'])
 })

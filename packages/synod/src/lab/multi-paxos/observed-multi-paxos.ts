@@ -47,9 +47,11 @@ export class ObservedMultiPaxos
   }
 
   /**
-   * A chosen membership counts as decided, even if other members are needed until it takes effect. The previous
-   * membership therefore counts as possibly still needed, and so does one that is accepted but not yet chosen.
-   * The index Infinity marks a membership that is never decided, but whose voters may still be needed.
+   * The memberships that this member knows, from which the liveness check works out whose quorums it may need.
+   *
+   * A chosen membership is reported as decided, although the previous voters are needed until it takes effect. Those
+   * voters are reported with the index Infinity, which marks a membership that never counts as decided, but whose
+   * voters may still be needed. A membership that is accepted but not yet chosen is reported with its slot.
    */
   get known(): KnownMemberships {
     const { activeMembership, decided, log, compacted } = this.state
@@ -69,6 +71,7 @@ export class ObservedMultiPaxos
     return { memberships, commitIndex: decided }
   }
 
+  /** Describes the responses that an election has collected, for the report of a liveness violation. */
   get asks(): string {
     const { role, votes, promises } = this.state
     if (role === 'canvasser') return `, canvasses with ${JSON.stringify(votes)}`
@@ -76,8 +79,8 @@ export class ObservedMultiPaxos
   }
 
   /**
-   * Every change of the persistent state is a record. Of the rest, invariants and coverage goals read only these
-   * fields.
+   * Whether anything that invariants and coverage goals read has changed since the last call. Every persistent change
+   * is a record, so counting records covers those. Of the volatile state, they read only the fields below.
    */
   changed(): boolean {
     this.applyDurable()
@@ -105,35 +108,39 @@ export class ObservedMultiPaxos
 
     const before = this.lastSeen
     this.lastSeen = { numbers, values }
-    return !isEqual(numbers, before.numbers) || !isEqual(values, before.values)
+    return !haveSameItems(numbers, before.numbers) || !haveSameItems(values, before.values)
   }
 
-  /** Describes state that should be on disk but is not. A member under repair is exempt: it reports its own losses. */
+  /**
+   * Describes state that should be on disk but is not, or returns undefined. A member is exempt while some of its
+   * records are not synced, and while it is under repair, because it then reports its own losses.
+   */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
     const { state, durable } = this
-    return isSame(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
+    return isSameOnDisk(state, durable) ? undefined : `${describeState(state)}; its disk has ${describeState(durable)}`
   }
 
   protected restore(disk: MultiPaxosState, record: Durable): void {
     restore(disk, record)
   }
 
-  engine(env: MemberEnvironment<Message, Durable>, count: () => number): MultiPaxos {
-    const started = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), count)
+  /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
+  engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): MultiPaxos {
+    const started = ({ state }: MultiPaxos): void => this.started(state, durablePart(state), durableCount)
     return new StartedMultiPaxos(this.recording(env), this.options, started)
   }
 }
 
 /** Runs after every event, so it compares values directly: serializing them would cost more than most events. */
-function isEqual(some: readonly unknown[], others: readonly unknown[]): boolean {
+function haveSameItems(some: readonly unknown[], others: readonly unknown[]): boolean {
   if (some.length !== others.length) return false
   for (let i = 0; i < some.length; i++) if (some[i] !== others[i]) return false
   return true
 }
 
 /** Compares the persistent state of Multi-Paxos, and where the logs begin and end. */
-function isSame(a: MultiPaxosState, b: MultiPaxosState): boolean {
+function isSameOnDisk(a: MultiPaxosState, b: MultiPaxosState): boolean {
   return (
     a.promised.round === b.promised.round &&
     a.promised.id === b.promised.id &&

@@ -7,6 +7,7 @@ import { playPowerCut } from '../../../test/fixtures/member/power-cut.ts'
 // operation, on one member or on all.
 
 const script = { seed: 1, puts: 40, engine: 'multi-paxos', member: tinyMemberOptions } as const
+/** A run without a power failure. Its `operations` are the number of disk operations of each member. */
 const uninterrupted = playPowerCut({ ...script, cut: undefined })
 
 test('without a power failure, every put is acknowledged across two elections', () => {

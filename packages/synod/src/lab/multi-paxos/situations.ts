@@ -17,7 +17,7 @@ interface Before {
   readonly repairing: boolean
 }
 
-function remembered({ state, incarnation }: MultiPaxosNode): Before {
+function beforeOf({ state, incarnation }: MultiPaxosNode): Before {
   const { role, compacted, log, repair } = state
   const last = compacted + log.length
   return { incarnation, role, last, compacted, repairing: repair !== undefined }
@@ -30,12 +30,12 @@ function between(
 ): Situation<MultiPaxosNode> {
   return onChange(
     name,
-    remembered,
+    beforeOf,
     (before, after, { state }) => before.incarnation === after.incarnation && happened(before, state),
   )
 }
 
-/** The accepted values of slots that are not decided yet. */
+/** The accepted values of slots that are not decided yet. A slot that has accepted nothing is undefined. */
 function undecidedSlots({ log, compacted, decided }: MultiPaxosState): MultiPaxosState['log'] {
   return log.slice(Math.max(0, decided - compacted))
 }
@@ -67,6 +67,7 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
     )
   }),
   whenever('a hole was filled with a no-op', ({ state }) => {
+    // The no-op that fills a hole has the term 0.
     return undecidedSlots(state).some(
       (accepted) => accepted?.value.term === 0 && accepted.value.membership === undefined,
     )
@@ -85,6 +86,7 @@ export const multiPaxosSituations: readonly Situation<MultiPaxosNode>[] = [
 
 /** Additional coverage goals for runs with membership changes. */
 export const membershipSituations: readonly Situation<MultiPaxosNode>[] = [
+  // A change of voters takes effect only α slots after the one in which it was chosen.
   whenever(
     'a change of voters waited for α slots',
     ({ state }) => !state.activeMembership.settled && isJoint(state.activeMembership.membership),

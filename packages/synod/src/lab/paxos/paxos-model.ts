@@ -33,6 +33,7 @@ export interface PaxosBounds {
   readonly crashes: number
   /** The size of a phase 2 quorum. Phase 1 uses the smallest size that intersects every phase 2 quorum. */
   readonly acceptQuorum: number
+  /** Whom an acceptor tells that it has accepted: everybody, or only the proposer. */
   readonly acceptedTo: PaxosOptions['acceptedTo']
   /** If true, a sync is a separate event. Otherwise records are durable immediately. */
   readonly lateDisk: boolean
@@ -58,7 +59,9 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
   return {
     nodes,
     make: (env) => new Paxos(env, nodes, { ...defaultPaxosOptions, acceptedTo, quorums }),
+    // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide'],
+    // The messages in flight have no order.
     network: 'set',
     sync: lateDisk ? 'event' : 'at once',
     history: decidedValues(({ origin }) => origin),
@@ -80,7 +83,8 @@ export function paxosModel(bounds: PaxosBounds): System<Paxos, PaxosEnvironment,
     bounds: {
       crashes,
       timeouts: { retry: retries },
-      // A node's `wish` is the value that it was asked to propose.
+      // A node's `wish` is the value that it was asked to propose. The search leaves out the timeouts of a node without
+      // one, which would start a ballot only to learn the chosen value.
       fires: (_, state) => state.wish !== undefined,
       firesText: 'ballots of those who want to know what was chosen, and wish for nothing',
       inputs: nodes.slice(0, proposers).map((id) => ({
@@ -109,6 +113,7 @@ function disagreement(decided: readonly string[]): string | undefined {
 /** The invariants that compare the states of one participant before and after an event. */
 const stepInvariants: ReadonlySet<string> = new Set(['promises are kept', 'ballots are new'])
 
+/** Whether two nodes are each running a ballot (`attempt`). */
 function twoBallots({ nodes }: Situation<PaxosState, PaxosPast>): boolean {
   return nodes.filter(({ state }) => state.attempt !== undefined).length > 1
 }

@@ -68,6 +68,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
     this.report(`sends "${message.type}"`, this.checkMessage(message))
   }
 
+  /** Counts the check as put to the test, and fails it if a rule was broken. */
   private report(action: string, broken: string | undefined): void {
     this.check.inForce()
     if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
@@ -81,6 +82,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
   }
 
   private checkRecord(record: Durable): string | undefined {
+    // A `began` record says that the node has begun a ballot in this round.
     if (record.type === 'began')
       return record.round > this.stored.round ? undefined : `it has begun round ${this.stored.round} before`
 
@@ -90,6 +92,7 @@ export class PaxosReferee implements Referee<Message, Durable> {
       return isChosen ? undefined : `only ${count} acceptors have accepted ${nameOf(record.ballot)}`
     }
 
+    // The remaining records are promises and acceptances, which must respect the stored promise.
     const { promised } = this.stored
     return isLower(record.ballot, promised) ? `it has promised the higher ballot ${nameOf(promised)}` : undefined
   }

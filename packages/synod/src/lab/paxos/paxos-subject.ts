@@ -53,12 +53,14 @@ const description: ProtocolDescription<AskedPaxos, Message, Durable> = {
   name: 'paxos',
   make: makeNode,
   codec: paxosCodec,
+  // A cluster size is drawn as often as it is listed.
   sizes: [1, 2, 3, 3, 3, 4, 4, 5, 5, 5],
   pace,
   decidesOnce: true,
   inputs: { ask: (stream) => pick(stream, ['red', 'green', 'blue']) },
   settings: drawSettings,
   invariants: [...consensusInvariants, ...paxosInvariants],
+  // The number of nodes that must be able to make progress.
   quorum: (nodes, settings) => {
     const { prepare, accept } = quorumsOf(optionsOf(settings), nodes)
     return Math.max(prepare, accept)
@@ -87,6 +89,7 @@ function makeNode(env: PaxosEnvironment, nodes: readonly NodeId[], settings: Jso
   return new AskedPaxos(lossy, nodes, optionsOf(settings))
 }
 
+/** Whether a message carries a proposed value to another node. */
 function spreadsValue(message: Message): message is Extract<Message, { type: 'accept' | 'promise' }> {
   return message.type === 'accept' || (message.type === 'promise' && message.accepted !== undefined)
 }
@@ -105,7 +108,10 @@ function optionsOf(settings: Json): PaxosOptions {
   return { ...defaultPaxosOptions, ...(settings as Partial<PaxosSettings> | null)?.paxos }
 }
 
-/** Some runs use flexible quorums, and some have a distinguished proposer. */
+/**
+ * Some runs use flexible quorums, whose sizes differ between the two phases. Some have a distinguished proposer, and in
+ * some the acceptors notify only the proposer.
+ */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   const accept = 1 + choose(stream, nodes.length)
   const quorums = { accept, prepare: nodes.length - accept + 1 }
@@ -119,11 +125,15 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
   return { paxos, lossyRounds: pick(stream, [0, 4, 8, 12]) }
 }
 
-/** Whether the node proposes a value that an acceptor has reported from an earlier ballot. */
+/**
+ * Whether the node proposes a value that an acceptor has reported from an earlier ballot. `attempt` is its current
+ * ballot, and a promise is null if its acceptor had accepted nothing.
+ */
 export function isAdopted({ attempt }: PaxosState): boolean {
   return attempt?.value !== undefined && Object.values(attempt.promises).some((report) => report !== null)
 }
 
+/** Whether the promises for the node's current ballot report at least two different values. */
 function hasRivalReports({ attempt }: PaxosState): boolean {
   const values = Object.values(attempt?.promises ?? {}).flatMap((report) => report?.value.checksum ?? [])
   return new Set(values).size > 1
@@ -136,6 +146,7 @@ function isInquiry({ attempt, wish }: PaxosState): boolean {
   return attempt !== undefined && wish === undefined
 }
 
+/** Returns a condition that holds once an acceptor has accepted in a later round than the first time. */
 function acceptsTwice(): (node: ParticipantNode<PaxosState>) => boolean {
   const firstRound = new Map<NodeId, number>()
   return ({ id, state: { accepted } }) => {
@@ -146,6 +157,7 @@ function acceptsTwice(): (node: ParticipantNode<PaxosState>) => boolean {
   }
 }
 
+/** Whether the node has reported its decision in more than one incarnation. */
 function isDecidedAgain({ decided }: ParticipantNode<PaxosState>): boolean {
   return new Set(decided.map(({ incarnation }) => incarnation)).size > 1
 }

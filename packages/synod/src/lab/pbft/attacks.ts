@@ -31,6 +31,8 @@ import {
 
 // The behavior of Byzantine replicas in simulated runs. `LyingPbft` runs the production protocol, and passes each
 // message that it would send through `distorted`, which replaces it according to the replica's attack.
+//
+// `env.choose(n)` draws a random integer below n, so `env.choose(8) === 0` holds one time in eight.
 
 /** The ways in which a faulty replica deviates from the protocol. */
 export const attacks = [
@@ -63,6 +65,7 @@ export interface Attacker {
   readonly env: PbftEnvironment
   readonly replicas: readonly NodeId[]
   readonly options: PbftOptions
+  /** The messages that the `replay` attack can send again. */
   readonly received: Message[]
   /** The number of its own last request that was executed. */
   readonly lastExecuted: number
@@ -74,6 +77,7 @@ export interface Attacker {
 export function distorted(attacker: Attacker, attack: Attack, to: NodeId, message: SingleMessage): readonly Message[] {
   switch (attack) {
     case 'equivocate':
+      // One half of the replicas gets the real proposal, and the other half a different one.
       if (message.type === 'prePrepare' && halfOf(attacker, to) === 1) return otherProposal(attacker, message)
       return [message]
     case 'silent':
@@ -94,8 +98,10 @@ export function distorted(attacker: Attacker, attack: Attack, to: NodeId, messag
     case 'wrong-state':
       return [withWrongState(attacker, message)]
     case 'twins':
+      // The second instance does the damage: see twins.ts.
       return [message]
     case 'withhold':
+      // A replica sends its status periodically, which gives this attack its rhythm.
       return message.type === 'status' ? [message, ...requestsForOne(attacker, to, message)] : [message]
   }
 }
@@ -117,10 +123,10 @@ function otherProposal(attacker: Attacker, { view, sequence }: PrePrepare): read
   return [request, signedPhase(attacker, 'prePrepare', { view, sequence, digest })]
 }
 
-/** Forged requests have numbers above this one, which the attacker's member never reaches. */
+/** Forged requests are numbered from here on. The attacker's real requests never reach these numbers. */
 const forgedFrom = 2 ** 50
 
-/** Returns a validly signed request in the attacker's own name, which its member never made. */
+/** Returns a validly signed request in the attacker's own name, which the member that runs it never made. */
 function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a lie'): Request {
   const bytes = encodeUtf8(JSON.stringify(text))
   const command = { origin: env.self, sequence: forgedFrom + sequence, checksum: crc32(bytes), bytes }
@@ -129,22 +135,26 @@ function forgeRequest({ env, options }: Attacker, sequence: number, text = 'a li
 }
 
 /**
- * Requests that only `to` gets. The primary gets the next number, which keeps it busy with this member. A backup now
- * and then gets any number, which may be the primary's with other content, or may replace the backup's waiting request.
+ * The `withhold` attack. Sometimes returns a forged request that only `to` gets, and otherwise none.
+ *
+ * The primary gets the attacker's next request number, which keeps it busy with this member. A backup gets any of the
+ * next ten numbers. That may be a number that the primary got with other content, or may replace the request that the
+ * backup is waiting for.
  */
 function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): readonly Request[] {
   const { env, lastExecuted } = attacker
   const isPrimary = to === primaryOf(attacker, view)
-  if (env.choose(isPrimary ? 2 : 8) > 0) return []
+  const sendsOnceIn = isPrimary ? 2 : 8
+  if (env.choose(sendsOnceIn) > 0) return []
 
-  const last = Math.max(0, lastExecuted - forgedFrom)
-  const sequence = last + 1 + (isPrimary ? 0 : env.choose(10))
+  const lastForged = Math.max(0, lastExecuted - forgedFrom)
+  const sequence = lastForged + 1 + (isPrimary ? 0 : env.choose(10))
 
-  // A busy link delays the forwarding of a large request.
+  // Some requests are padded, because a backup with a busy link delays the forwarding of a large request.
   const isLarge = !isPrimary && env.choose(8) === 0
   const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(freeBytes) : to)
 
-  // The predecessor of a pipelined request may never be sent.
+  // A pipelined request names a predecessor (`after`), which the attacker may never send.
   const isPipelined = env.choose(4) === 0
   return [isPipelined ? { ...request, after: request.command.sequence - 1 } : request]
 }
@@ -157,6 +167,7 @@ function withoutCertificates(attacker: Attacker, message: SingleMessage): Messag
   return message.type === 'newView' ? forgetfulNewView(attacker, message) : message
 }
 
+/** A view-change message that claims no stable checkpoint and no prepared request. */
 function forgetfulViewChange({ env, options }: Attacker, { view }: ViewChange): ViewChange {
   const claim = { view, stable: initialCheckpoint, prepared: [] }
   const signature = env.sign(viewChangeStatement(options.instance, claim))
@@ -177,38 +188,39 @@ function forgetfulNewView(attacker: Attacker, { view, viewChanges: original }: N
   return { type: 'newView', view, viewChanges, prePrepares, signature }
 }
 
-/** Impersonates `signer`. Only view-change messages name their signer. */
+/** Sends a view-change message in the name of `signer` too. The other kinds of message do not name their signer. */
 function withImpersonation(signer: NodeId, message: Message): readonly Message[] {
   return message.type === 'viewChange' ? [{ ...message, signer }, message] : [message]
 }
 
 /** The `huge` attack. */
 function withHugeNumbers(attacker: Attacker, message: SingleMessage): Message {
-  const far = 2 ** 40 + attacker.env.choose(2 ** 20)
+  const hugeNumber = 2 ** 40 + attacker.env.choose(2 ** 20)
   switch (message.type) {
     case 'request':
-      return forgeRequest(attacker, far)
+      return forgeRequest(attacker, hugeNumber)
     case 'prePrepare':
     case 'prepare':
     case 'commit': {
-      const vote = attacker.env.choose(2) === 0 ? { ...message, view: far } : { ...message, sequence: far }
+      const vote =
+        attacker.env.choose(2) === 0 ? { ...message, view: hugeNumber } : { ...message, sequence: hugeNumber }
       return signedPhase(attacker, message.type, vote)
     }
     case 'checkpoint':
-      return signedCheckpoint(attacker, { ...message, sequence: far * attacker.options.checkpointInterval })
+      return signedCheckpoint(attacker, { ...message, sequence: hugeNumber * attacker.options.checkpointInterval })
     case 'viewChange':
       // All replicas would ignore a view beyond the current configuration's range.
       return forgetfulViewChange(attacker, { ...message, view: message.view + 2 ** 20 })
     case 'status':
-      return { ...message, view: far, decided: far, stable: far }
+      return { ...message, view: hugeNumber, decided: hugeNumber, stable: hugeNumber }
     case 'fetch':
-      return { type: 'fetch', after: far }
+      return { type: 'fetch', after: hugeNumber }
     case 'tellCommitted':
-      return { ...message, sequence: far }
+      return { ...message, sequence: hugeNumber }
     case 'offer':
-      return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, index: far } } }
+      return { ...message, snapshot: { ...message.snapshot, id: { ...message.snapshot.id, index: hugeNumber } } }
     case 'vouch':
-      return { ...message, index: far }
+      return { ...message, index: hugeNumber }
     case 'newView':
     case 'stabilized':
     case 'fetchRequest':
@@ -231,6 +243,7 @@ function signedVouch({ env, options }: Attacker, message: Vouch): Vouch {
 
 /** The `wrong-state` attack. */
 function withWrongState(attacker: Attacker, message: SingleMessage): Message {
+  // The digest of a state that does not exist.
   const digest = attacker.env.digest(Uint8Array.of(attacker.env.choose(256)))
   switch (message.type) {
     case 'checkpoint':
@@ -244,6 +257,7 @@ function withWrongState(attacker: Attacker, message: SingleMessage): Message {
     case 'vouch':
       return signedVouch(attacker, { ...message, digest })
     case 'request':
+      // Another member's request is forwarded with forged content.
       if (message.command.origin === attacker.env.self) return message
       return { ...message, command: { ...forgeRequest(attacker, 1).command, origin: message.command.origin } }
     case 'prePrepare':

@@ -14,6 +14,8 @@ import { proposeAt, twinOf, twinsWorld, type TwinsWorld } from '../../../test/fi
 // replicas, each by two contradictory signed messages. It never accuses an honest replica.
 // Method: each faulty replica runs twice, with one twin on each side of a changing partition. The seed determines
 // message order, losses, timeouts and restarts.
+//
+// A "fork" is a pair of different decisions for one sequence number. `liars` are the faulty replicas.
 
 function among<T>(stream: RandomState, choices: readonly T[]): T {
   return present(choices[choose(stream, choices.length)], 'there is a choice')
@@ -34,7 +36,10 @@ function drawSides(stream: RandomState, { honest, liars }: TwinsWorld): readonly
   ]
 }
 
-/** Runs an event at a running replica. It halts if a quorum proves a checkpoint that conflicts with its own history. */
+/**
+ * Runs an event at a replica, unless it is down. After a fork, a quorum may prove a checkpoint that conflicts with the
+ * replica's own history. The replica then fails an assertion, and is stopped.
+ */
 function unlessStopped(world: TwinsWorld, id: NodeId, event: () => void): void {
   if (!world.isUp(id)) return
   try {
@@ -60,6 +65,7 @@ function disturb(stream: RandomState, world: TwinsWorld, id: NodeId): void {
 
 /** Runs one side for a while. Messages to the other side are lost. */
 function playSide(stream: RandomState, world: TwinsWorld, side: readonly NodeId[]): void {
+  // Sometimes the whole side asks for a view change.
   if (choose(stream, 3) === 0)
     for (const id of side) unlessStopped(world, id, () => world.ask(id, (pbft) => pbft.resign()))
 
@@ -67,6 +73,7 @@ function playSide(stream: RandomState, world: TwinsWorld, side: readonly NodeId[
   unlessStopped(world, asked, () => proposeAt(world, asked, `${asked} ${world.sent.length}`))
   for (const id of side) unlessStopped(world, id, () => world.fire(id, 'status'))
 
+  // Deliver the messages in random order. One in 60 is lost, and now and then the receiver is disturbed.
   while (world.underWay.length > 0) {
     const packet = among(stream, world.underWay)
     const { from, to } = packet
@@ -97,23 +104,24 @@ function play(names: string, liarCount: number, seed: number): TwinsWorld {
   return world
 }
 
-/** Whether the honest disks hold two decisions for one sequence number. */
+/** Returns the kind of fork that the honest disks hold, or undefined if they hold none. */
 function forkIn(world: TwinsWorld): 'within a view' | 'across views' | undefined {
   const records = world.honest.flatMap((id) => world.disk(id))
   const decided = records.flatMap((record) => (record.type === 'decided' ? [record.certificate] : []))
-  const forks = decided.flatMap((certificate) =>
+  const sameViewFlags = decided.flatMap((certificate) =>
     decided
       .filter((other) => other.sequence === certificate.sequence && other.digest !== certificate.digest)
       .map((other) => other.view === certificate.view),
   )
-  if (forks.length === 0) return undefined
-  return forks.includes(true) ? 'within a view' : 'across views'
+  if (sameViewFlags.length === 0) return undefined
+  return sameViewFlags.includes(true) ? 'within a view' : 'across views'
 }
 
 function verifierOf(world: TwinsWorld): Verifying {
   return { env: { ...world.signatures.port(''), digest: sha256 }, options: { instance: '' } }
 }
 
+/** Audits the journals of the honest replicas. The cluster has only its first configuration, number 0. */
 function auditOf(world: TwinsWorld): readonly Contradiction[] {
   const audit = new Audit({ ...verifierOf(world), groups: new Map([[0, { replicas: world.replicas }]]) })
   for (const id of world.honest) for (const record of world.disk(id)) audit.add(record)
@@ -137,7 +145,10 @@ function isSignedBy(world: TwinsWorld, signer: NodeId, message: Message): boolea
   )
 }
 
-/** Finds the two messages among those that the signer sent, and checks them independently of the audit. */
+/**
+ * Finds an accusation's two messages among those that the signer sent, and checks them independently of the audit.
+ * Returns the kind of contradiction, or undefined if they prove none.
+ */
 function contradictionIn(
   world: TwinsWorld,
   { signer, signatures }: Contradiction,
@@ -200,13 +211,17 @@ const clusters = [
 
 for (const { names, liars, seeds } of clusters)
   test(`${liars} faulty replicas of ${names.length}: after each fork, the audit proves that f + 1 are faulty`, () => {
+    // `audited` checks each run. Together, the runs must show both kinds of fork and both kinds of contradiction.
     expect(audited(names, liars, seeds)).toEqual(
       new Set(['within a view', 'across views', 'two votes', 'a hidden commit']),
     )
   })
 
 test('2 faulty replicas of 5 cannot cause a fork, because two quorums share three replicas', () => {
-  const met = audited('abcde', 2, 20)
+  const liarCount = 2
+  const seeds = 20
+
+  const met = audited('abcde', liarCount, seeds)
 
   expect(met).not.toContain('within a view')
   expect(met).not.toContain('across views')

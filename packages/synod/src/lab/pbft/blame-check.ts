@@ -17,14 +17,16 @@ export const blameCheckName = 'a backup blames the primary only for a request th
 
 /**
  * A check of simulated PBFT runs, for one incarnation of an honest replica. A backup "blames" the primary for a request
- * when it starts its view-change timer for it, or counts its wait toward a slow primary (`state.pace`). It may do so
- * only if it has sent the request to the primary or has seen it ordered. Otherwise a faulty member could depose an
- * honest primary by withholding a request from it.
+ * when it starts its view-change timer for it, or counts its wait as a sign of a slow primary. (`state.pace.waited`
+ * grows by one for each request that is counted in a status interval.)
+ *
+ * It may do so only if the primary was "given" the request: the backup has sent it there, or has seen it ordered.
+ * Otherwise a faulty member could depose an honest primary by withholding a request from it.
  */
 export class BlameCheck {
   private readonly check: Check
   private pbft: Pbft | undefined
-  /** For each replica and origin, the highest request number that the replica was sent or has ordered. */
+  /** The highest request number that was given to a replica, keyed by that replica and the request's origin. */
   private readonly given = new Map<string, number>()
   /** The value of `pace.waited` after the previous status interval. */
   private waitedBefore = 0
@@ -88,6 +90,7 @@ export class BlameCheck {
     const newWaits = state.pace.waited - this.waitedBefore
     if (timer === 'status') this.waitedBefore = state.pace.waited
 
+    // Nobody is blamed by the `commits` timer, while no request is waiting, or by the primary itself.
     if (timer === 'commits' || Object.keys(state.waiting).length === 0) return
     const primary = primaryOf(state, state.view)
     if (primary === env.self) return
@@ -98,6 +101,7 @@ export class BlameCheck {
     else if (newWaits > 0) this.checkPace(env.self, state, primary, newWaits)
   }
 
+  /** Checks the request for which the view-change timer runs. The timer may also await something else. */
   private checkAwaited(self: NodeId, { awaited }: PbftState, primary: NodeId): void {
     if (typeof awaited !== 'object' || !('origin' in awaited)) return
     this.check.inForce()
@@ -106,6 +110,7 @@ export class BlameCheck {
     this.check.fail(`${self} times request ${awaited.sequence} of ${awaited.origin}, but has not sent it to ${primary}`)
   }
 
+  /** Checks that the backup has counted no more waiting requests in this interval than the primary was given. */
   private checkPace(self: NodeId, state: PbftState, primary: NodeId, counted: number): void {
     this.check.inForce()
 

@@ -5,7 +5,9 @@ import type { PbftState } from '../../protocols/pbft/index.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: members join, catch up, leave and are replaced, each by the consent of a quorum.
-// Method: complete members on virtual machines.
+// Method: complete members a to d on virtual machines. Their state machine is a list of numbers. `put(id, n)` appends
+// one at a member and returns its position, `puts(from, to, at)` appends a range, and `read(id)` returns the list.
+// `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -13,7 +15,7 @@ function add(id: NodeId): MembershipChange {
   return { type: 'addVoter', id, contact: '{"v":1}' }
 }
 
-/** These members consent to the change. */
+/** These members consent to the change, each by publishing it in its own metadata. An `index` shows success. */
 function consent(cluster: TallyCluster, by: readonly NodeId[], change: MembershipChange): void {
   for (const id of by)
     expect(cluster.change(id, { type: 'update', id, contact: writeConsent(change) })).toHaveProperty('index')
@@ -24,6 +26,7 @@ function stateOf(cluster: TallyCluster, id: NodeId): PbftState {
 }
 
 function isVoter(cluster: TallyCluster, id: NodeId): boolean {
+  // `replicas` are the current voters.
   return stateOf(cluster, id).replicas.includes(id)
 }
 
@@ -49,7 +52,7 @@ test('a member joins, catches up, votes, and replaces another one', () => {
   expect(cluster.run(10_000, () => cluster.node('b').halted !== undefined)).toBe(true)
   expect(cluster.node('b').halted?.code).toBe('removed')
 
-  // All three other members are needed for a quorum now.
+  // With a down as well, c, d and e are all needed for a quorum.
   cluster.kill('a')
   expect(cluster.put('e', 22)).toBe(22)
   expect(cluster.read('d')).toEqual(numbers(1, 22))

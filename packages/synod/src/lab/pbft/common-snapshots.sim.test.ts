@@ -7,6 +7,8 @@ import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 // Goal: a lagging or joining member gets the same snapshot from f + 1 members, and continues from it. A member adopts a
 // snapshot that it has written only when enough peers attest to the same one. Until then its file waits.
 // Method: complete members on virtual machines, which take a snapshot every 20 entries and keep no log before it.
+// `puts(from, to, at)` writes these numbers at a member, one log entry each. `present(id)` returns a running member.
+// `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
 const snapshots = { ...defaultMemberOptions.snapshots, keepEntries: 0, keepBytes: 0 }
 
@@ -35,12 +37,14 @@ function refuseSnapshots(cluster: TallyCluster, id: NodeId, count: number): void
   const write = disk.write.bind(disk)
   let left = count
   disk.write = (name, ...rest) => {
+    // A snapshot is written to this file first.
     if (name !== 'snapshot-aside' || left <= 0) return write(name, ...rest)
     left--
     return new DiskError('no-space', 'the disk is full')
   }
 }
 
+/** a, b and c consent to adding e as a voter, and e is started. */
 function addE(cluster: TallyCluster): void {
   const contact = writeConsent({ type: 'addVoter', id: 'e', contact: '{"v":1}' })
   for (const id of 'abc') expect(cluster.change(id, { type: 'update', id, contact })).toHaveProperty('index')
@@ -50,6 +54,7 @@ function addE(cluster: TallyCluster): void {
 }
 
 test('a lagging member catches up even though its two running peers have different snapshots', () => {
+  // All three take the snapshot at 20, and c fails to write the one at 40.
   const cluster = withoutD()
   cluster.puts(4, 25, () => 'a')
   cluster.run(100)
@@ -61,6 +66,7 @@ test('a lagging member catches up even though its two running peers have differe
   cluster.kill('a')
   cluster.start('d')
 
+  // b and c are not a quorum, so these puts succeed only if d has caught up.
   for (let value = 46; value < 80; value++) expect(cluster.put('b', value)).toBe(value)
 })
 
@@ -100,6 +106,7 @@ test('only a few snapshots wait for attestations, and they are replaced if none 
     counts.push(files().length)
   }
 
+  // At most three files waited at once. The first three were those at 20, 40 and 60, which have been replaced.
   expect(Math.max(...counts)).toBe(3)
   expect(files()[0]).toBeGreaterThan(60)
   expect(stateOf(cluster, 'a').taken.map(({ snapshot }) => snapshot.id.index)).toEqual(files())
@@ -111,6 +118,7 @@ test('waiting snapshots are deleted if the disk has no space for the next one', 
   cluster.puts(4, 25, () => 'a')
   cluster.run(100)
 
+  // The snapshot at 20 is waiting. The one at 40 finds the disk full, which deletes it, and the one at 60 succeeds.
   refuseSnapshots(cluster, 'a', 1)
   cluster.puts(26, 65, () => 'a')
   cluster.run(100)

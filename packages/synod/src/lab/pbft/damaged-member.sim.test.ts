@@ -6,13 +6,22 @@ import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: a member with a damaged disk is repaired by its peers, without any client traffic, and then votes again.
 // Method: complete members. After the repair another member is killed, so that every quorum needs the repaired one.
+// `puts(from, to)` writes these numbers, and `put` returns a number's position in the list that `read` returns.
+// `run(ms, condition)` lets time pass, and returns whether the condition came true.
 
+/** Makes one block of each journal segment unreadable. */
 function damageJournal(disk: VirtualDisk): void {
-  for (const name of disk.files.keys()) if (name.startsWith('journal-')) disk.spoil(name, 10_000)
+  const offset = 10_000
+  for (const name of disk.files.keys()) if (name.startsWith('journal-')) disk.spoil(name, offset)
 }
 
+/**
+ * Inverts a few bytes of the newest snapshot. All members take the same snapshots, so the index of a's names the file.
+ */
 function damageSnapshot(disk: VirtualDisk, cluster: TallyCluster): void {
-  disk.corrupt(`snapshot-${cluster.present('a').status.snapshot?.index}-0`, 60, 8)
+  const offset = 60
+  const length = 8
+  disk.corrupt(`snapshot-${cluster.present('a').status.snapshot?.index}-0`, offset, length)
 }
 
 test.each([
@@ -34,7 +43,7 @@ test.each([
   expect(cluster.run(1000, () => isRepairing() === true)).toBe(true)
   expect(cluster.run(20_000, () => isRepairing() === false)).toBe(true)
 
-  // The damaged bytes may still be on disk, but they no longer matter.
+  // The damaged bytes may still be on disk, but another restart must not start a second repair.
   cluster.run(100)
   cluster.kill(victim)
   cluster.start(victim)
@@ -51,6 +60,7 @@ test('a member that has lost the beginning of its journal is repaired before any
   const cluster = new TallyCluster({ engine: 'pbft', pbft: { snapshotInterval: 100_000 } })
   cluster.startAll()
   const { disk } = cluster.node('d')
+  // Write until the journal has four segments.
   let puts = 0
   while (!disk.files.has('journal-0000000004')) {
     puts++
@@ -58,7 +68,7 @@ test('a member that has lost the beginning of its journal is repaired before any
   }
   cluster.run(500)
 
-  // Spoil every block of the first segment.
+  // Spoil every block of the first segment. `spoil` returns false beyond the file's end.
   let offset = 0
   while (disk.spoil('journal-0000000001', offset)) offset += 4096
   cluster.kill('d')
@@ -77,6 +87,7 @@ test('a member is repaired in an idle cluster whose voters have changed since it
     pbft: { snapshotInterval: 100_000 },
   })
   cluster.startAll()
+  // The others consent to the removal of e, each in its own metadata.
   const contact = writeConsent({ type: 'remove', id: 'e' })
   for (const id of 'abcd') cluster.change(id, { type: 'update', id, contact })
   expect(cluster.run(10_000, () => cluster.node('e').halted !== undefined)).toBe(true)

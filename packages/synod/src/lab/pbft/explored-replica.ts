@@ -31,7 +31,7 @@ import {
 export const replicas: readonly NodeId[] = ['a', 'b', 'c', 'd']
 const group = { replicas }
 
-/** The possible values of sequence number 1: two requests, or none. */
+/** The possible values of sequence number 1: one of two requests, or PBFT's null request, which fills a gap. */
 export type Value = 'x' | 'y' | 'null'
 
 /** A value for sequence number 1 in a particular view, as it is proposed, accepted or prepared. */
@@ -48,6 +48,7 @@ export interface ExploredReplica {
   readonly view: View
   /** Whether the replica is waiting for the new-view message for `view`. */
   readonly changing: boolean
+  /** The proposal whose pre-prepare it has accepted. Here and below, null means none so far. */
   readonly accepted: Claim | null
   readonly prepared: Claim | null
   readonly decided: Value | null
@@ -60,9 +61,10 @@ export type SentMessage =
   | ({ readonly type: 'prePrepare' } & Claim)
   | ({ readonly type: 'prepare' | 'commit'; readonly by: NodeId } & Claim)
   | { readonly type: 'viewChange'; readonly by: NodeId; readonly view: View; readonly prepared: Claim | null }
-  /** `value` is the value that the view inherits. */
+  /** `value` is the value that the view inherits from earlier views, or null if it inherits nothing. */
   | { readonly type: 'newView'; readonly view: View; readonly value: Value | null }
 
+/** The cached results of `keyOf`. */
 const keys = new WeakMap<SentMessage, string>()
 
 /** Returns a key that is the same for equal messages. */
@@ -98,11 +100,12 @@ function signatureOf(signer: NodeId, statement: Uint8Array): Signature {
 
 const nothing = (): void => undefined
 
-/** A checksum is enough, because no replica in the model searches for collisions. */
+/** A checksum, repeated to the length of a digest. That is enough, because no replica in the model seeks collisions. */
 function digestOfBytes(bytes: Uint8Array): Digest {
   return crc32(bytes).toString(16).padStart(8, '0').repeat(8)
 }
 
+/** An environment that can sign and verify, and ignores all of the replica's outputs. */
 function environment(self: NodeId): PbftEnvironment {
   return {
     self,
@@ -140,6 +143,7 @@ function requestNamed(origin: NodeId, text: string): Request {
   return { type: 'request', command, content: 'operations', signature }
 }
 
+/** The request behind each value. The null request has none. */
 export const requests: Readonly<Record<Value, Request | undefined>> = {
   x: requestNamed('b', 'x'),
   y: requestNamed('c', 'y'),
@@ -194,6 +198,7 @@ function certificateOf(claim: Claim): PreparedCertificate {
 /** A cache, because a search asks for the same few messages again and again. */
 const viewChanges = new Map<string, ViewChange>()
 
+/** Builds the view-change message in which a replica asks for `view`, and reports what it has prepared. */
 export function viewChangeOf(by: NodeId, view: View, prepared: Claim | null): ViewChange {
   const key = `${by} ${view} ${prepared?.view} ${prepared?.value}`
   const known = viewChanges.get(key)
@@ -210,17 +215,20 @@ export function viewChangeOf(by: NodeId, view: View, prepared: Claim | null): Vi
 /** Builds a new-view message with this value. The choice of view-change messages makes no difference to receivers. */
 export function newViewOf(view: View, value: Value | null): NewView {
   const prepared = value === null ? null : { view: view - 1, value }
-  const asked = replicas.slice(0, quorumOf(group)).map((by) => viewChangeOf(by, view, prepared))
+  const quorumOfViewChanges = replicas.slice(0, quorumOf(group)).map((by) => viewChangeOf(by, view, prepared))
 
   const primary = signerOf(primaryOf(group, view))
   const prePrepares = value === null ? [] : [signedPhase(primary, 'prePrepare', proposalOf({ view, value }))]
-  const signature = primary.env.sign(newViewStatement(options.instance, { view, viewChanges: asked }))
-  return { type: 'newView', view, viewChanges: asked, prePrepares, signature }
+  const signature = primary.env.sign(newViewStatement(options.instance, { view, viewChanges: quorumOfViewChanges }))
+  return { type: 'newView', view, viewChanges: quorumOfViewChanges, prePrepares, signature }
 }
 
 // Running the production class
 
-/** Puts a `Pbft` instance into the given state and runs `act`. Returns the new state and the messages sent. */
+/**
+ * Puts a `Pbft` instance into the given state and runs `act`. Returns the new state and the messages sent. If an
+ * assertion fails, the replica keeps its state, with the assertion's message in `failed`.
+ */
 export function stepped(
   id: NodeId,
   before: ExploredReplica,
@@ -259,12 +267,14 @@ export function stepped(
 /** Expands a replica's summary into a state of the production class. */
 function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: ExploredReplica): PbftState {
   const state = initialState(replicas)
-  // The timer that ends this wait may fire at any time.
+  // A new primary may wait briefly for further view-change messages. The timer that ends this wait may fire at any
+  // time, so the model treats the wait as over in every view.
   state.waitedFor = Infinity
   state.view = view
   if (changing) state.changing = viewChangeOf(id, view, prepared)
   if (accepted === null && prepared === null && decided === null) return state
 
+  // Fill the slot of sequence number 1, with the requests that its proposals refer to.
   state.lastOrdered = accepted?.view === view ? 1 : 0
   const held: Record<Digest, Request> = {}
   for (const claim of [accepted, prepared]) {
@@ -288,6 +298,7 @@ function stateOf(id: NodeId, { view, changing, accepted, prepared, decided }: Ex
   }
   if (decided === null) return state
 
+  // A decided value is the only entry of the log. Nothing in the model reads the commits of its certificate.
   const request = requests[decided]
   state.log = [
     {

@@ -11,7 +11,10 @@ export { attacks, type Attack } from './attacks.ts'
 export { pbftJudgedBy, type PbftSettings } from './pbft-subject.ts'
 export { LyingPbft } from './simulated-pbft.ts'
 
-/** A sample of the `liars` setting. It lists every node name, so that a plan may make any replica faulty. */
+/**
+ * A sample of the `liars` setting, which maps each Byzantine replica to its attack. The sample shows the command line
+ * which settings a plan may have. It lists every node name, a to z, so that a plan may make any replica faulty.
+ */
 const liars = Object.fromEntries(nodeNames(26).map((id) => [id, 'equivocate']))
 
 /** PBFT for the simulator, with the linearizability checker and all clients. */

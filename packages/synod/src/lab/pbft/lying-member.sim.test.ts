@@ -6,6 +6,10 @@ import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 // Goal: one Byzantine member cannot harm the others through the parts of a member outside the PBFT engine: metadata,
 // snapshot transfers and connections. Method: complete members on virtual machines. Each test makes one member
 // misbehave by replacing its methods, or by filtering its frames.
+//
+// `put(id, n)` appends a number at a member and returns its position, and `puts(from, to, at)` appends a range.
+// `present(id)` returns a running member, and `act(id, call)` runs a call as one of its events. `run(ms, condition)`
+// lets time pass, and returns whether the condition came true.
 
 /** Publishes metadata directly through the member's engine, which skips the member's own validation. */
 function publishUnchecked(cluster: TallyCluster, id: NodeId, contact: string): void {
@@ -57,10 +61,13 @@ function withLaggingMember(isSent: (chunk: number) => boolean): TallyCluster {
   cluster.kill('d')
   cluster.puts(6, 120, () => 'a')
 
+  // A frame's type is the first byte after its header.
+  const frameHeaderBytes = 12
   const chunkFrameType = 8
   let chunksFromB = 0
+  // Returning false drops the frame. The other members' chunks are dropped until b has sent one.
   cluster.onFrame = (from, _, frame) => {
-    const isChunk = frame[12] === chunkFrameType
+    const isChunk = frame[frameHeaderBytes] === chunkFrameType
     if (!isChunk) return true
     if (from !== 'b') return chunksFromB > 0
 
@@ -77,6 +84,7 @@ test('a member that sends a snapshot too slowly is replaced by another one', () 
   // One of the four chunks that d requests arrives, and d asks again after a second.
   const cluster = withLaggingMember((chunk) => chunk % 4 === 0)
 
+  // At first d is stuck with the five puts from before its crash. Later it gets all of them from another member.
   cluster.run(5000)
   expect(cluster.machines.get('d')?.operations).toHaveLength(5)
   expect(cluster.run(15_000, () => appliedByD(cluster) === 120)).toBe(true)
@@ -136,7 +144,9 @@ test('a snapshot above the size limit is refused before any of it is stored, and
 
   expect(cluster.run(3000, () => appliedByD(cluster) === 70)).toBe(true)
   expect(serve).toHaveBeenCalled()
-  const writesOfB = write.mock.calls.filter(([name, , part]) => name === 'snapshot-incoming' && part.length === 777)
+  const writesOfB = write.mock.calls.filter(
+    ([name, , part]) => name === 'snapshot-incoming' && part.length === bytes.length,
+  )
   expect(writesOfB).toEqual([])
 })
 
@@ -145,6 +155,7 @@ test('a faulty member that aborts each fetch and offers again cannot keep a memb
   cluster.run(100)
   const liar = cluster.present('b')
   const offered = present(liar.status.snapshot, 'b has a snapshot')
+  // b claims that every snapshot that is requested from it is gone.
   liar.snapshots.server.serve = (to, { index, term }) => {
     liar.core.transmit(to, { type: 'gone', index, term })
   }
@@ -178,9 +189,10 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
   const old = present(status.snapshot, 'a has a snapshot')
 
   // In each round, d asks for the old snapshot, and the cluster takes a new one.
+  const offsetBeyondTheEnd = 1e9
   const kept = [0, 1, 2, 3].map((round) => {
     cluster.act('d', () =>
-      cluster.present('d').core.transmit('a', { type: 'fetch', index: old.index, term: 0, offset: 1e9 }),
+      cluster.present('d').core.transmit('a', { type: 'fetch', index: old.index, term: 0, offset: offsetBeyondTheEnd }),
     )
     cluster.puts(31 + 20 * round, 50 + 20 * round, () => 'a')
     cluster.run(20_000)
@@ -194,6 +206,7 @@ test('a faulty member that keeps requesting an old snapshot cannot pin the file 
 
 const five = ['a', 'b', 'c', 'd', 'e']
 
+/** a to d consent to the removal of e, each in its own metadata. */
 function consentToRemoveE(cluster: TallyCluster): void {
   for (const id of five.slice(0, 4)) {
     const contact = writeConsent({ type: 'remove', id: 'e' })
@@ -291,6 +304,7 @@ test('a faulty member cannot connect with the ID of a member that has not been a
   cluster.act('a', () => member.greeted(hello, (refusal) => answers.push(refusal?.code)))
   cluster.run(100)
 
+  // Without a refusal, the connection would have been accepted.
   expect(answers).toEqual(['busy'])
 })
 
@@ -303,6 +317,7 @@ test('a member reads one snapshot chunk at a time for a peer, however often the 
   const reads = vi.spyOn(cluster.node('a').disk, 'read')
   const request = { type: 'fetch', index: status.snapshot?.index ?? 0, term: 0, offset: 1 } as const
 
+  // Each burst of 100 requests causes just one more read.
   for (const round of [1, 2]) {
     cluster.act('a', () => {
       for (let i = 0; i < 100; i++) snapshots.server.serve('d', request)

@@ -6,6 +6,7 @@ import { canVerify, newestOf, toleratesFaulty } from './member-changes.ts'
 
 // Otherwise the simulation would mistake a removal for an unexplained halt.
 test('of two replicas that have executed equally far, the one in the later configuration is the newest', () => {
+  /** A replica that has executed 312 requests. A configuration is one set of voters, and they are numbered in order. */
   const replica = (configuration: number): { state: PbftState } => {
     const state = { compacted: 300, log: Array.from({ length: 12 }), membership: { voters: ['a', 'b', 'c'] } }
     return { state: { ...state, configuration } as unknown as PbftState }
@@ -30,8 +31,11 @@ test('with seven voters of which two are faulty, a faulty one may be removed, bu
 })
 
 test('a member that missed changes is expected to catch up only if f + 1 voters that it knows remain', () => {
-  const known = ['a', 'b', 'c', 'd']
+  // With four voters, f is 1, so b needs two of them besides itself. n1 and n2 were added while b was away.
+  const knownToB = ['a', 'b', 'c', 'd']
+  const withTwoKnownPeers = ['b', 'c', 'd', 'n1']
+  const withOneKnownPeer = ['b', 'd', 'n1', 'n2']
 
-  expect(canVerify('b', known, ['b', 'c', 'd', 'n1'])).toBe(true)
-  expect(canVerify('b', known, ['b', 'd', 'n1', 'n2'])).toBe(false)
+  expect(canVerify('b', knownToB, withTwoKnownPeers)).toBe(true)
+  expect(canVerify('b', knownToB, withOneKnownPeer)).toBe(false)
 })

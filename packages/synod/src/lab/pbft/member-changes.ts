@@ -12,11 +12,14 @@ import { checkStoredHandover } from './stored-handover.ts'
 
 // Membership changes in simulated PBFT runs. The primary is not trusted to change the membership, so an administrator
 // asks each member to publish its consent, and the change takes effect once enough have. A "configuration" is one set
-// of voters, and they are numbered in order.
+// of voters, and they are numbered in order. In a `PbftState`, `replicas` are the voters of the current configuration.
 
 const addedNodesMax = 6
 
-/** A change that an administrator requests from all members. If `few` is set, only some of them receive it. */
+/**
+ * A change that an administrator requests from all voters. If `few` is true, only the first voter and the faulty ones
+ * are asked.
+ */
 interface RequestedChange {
   readonly change: MembershipChange
   readonly few: boolean
@@ -34,7 +37,10 @@ export const pbftAdministration: Administration = {
   },
 }
 
-/** Draws the addition or removal of a member. An added node is appended to `known`, which has `added` such nodes. */
+/**
+ * Draws the addition or removal of a member. `known` lists all nodes so far, of which `added` were added after the
+ * start. A newly added node is appended to it.
+ */
 function drawChange(stream: RandomState, at: number, known: NodeId[], added: number): AdminOperation {
   const few = choose(stream, 5) === 0
   const nodes = [...known]
@@ -56,6 +62,7 @@ function drawChange(stream: RandomState, at: number, known: NodeId[], added: num
 
 /** A run in which the membership changes by consent. */
 export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
+  /** The observer of each honest replica. */
   private readonly replicas: ReadonlyMap<NodeId, ObservedPbft>
   private readonly faulty: readonly NodeId[]
   /** Members whose removal was requested. Consent can take effect at any later time. */
@@ -82,20 +89,21 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
   override administer(_: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { world } = this.context
     const { change, few } = operation as RequestedChange
-    const { replicas } = newestOf(this.replicas.values())
+    const { replicas: voters } = newestOf(this.replicas.values())
 
     if (change.type === 'remove') {
-      const staying = replicas.filter((id) => id !== change.id && !this.leaving.has(id))
-      if (!toleratesFaulty(staying, replicas, this.faulty)) {
+      const staying = voters.filter((id) => id !== change.id && !this.leaving.has(id))
+      if (!toleratesFaulty(staying, voters, this.faulty)) {
         world.schedule.after(1, () => answer('rejected'))
         return
       }
       this.leaving.add(change.id)
     }
 
+    // The quorum check is told of no response, because consent can take effect at any later time.
     this.quorum?.requested([change])
     // Faulty members consent to everything.
-    const asked = few ? replicas.filter((id, i) => i === 0 || this.faulty.includes(id)) : replicas
+    const asked = few ? voters.filter((id, i) => i === 0 || this.faulty.includes(id)) : voters
 
     let unanswered = asked.length
     const answered = (): void => {
@@ -104,9 +112,10 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     }
     world.schedule.after(10 * pace, () => answer('unknown'))
     for (const [i, id] of asked.entries())
-      world.schedule.after(i, () => this.askForConsent(id, change, replicas, answered))
+      world.schedule.after(i, () => this.askForConsent(id, change, voters, answered))
   }
 
+  /** Asks one member for its consent. `answered` is called when it responds, or at once if it is down. */
   private askForConsent(id: NodeId, change: MembershipChange, voters: readonly NodeId[], answered: () => void): void {
     const { world } = this.context
     if (!world.isUp(id)) {
@@ -114,13 +123,15 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
       return
     }
 
-    // An honest member consents to a removal only after it has surveyed the remaining voters, so it gets the change
-    // itself. Otherwise the consent is written directly to the member's metadata.
+    // An honest member consents to a removal only after it has surveyed the health of the remaining voters, so it gets
+    // the change itself. In all other cases the consent is written directly to the member's metadata. `this.quorum` is
+    // undefined in runs whose members do not share their health.
     const surveys = change.type === 'remove' && this.quorum !== undefined && !this.faulty.includes(id)
     const update = { type: 'update', id, contact: writeConsent(change) } as const
 
     const removesVoter = surveys && voters.includes(change.id)
     const responded: ChangeAnswer = (outcome) => {
+      // An outcome with a membership is an acknowledgement.
       if (removesVoter && 'membership' in outcome)
         checkStoredHandover(this.context, this.replicas, this.faulty, { removed: change.id, acknowledgedBy: id })
       answered()
@@ -128,6 +139,7 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
     world.act(id, () => world.node(id).member?.change([surveys ? change : update], responded))
   }
 
+  /** An honest member may halt as removed only if the newest membership no longer lists it. */
   override mayHalt(id: NodeId, code: string): boolean {
     if (code !== 'removed' || this.faulty.includes(id)) return super.mayHalt(id, code)
     return !membersOf(newestOf(this.replicas.values()).membership).includes(id)
@@ -141,36 +153,39 @@ export class ConsentRun extends StoreRun<Message, Durable, ObservedPbft> {
 
   /**
    * Returns the members that must make progress after the faults: all healthy ones, if they form a quorum in every
-   * configuration that can take effect without further consent.
+   * configuration that can take effect without further consent. Otherwise it returns undefined.
    */
   override core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
-    const { replicas, next, membership, lastExecuted, configuration } = newestOf(this.replicas.values())
+    const { replicas: voters, next, membership, lastExecuted, configuration } = newestOf(this.replicas.values())
     // The initial members have not connected yet.
-    if (replicas.length === 0) return undefined
+    if (voters.length === 0) return undefined
 
     // A joining member becomes a voter once a request of its own has been executed.
-    const ready = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
+    const readyToVote = membership.joining.filter((id) => (lastExecuted[id] ?? 0) > 0)
     const members = membersOf(membership)
     const running = candidates.filter((id) => members.includes(id) && this.takesPart(id))
     const witnesses = running.filter((id) => !this.faulty.includes(id))
 
+    // A member in an earlier configuration can catch up only if enough of the voters that it knows can attest to a
+    // snapshot. Faulty members have no observer, and are always included.
     const core = running.filter((id) => {
       const state = this.replicas.get(id)?.state
       return state === undefined || state.configuration === configuration || canVerify(id, state.replicas, witnesses)
     })
 
     const honest = new Set(core.filter((id) => !this.faulty.includes(id)))
-    const isEnough = (voters: readonly NodeId[]): boolean =>
-      voters.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voters })
-    const nextVoters = next?.voters ?? replicas
-    const possibleVoterSets = [replicas, nextVoters, [...nextVoters, ...ready]]
-    return possibleVoterSets.every(isEnough) ? core : undefined
+    const hasHonestQuorum = (voterSet: readonly NodeId[]): boolean =>
+      voterSet.filter((id) => honest.has(id)).length >= quorumOf({ replicas: voterSet })
+    const nextVoters = next?.voters ?? voters
+    const possibleVoterSets = [voters, nextVoters, [...nextVoters, ...readyToVote]]
+    return possibleVoterSets.every(hasHonestQuorum) ? core : undefined
   }
 }
 
 /**
- * Whether a member that has missed a membership change can still verify a snapshot. It needs f + 1 of the voters that
- * it knows, and must be replaced if fewer remain. A joining member knows none yet.
+ * Whether a member that has missed a membership change can still verify a snapshot. Of the voters that it knows
+ * (`known`), f + 1 must be among the honest running members (`witnesses`). It must be replaced if fewer remain. A
+ * joining member knows no voters yet, and always counts as able.
  */
 export function canVerify(self: NodeId, known: readonly NodeId[], witnesses: readonly NodeId[]): boolean {
   const remaining = known.filter((id) => id !== self && witnesses.includes(id))

@@ -33,6 +33,7 @@ export class ObservedPbft
   private readonly votersNow: () => readonly NodeId[]
   /** What `changed` found at its previous call. */
   private readonly seen = { changes: -1, failedViews: 0, reads: 0 }
+  /** The highest configuration number so far on the disk. It increases with each change of the voters. */
   private newestStored = 0
 
   /** `votersNow` returns the current voters, for a replica that is added later. */
@@ -50,6 +51,7 @@ export class ObservedPbft
     this.attack = attack
   }
 
+  /** A replica knows one membership: that of its configuration, which began at the checkpoint `since`. */
   get known(): KnownMemberships {
     const { since, membership } = this.state
     return { memberships: [{ index: since.sequence, membership }], commitIndex: decidedOf(this.state) }
@@ -63,6 +65,7 @@ export class ObservedPbft
     return this.newestStored
   }
 
+  /** Describes what the replica is waiting for, for the report of a liveness violation. */
   get asks(): string {
     const { changing, stable, missing, viewChanges } = this.state
     const asked = Object.entries(viewChanges).map(([id, { view }]) => `${id} for ${view}`)
@@ -71,7 +74,8 @@ export class ObservedPbft
   }
 
   /**
-   * Every persistent change is a record. Of the volatile state, invariants and coverage goals read only these fields.
+   * Whether anything that invariants and coverage goals read has changed since the last call. Every persistent change
+   * is a record, so counting records covers those. Of the volatile state, they read only `failedViews` and `reads`.
    */
   changed(): boolean {
     this.applyDurable()
@@ -88,7 +92,10 @@ export class ObservedPbft
     return true
   }
 
-  /** Describes any difference between memory and disk, once the replica has written all its records. */
+  /**
+   * Describes any difference between memory and disk. Returns undefined if there is none, and also while they may
+   * rightly differ: some records are not yet written (`state.unwritten`) or synced, or a repair is in progress.
+   */
   get unwritten(): string | undefined {
     if (!this.allDurable || this.state.unwritten.length > 0 || this.state.repair !== undefined) return undefined
     const { state, durable } = this
@@ -100,10 +107,11 @@ export class ObservedPbft
     this.newestStored = Math.max(this.newestStored, disk.configuration)
   }
 
-  engine(env: MemberEnvironment<Message, Durable>, count: () => number): Pbft {
+  /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
+  engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Pbft {
     const pbftEnv = Object.assign(this.recording(env), this.signatures.port(this.id), virtualDigests)
     const onStart = ({ state }: Pbft): void => {
-      this.started(state, durablePart(state), count)
+      this.started(state, durablePart(state), durableCount)
       this.newestStored = Math.max(this.newestStored, state.configuration)
     }
 

@@ -5,7 +5,9 @@ import { tallyOperation } from '../../testing/tally-machine.ts'
 import { TallyCluster } from '../../../test/fixtures/member/tally-cluster.ts'
 
 // Goal: a member works with PBFT as it does with the other engines, and trusts no single peer.
-// Method: four complete members on virtual machines, with f = 1.
+// Method: four complete members on virtual machines, with f = 1. Their state machine is a list of numbers. `put(id, n)`
+// appends one at a member and returns its position, `puts(from, to, at)` appends a range, and `read(id)` returns the
+// list. `agree()` runs until all members have the same list, and returns whether they do.
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -60,6 +62,7 @@ test('a member that was down for a long time gets a snapshot that its peers atte
   expect(cluster.logs.filter((line) => line.startsWith('d info installed a snapshot'))).not.toEqual([])
 })
 
+// The pitfalls are a numbered list of known mistakes in consensus implementations.
 test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   const cluster = new TallyCluster({ engine: 'pbft' })
   cluster.startAll()
@@ -72,7 +75,8 @@ test('pitfall I29: a snapshot that only one peer offers is not fetched', () => {
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
 
-  // b adopts its corrupt snapshot, although no peer attests to it.
+  // b adopts its corrupt snapshot, although no peer attests to it. `taken` are the snapshots that wait for
+  // attestations.
   const lying = cluster.present('b').engine.state as PbftState
   const { snapshot, through } = present(lying.taken.at(-1), 'b has written a snapshot')
   lying.log.splice(0, through - lying.compacted)
@@ -93,6 +97,7 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
   cluster.startAll()
   cluster.puts(1, 5, () => 'd')
   cluster.kill('d')
+  // From here on, b's state machine is corrupt.
   cluster.machines.get('b')?.operations.push(666)
   cluster.puts(6, 120, () => 'a')
   cluster.run(100)
@@ -103,9 +108,10 @@ test('pitfall I29: a snapshot that does not match its digest is discarded', () =
   expect(lying.taken.at(-1)?.snapshot.id.index).toBe(honest.snapshot?.id.index)
   Object.assign(lying, { snapshot: honest.snapshot, compacted: honest.compacted, log: [...honest.log], taken: [] })
 
-  // At first, only b sends snapshot chunks.
+  // At first, only b's snapshot chunks get through. A frame's type is the first byte after its header.
+  const frameHeaderBytes = 12
   const chunkFrameType = 8
-  const isChunk = (frame: Uint8Array): boolean => frame[12] === chunkFrameType
+  const isChunk = (frame: Uint8Array): boolean => frame[frameHeaderBytes] === chunkFrameType
   cluster.onFrame = (from, _, frame) => from === 'b' || !isChunk(frame)
 
   cluster.start('d')
@@ -123,6 +129,7 @@ test('it takes two of four peers to convince a member that it was removed or has
   const refusal = { code: 'lost-disk', message: 'another disk' } as const
   const refusedBy = (id: string): void => cluster.act('a', () => cluster.present('a').refused(id, refusal))
 
+  // One peer is not believed, however often it repeats its claim.
   for (let repeated = 0; repeated < 3; repeated++) refusedBy('b')
   expect(cluster.put('a', 2)).toBe(2)
 
@@ -138,7 +145,8 @@ test('a signed command that times out is unknown, never rejected, and may be dec
   expect(cluster.put('b', 1)).toBe(1)
 
   cluster.isolate('b')
-  expect(cluster.put('b', 7, 60_000)).toBeInstanceOf(Unknown)
+  const timeout = 60_000
+  expect(cluster.put('b', 7, timeout)).toBeInstanceOf(Unknown)
 
   cluster.heal()
   expect(cluster.run(20_000, () => cluster.machines.get('c')?.operations.includes(7) === true)).toBe(true)

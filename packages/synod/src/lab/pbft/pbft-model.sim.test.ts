@@ -6,6 +6,8 @@ import { explorablePbft } from './pbft-model.ts'
 // replicas can violate this.
 // Method: run the production class with every message that it can receive. The state counts are in
 // verify/state-counts.md, and are tested there.
+//
+// A finding of the kind `always` is a violation. The other findings are reachable states that the search looks for.
 
 test.each([0, 1, 2, 3])('no property is violated in the first view if replica %i is faulty', (liar) => {
   const { findings, complete } = search(explorablePbft.space({ views: 0, liar }))

@@ -54,6 +54,7 @@ export interface PbftBounds {
   readonly liar: number
 }
 
+/** A state of the search: each honest replica (`processes`), no shared state, and all messages sent so far. */
 type State = ModelState<ExploredReplica, null, SentMessage>
 type TakeStep = Take<ExploredReplica, null, SentMessage>
 
@@ -66,8 +67,8 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
   const honest = replicas.filter((id) => !faulty.includes(id))
   const steps = new Steps(honest, faulty, bounds.views)
 
-  // This property fails before agreement does. With several faulty replicas both fail, and the path to two decisions
-  // is the more interesting one.
+  // "One request is prepared" fails before agreement does, so it finds a bug sooner. With several faulty replicas both
+  // are expected to fail. It is then left out, because the path to two decisions is the more interesting one.
   const onePrepared = { kind: 'always', name: 'one request is prepared for a view', broken: twoPrepared } as const
   const earlyWarnings = bounds.liars > 1 ? [] : [onePrepared]
 
@@ -76,7 +77,8 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
     names: honest,
     liars: faulty,
     actions: (state, take) => steps.all(state, take),
-    // The two requests are interchangeable.
+    // The two requests are interchangeable, so states that differ only by swapping x and y count as one. The replicas
+    // keep their numbers.
     symmetry: [
       {
         number: (process) => process,
@@ -85,6 +87,7 @@ export function pbftModel(bounds: PbftBounds): Model<ExploredReplica, null, Sent
         message: withRequestsSwapped,
       },
     ],
+    // An `always` property must hold in every state. A `sometimes` property must be seen in at least one.
     properties: [
       { kind: 'always', name: 'agreement', broken: disagreement },
       {
@@ -121,11 +124,13 @@ function withRequestsSwapped<T>(value: T): T {
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withRequestsSwapped(field)])) as T
 }
 
+/** Describes two different decisions, or returns undefined. */
 function disagreement({ processes }: State): string | undefined {
   const [first, second] = new Set(processes.flatMap(({ decided }) => decided ?? []))
   return second === undefined ? undefined : `${first} and ${second} are both decided`
 }
 
+/** Describes two different values that are prepared in one view, or returns undefined. */
 function twoPrepared({ processes }: State): string | undefined {
   const seen = new Map<View, Value>()
   for (const { prepared } of processes) {
@@ -141,6 +146,7 @@ function twoPrepared({ processes }: State): string | undefined {
 class Steps {
   private readonly honest: readonly NodeId[]
   private readonly faulty: readonly NodeId[]
+  /** The highest view that a replica may enter. */
   private readonly views: View
   private readonly cache = new WeakMap<ExploredReplica, Map<string, CachedOutcome>>()
 
@@ -209,6 +215,7 @@ class Steps {
     deliverable: Deliverable,
     step: Step,
   ): void {
+    // A replica that has accepted a proposal in its view prepares it.
     if (!changing && accepted?.view === view && prepared?.view !== view) {
       const backups = deliverable.signers('prepare', accepted).slice(0, quorum - 1)
       if (backups.length === quorum - 1)
@@ -217,6 +224,7 @@ class Steps {
         })
     }
 
+    // Commits from any view can decide a value, whichever view the replica is in.
     if (decided !== null) return
     for (let commitView = 0; commitView <= this.views; commitView++) {
       for (const value of values) {
@@ -236,6 +244,7 @@ class Steps {
 
   /** The replica's timer fires, or other replicas ask for a view. */
   private changeView(id: NodeId, { view, changing }: ExploredReplica, deliverable: Deliverable, step: Step): void {
+    // "Loses patience" means that the view-change timer fires.
     if (!changing && view < this.views) step(`loses patience in view ${view}`, (pbft) => pbft.resign())
 
     for (let target = changing ? view : view + 1; target <= this.views; target++) {
@@ -249,9 +258,9 @@ class Steps {
       }
 
       // `beginView` covers a primary's handling of view-change messages for its own view, in all combinations.
-      const isPrimary = changing && primaryOf(group, target) === id
+      const isNewPrimary = changing && primaryOf(group, target) === id
       let awaitsNewView = true
-      if (!isPrimary) {
+      if (!isNewPrimary) {
         const { armed, replica } = step(`hears view-changes of ${text}`, receiveAll)
         awaitsNewView = armed && replica.view === target
       }
@@ -286,6 +295,7 @@ class Steps {
     }
   }
 
+  /** The primary of `view` receives a quorum of view-change messages, and any request that it then lacks. */
   private beginView(id: NodeId, view: View, deliverable: Deliverable, step: Step): void {
     for (const chosen of deliverable.quorums(view)) {
       const text = chosen.map(describeViewChange).join(', ')
@@ -297,7 +307,7 @@ class Steps {
     }
   }
 
-  /** All values with which a faulty primary can start the view. */
+  /** All values with which a faulty primary can start the view. Null stands for a view that inherits nothing. */
   private faultyNewViews(view: View, deliverable: Deliverable): readonly (Value | null)[] {
     const digests = deliverable.quorums(view).map((chosen) => inheritanceOf(chosen).digests[0])
     return [...new Set(digests)].map((digest) => (digest === undefined ? null : valueOf(digest)))
@@ -310,6 +320,7 @@ function describeViewChange({ signer, view, prepared: [first] }: ViewChange): st
   return `${signer} for ${view}${claim}`
 }
 
+/** `action` is the step's description, and `changed` says whether it changed the replica. */
 type CachedOutcome = Outcome & { readonly action: string; readonly changed: boolean }
 
 /** Runs `act` on the current replica, as the step that `text` describes. */

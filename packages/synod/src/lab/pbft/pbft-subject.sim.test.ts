@@ -4,8 +4,12 @@ import { pbftSubject, type PbftSettings } from './index.ts'
 
 // Goal: despite network, clock, disk and machine faults, and arbitrary messages from up to f replicas, the honest
 // replicas execute the same commands, and make progress once they can reach each other.
-// Method: random simulator runs.
+// Method: random simulator runs. `drawPlan(subject, seed, options)` returns a plan, and a test with a large seed
+// repeats a run that reaches the case in its title. In a plan, `errands` are the admin operations, `liars` are the
+// Byzantine replicas, and a `patience` of 0 skips the liveness check. An outcome's `progress` is the result of that
+// check.
 
+/** Situations that at least one of the runs must reach. */
 const goals = [
   'a new view with requests of the old one',
   'a view change goes on after a restart',
@@ -38,12 +42,14 @@ test('a member can be added before the initial members have connected', () => {
   const plan = drawPlan(pbftSubject, 1_331_000_344, unaimed)
   const early = { ...plan, duration: 3000, patience: 0 }
 
+  // The seed's first admin operation must still be the addition.
   expect(plan.errands[0]).toMatchObject({ newcomers: [{ id: 'n1' }] })
   expect(simulate(pbftSubject, early).violation).toBe(undefined)
 })
 
 test('progress is not required of initial members that have not connected', () => {
   const plan = drawPlan(pbftSubject, 1_660_180_028, unaimed)
+  // The disk of d is full from the start.
   const faults = [{ type: 'fullDisk', at: 0, for: 1900, node: 'd', spare: 0 }] as const
 
   const run = simulate(pbftSubject, { ...plan, faults, errands: plan.errands.slice(0, 1), operations: [] })

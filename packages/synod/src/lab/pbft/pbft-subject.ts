@@ -31,7 +31,10 @@ export interface PbftSettings extends StoreSettings {
   readonly liars: Readonly<Record<NodeId, Attack>>
 }
 
-/** Creates the engine for one run, with its own signature table. Every honest replica is added to `replicas`. */
+/**
+ * Describes PBFT for one run, with its own table of simulated signatures. As the run creates each honest replica's
+ * observer, it is added to `replicas`. `blame` is the check that `BlameCheck` reports to.
+ */
 function testedPbft(
   plan: Plan,
   replicas: Map<NodeId, ObservedPbft>,
@@ -53,10 +56,12 @@ function testedPbft(
     observe: (id, settings) => {
       const { member, pbft } = settings as PbftSettings
       const { fastFailover } = { ...defaultMemberOptions, ...member }
-      // Earlier releases blamed the primary for requests that it was never sent. Their replay files need that behavior.
+      // The releases that wrote replay files of versions 2 and 3 (`fromVersion`) blamed the primary even for requests
+      // that it was never sent. Those files need that behavior, so `BlameCheck` does not apply to them.
       const blamesUnforwarded = plan.fromVersion !== undefined
       const options = { ...memberPbftOptions, fastFailover: fastFailover === true, blamesUnforwarded, ...pbft }
 
+      // Returns the voters that a joining replica is told about. An initial member needs none.
       const votersNow = (): readonly NodeId[] => {
         if (plan.nodes.includes(id)) return []
         const { replicas: voters } = newestOf(replicas.values())
@@ -70,6 +75,7 @@ function testedPbft(
       replicas.set(id, replica)
       if (blamesUnforwarded) return replica
 
+      // Wrap each engine that the replica creates in a new check.
       const engine: ObservedPbft['engine'] = (env, count) =>
         new BlameCheck(blame).watch(env, (watched) => replica.engine(watched, count))
       return overlay(replica, { engine })
@@ -87,6 +93,7 @@ export function pbftJudgedBy(
 ): Subject<StoreMember<Message, Durable>, ObservedPbft> {
   return {
     name: 'pbft',
+    // A cluster size is drawn as often as it is listed.
     sizes: [4, 4, 4, 5, 6, 7],
     pace,
     durable: true,
@@ -98,11 +105,12 @@ export function pbftJudgedBy(
     operation: drawOperation,
     administration: pbftAdministration,
     outages: true,
-    // The primary must survive a slowdown of all disks only without liars and membership changes, so those runs get
-    // one.
+    // The primary must survive a slowdown of all disks only in runs without Byzantine replicas and admin operations
+    // (`errands`). Those runs therefore always get a slowdown.
     needsSlowdown: ({ settings, errands }) =>
       errands.length === 0 && Object.keys((settings as PbftSettings).liars).length === 0,
     strikes: true,
+    // Creates the run for a plan. Admin operations need `ConsentRun`, because PBFT changes its members by consent.
     play: (plan, stage) => {
       const replicas = new Map<NodeId, ObservedPbft>()
       const tested = testedPbft(plan, replicas, declareCheck(stage, blameCheckName))
@@ -117,8 +125,8 @@ export function pbftJudgedBy(
 const weightedAttacks = [...attacks, 'withhold', 'withhold'] as const
 
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettings {
-  const among = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
-  const checkpointInterval = among([1, 2, 5, 16])
+  const drawOneOf = <T>(choices: readonly [T, ...T[]]): T => choices[choose(stream, choices.length)] ?? choices[0]
+  const checkpointInterval = drawOneOf([1, 2, 5, 16])
 
   // Up to f consecutive nodes are faulty.
   const liarCount = choose(stream, liarsMax(nodes) + 1)
@@ -126,28 +134,28 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): PbftSettin
   const liars: Record<NodeId, Attack> = {}
   for (let i = 0; i < liarCount; i++) {
     const id = present(nodes[(first + i) % nodes.length], 'the index is within the nodes')
-    liars[id] = among(weightedAttacks)
+    liars[id] = drawOneOf(weightedAttacks)
   }
 
-  const snapshotInterval = among([10, 40, 200, 100_000])
+  const snapshotInterval = drawOneOf([10, 40, 200, 100_000])
   const drawn = {
     pbft: {
       checkpointInterval,
-      window: checkpointInterval * among([2, 3, 4]),
+      window: checkpointInterval * drawOneOf([2, 3, 4]),
       viewChangeTimeout: pace / 2,
       viewChangeTimeoutMax: 4 * pace,
       statusInterval: pace / 10,
-      commitDelay: among([0, 5, pace / 20]),
-      maxMessageBytes: among([64, 1024, 65_536]),
+      commitDelay: drawOneOf([0, 5, pace / 20]),
+      maxMessageBytes: drawOneOf([64, 1024, 65_536]),
       snapshotInterval,
-      snapshotBytes: among([4096, 1024 * 1024]),
+      snapshotBytes: drawOneOf([4096, 1024 * 1024]),
     },
     member: memberSettings({
       electionTimeoutMin: pace,
       entries: snapshotInterval,
-      keepEntries: among([5, 20, 1000]),
-      segmentBytes: among([2, 4, 16]) * 64 * 1024,
-      chunkBytes: among([256, 1024, 65_536]),
+      keepEntries: drawOneOf([5, 20, 1000]),
+      segmentBytes: drawOneOf([2, 4, 16]) * 64 * 1024,
+      chunkBytes: drawOneOf([256, 1024, 65_536]),
     }),
     liars,
   }

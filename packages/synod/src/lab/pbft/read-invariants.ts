@@ -8,15 +8,19 @@ interface Preparation {
 }
 
 /**
- * An invariant of simulated PBFT runs. A read relies on each replica's report of how far it has voted to commit. Once
- * enough honest replicas have prepared a request, the faulty ones can complete its quorum, and any replica may decide
- * it at any time. From then on, the report of each of those honest replicas must cover the request, in all later views.
+ * An invariant of simulated PBFT runs. A linearizable read relies on each replica's report of how far it has voted to
+ * commit (`committedOf`).
+ *
+ * Once a quorum less f of honest replicas have prepared a request, the f faulty ones can complete its quorum, and any
+ * replica may decide it at any time. Those honest replicas have then "helped to commit" it. From then on, the report of
+ * each of them must cover the request, in all later views.
  */
 export const reportCoversCommits: Invariant<PbftNode> = {
   name: 'a replica reports what it has helped to commit',
   precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
     const preparations = new Map<string, Preparation>()
+    /** The prepared certificates that have already been recorded. */
     const seen = new WeakSet<object>()
     /** The highest sequence number that each replica has helped to commit. */
     const helped = new Map<NodeId, number>()
@@ -40,7 +44,7 @@ export const reportCoversCommits: Invariant<PbftNode> = {
     return (node) => {
       recordPreparations(node)
 
-      // A replica under repair reports nothing.
+      // A replica under repair reports nothing, and a report always covers what the replica has decided itself.
       const { id, state } = node
       const sequence = helped.get(id) ?? 0
       if (state.repair !== undefined || sequence <= decidedOf(state)) return undefined

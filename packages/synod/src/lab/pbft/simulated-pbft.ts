@@ -10,7 +10,10 @@ import {
 import { agreedTo, distorted, type Attack, type Attacker } from './attacks.ts'
 import { Twin } from './twins.ts'
 
-/** The production class, with a callback that runs just before it starts. */
+/**
+ * An honest replica for simulated runs: the production class, with a callback that runs just before it starts. The
+ * replica's observer uses that to see the recovered state.
+ */
 export class StartedPbft extends Pbft {
   private readonly started: (pbft: Pbft) => void
 
@@ -27,6 +30,8 @@ export class StartedPbft extends Pbft {
 
 /** The number of received messages that the `replay` attack keeps. */
 const receivedMax = 100
+/** The number of votes that the `equivocate` attack remembers having responded to. */
+const answeredMax = 1000
 
 /**
  * A Byzantine replica for simulated runs. It follows the protocol internally, but alters the messages that it sends
@@ -35,6 +40,7 @@ const receivedMax = 100
 export class LyingPbft extends StartedPbft {
   private readonly attacker: Attacker
   private readonly attack: Attack
+  /** The second instance of the `twins` attack. Undefined for the other attacks. */
   private readonly twin: Twin | undefined
   /** The latest votes to which the `equivocate` attack has responded. */
   private readonly answered: string[] = []
@@ -63,6 +69,8 @@ export class LyingPbft extends StartedPbft {
       later,
     }
 
+    // Every message to a peer is distorted, and sent without waiting for the disk (`sendAhead`). Peers that the twin
+    // talks to hear nothing from this instance.
     const twin = attack === 'twins' ? new Twin(env, options) : undefined
     const sendDistorted = (to: NodeId, message: Message): void => {
       if (message.type === 'bundle') {
@@ -81,7 +89,7 @@ export class LyingPbft extends StartedPbft {
     this.held = held
   }
 
-  /** Its attacks may already have used up this command's number. */
+  /** Returns false, which rejects the command, if a forged request has already used up its number. */
   protected override request(command: Command, content: Content): boolean {
     const isUnused = command.sequence > (this.state.lastExecuted[command.origin] ?? 0)
     return isUnused && super.request(command, content)
@@ -93,6 +101,7 @@ export class LyingPbft extends StartedPbft {
   }
 
   override timeout(timer: TimerName): void {
+    // The twin returns true if the timer was one of its own.
     if (this.twin?.timeout(timer) === true) return
 
     if (timer === 'liar') {
@@ -103,14 +112,15 @@ export class LyingPbft extends StartedPbft {
   }
 
   /**
-   * Remembers a vote, and returns whether it is new. Two equivocators that responded to every vote would never stop.
+   * Remembers a peer's vote, and returns whether it is new. The `equivocate` attack responds only to new votes, because
+   * two equivocators that responded to every vote would never stop.
    */
   private isNew({ view, sequence, digest }: Proposal, from: NodeId): boolean {
     const vote = `${from} ${view} ${sequence} ${digest}`
     if (from === this.attacker.env.self || this.answered.includes(vote)) return false
 
     this.answered.push(vote)
-    if (this.answered.length > 10 * receivedMax) this.answered.shift()
+    if (this.answered.length > answeredMax) this.answered.shift()
     return true
   }
 
@@ -126,8 +136,8 @@ export class LyingPbft extends StartedPbft {
       if (received.length > receivedMax) received.splice(env.choose(receivedMax), 1)
     }
 
-    const isProposal = message.type === 'prePrepare' || message.type === 'prepare' || message.type === 'commit'
-    if (this.attack === 'equivocate' && isProposal && this.isNew(message, from))
+    const isVote = message.type === 'prePrepare' || message.type === 'prepare' || message.type === 'commit'
+    if (this.attack === 'equivocate' && isVote && this.isNew(message, from))
       for (const vote of agreedTo(this.attacker, message)) env.sendAhead(from, vote)
 
     if (this.twin?.speaksTo(from) === true) this.twin.receive(message, from)

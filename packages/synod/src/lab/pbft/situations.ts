@@ -27,6 +27,7 @@ export const pbftSituations: readonly Situation<Node>[] = [
   { name: 'a replica that lost records votes again', watch: watchRepairs },
 ]
 
+/** Returns a condition that holds at a replica which was under repair earlier in the run, and no longer is. */
 function watchRepairs(): (node: Node) => boolean {
   const damaged = new Set<string>()
   return ({ id, state }) => {
@@ -35,12 +36,16 @@ function watchRepairs(): (node: Node) => boolean {
   }
 }
 
+/** Whether the last decided request was not executed, because it had been executed before. */
 function endsWithSkippedRequest({ log }: PbftState): boolean {
   const last = log.at(-1)
   return last?.request !== undefined && !last.executed
 }
 
-/** An empty log implies an installed snapshot, because a replica keeps some requests after taking its own. */
+/**
+ * Whether the replica has just installed a peer's snapshot. An empty log shows that, because a replica keeps some
+ * requests after taking a snapshot of its own.
+ */
 function hasInstalledSnapshot({ snapshot, log }: PbftState): boolean {
   return snapshot !== undefined && log.length === 0
 }

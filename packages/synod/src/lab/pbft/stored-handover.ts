@@ -14,6 +14,9 @@ interface Removal {
  * Checks that a removed voter is no longer needed, even if all members lose power now. A simulated PBFT run calls it
  * when an honest member acknowledges a removal. A quorum of the new voters must have the new configuration on disk.
  * Faulty voters count toward it, because they can claim anything.
+ *
+ * A "configuration" is one set of voters (`state.replicas`), and configurations are numbered in order. `replicas` has
+ * the observer of each honest member.
  */
 export function checkStoredHandover(
   context: CheckContext,
@@ -25,9 +28,9 @@ export function checkStoredHandover(
   check.inForce()
 
   const { state } = present(replicas.get(acknowledgedBy), 'a member that responds must have a replica')
-  const acknowledged = `${acknowledgedBy} acknowledged the removal of ${removed}`
+  const acknowledgement = `${acknowledgedBy} acknowledged the removal of ${removed}`
   if (state.replicas.includes(removed)) {
-    check.fail(`${acknowledged}, which is still a voter`)
+    check.fail(`${acknowledgement}, which is still a voter`)
     return
   }
 
@@ -35,5 +38,5 @@ export function checkStoredHandover(
   const lacking = state.replicas.filter((id) => !faulty.includes(id) && !hasStored(id))
   if (state.replicas.length - lacking.length >= quorumOf(state)) return
 
-  check.fail(`${acknowledged} before ${lacking.join(', ')} had the new configuration on disk`)
+  check.fail(`${acknowledgement} before ${lacking.join(', ')} had the new configuration on disk`)
 }

@@ -20,8 +20,10 @@ import { pbftSubject } from './index.ts'
 // Goal: f, the number of Byzantine replicas that PBFT tolerates, is the limit. Two faulty replicas of four can do
 // damage that one cannot. A title begins with the name of its attack: see attacks.ts.
 // Method: runs without any other faults, with worst-case timing for the attacks that need it. In the scripted runs, a
-// string such as 'ab' lists replicas, and a is the first primary.
+// string such as 'ab' lists replicas, and a is the first primary. `tell(world, from, to, ...messages)` hands messages
+// to a replica as if `from` had sent them.
 
+/** Simulates a cluster of this size, whose only faults are these Byzantine replicas with their attacks. */
 function quietRun(nodes: number, liars: Readonly<Record<string, Attack>>, seed: number): Outcome {
   const plan = drawPlan(pbftSubject, seed, { nodes, without: 'all', duration: 1000, load: 20 })
   const pbft = { checkpointInterval: 4, window: 8, viewChangeTimeout: 400, statusInterval: 40 }
@@ -47,7 +49,8 @@ test('three faulty replicas of ten are harmless', () =>
 test('four faulty replicas of thirteen are harmless', () =>
   expectHarmless(13, { a: 'twins', b: 'selective', c: 'huge', d: 'silent' }))
 
-// Whether two attackers succeed depends on the order of events, and therefore on the seed.
+// Each attack with the invariant that two attackers can violate. Whether they succeed depends on the order of events,
+// and therefore on the seed.
 const breaches: readonly [Attack, string][] = [
   ['equivocate', 'assertion: the local checkpoint must match the stable checkpoint'],
   ['silent', 'progress'],
@@ -73,7 +76,10 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
   const world = pbftWorld('abcd')
   const x = requestOf(world, 'c', 'x')
   const y = requestOf(world, 'd', 'y')
-  const first = prePrepareOf(world, 'a', 0, 1, x)
+  const sequence = 1
+  const oldView = 0
+  const newView = 1
+  const first = prePrepareOf(world, 'a', oldView, sequence, x)
   const vote = (by: string, to: string, type: 'prepare' | 'commit', proposal: typeof first): void =>
     tell(world, by, to, signedPhase(keyOf(world, by), type, proposal))
 
@@ -84,14 +90,15 @@ test('two faulty replicas that hide their certificates undo a decision', () => {
   for (const id of ['a', 'b']) vote(id, 'c', 'commit', first)
 
   // Then they start view 1 as if nothing had happened, and d decides y.
-  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, 1))
-  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: 1, viewChanges }))
-  const second = prePrepareOf(world, 'b', 1, 1, y)
-  tell(world, 'b', 'd', { type: 'newView', view: 1, viewChanges, prePrepares: [], signature }, y, second)
+  const viewChanges = ['a', 'b', 'd'].map((signer) => emptyViewChange(world, signer, newView))
+  const signature = keyOf(world, 'b').env.sign(newViewStatement('', { view: newView, viewChanges }))
+  const second = prePrepareOf(world, 'b', newView, sequence, y)
+  tell(world, 'b', 'd', { type: 'newView', view: newView, viewChanges, prePrepares: [], signature }, y, second)
   vote('a', 'd', 'prepare', second)
   world.deliverAll(({ from, to }) => from === 'd' && to === 'd')
   for (const id of ['a', 'b']) vote(id, 'd', 'commit', second)
 
+  // c and d have each decided their own request at the same index.
   expect(world.decided.map(({ id, index, command }) => [id, index, command?.origin])).toEqual([
     ['c', 1, 'c'],
     ['d', 1, 'd'],
@@ -108,6 +115,7 @@ test('twins: two faulty replicas cause conflicting decisions, but one cannot', (
     return honest.map(({ id, index, command }) => `${id}: ${index} is of ${command?.origin}`).toSorted()
   }
 
+  // "b: 1 is of c" means that b has decided the request of c at index 1.
   expect(decidedWith('a', ['abc', 'Ad'])).toEqual(['b: 1 is of c', 'c: 1 is of c'])
   expect(decidedWith('ab', ['abc', 'ABd'])).toEqual(['c: 1 is of c', 'd: 1 is of d'])
 })
@@ -138,6 +146,7 @@ function deliverUnder(world: PbftWorld, attack: Attack, liars: string): (() => v
 }
 
 test('wrong-state: two faulty replicas make a lagging one install a forged snapshot, but one cannot', () => {
+  /** The digest of the true snapshot. */
   const digest = '1'.repeat(64)
   /** Returns the snapshot that d installs, after the others have decided two requests and compacted their logs. */
   const installedWith = (liars: string): unknown => {

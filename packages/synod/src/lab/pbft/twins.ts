@@ -30,7 +30,10 @@ export class Twin {
     this.drainInbox()
   }
 
-  /** Whether this instance, rather than the other one, talks to the given replica. */
+  /**
+   * Whether this instance, rather than the other one, talks to the given replica. It takes the replicas at odd
+   * positions in even views, and those at even positions in odd views.
+   */
   speaksTo(id: NodeId): boolean {
     const { replicas, view } = this.pbft.state
     return (replicas.indexOf(id) + view) % 2 === 1
@@ -41,7 +44,7 @@ export class Twin {
     this.drainInbox()
   }
 
-  /** Returns false if the timer does not belong to this instance. */
+  /** Handles a timer and returns true, or returns false if the timer belongs to the other instance. */
   timeout(timer: string): boolean {
     if (!timer.startsWith(timerPrefix)) return false
     this.pbft.timeout(timer.slice(timerPrefix.length))

@@ -22,6 +22,7 @@ export function brokenByEntry(
 
   if (!meetsTarget(block)) return 'has a hash above its target'
 
+  // A block's work is the expected number of hashes that it takes to meet its target.
   const hashes = 2n ** 256n / (decodeTarget(block.bits) + 1n)
   if (work !== parent.work + hashes) return 'has the wrong cumulative work'
 
@@ -47,7 +48,8 @@ export function brokenByContent(
   const median = times[Math.floor(times.length / 2)] ?? 0
   if (time <= median) return 'is not later than the median time'
 
-  // The compact form drops all but the three highest bytes.
+  // `bits` keeps only the three highest bytes of the target. It must be the exact target, rounded down to that
+  // precision.
   const exact = exactTarget(parent, tree, options)
   const dropped = exact - decodeTarget(bits)
   const precision = 256n ** BigInt((bits >>> 24) - 3)
@@ -61,13 +63,14 @@ function exactTarget(parent: Entry, tree: Tree, options: ProofOfWorkOptions): bi
   const startsPeriod = (parent.height + 1) % period === 0
   if (!startsPeriod) return target
 
+  // The target is scaled by how long the last period took, in seconds, relative to how long it should have taken.
   const times = timesOf(parent, tree, timedFrom === 'first' ? period : period + 1)
   const elapsed = parent.block.time - (times.at(-1) ?? 0)
   const intended = (period * blockInterval) / 1000
   // One adjustment changes the target by at most a factor of four.
-  const counted = Math.max(Math.floor(intended / 4), Math.min(elapsed, 4 * intended))
+  const clampedElapsed = Math.max(Math.floor(intended / 4), Math.min(elapsed, 4 * intended))
 
-  const adjusted = (target * BigInt(counted)) / BigInt(intended)
+  const adjusted = (target * BigInt(clampedElapsed)) / BigInt(intended)
   const easiest = decodeTarget(genesis.bits)
   return adjusted < easiest ? adjusted : easiest
 }

@@ -9,6 +9,7 @@ export interface DelayedGrowth {
   readonly miners: number
 }
 
+/** A block on its way to the other miners, and the time at which it reaches them. */
 interface InFlight {
   readonly entry: RacingEntry
   readonly arrives: number
@@ -18,8 +19,8 @@ interface InFlight {
 const pruneDepth = 200
 
 /**
- * Yields the height of the chain after each block that is found, in a network in which every block takes the same time
- * to reach the others.
+ * Simulates how propagation delays waste work: miners that have not yet received a block build a competing one. Every
+ * block takes the same time to reach the others. Yields the height of the chain after each block that is found.
  */
 export function* delayedGrowth(
   { blocksPerDelay, miners }: DelayedGrowth,
@@ -42,6 +43,7 @@ export function* delayedGrowth(
       inFlight.shift()
     }
 
+    // The miner builds on the best block that it knows: a delivered one, or its own latest.
     const miner = choose(stream, miners)
     const parent = mostWork(bestDelivered, latestByMiner.get(miner) ?? bestDelivered)
     const id = String(found)
@@ -58,6 +60,7 @@ export function* delayedGrowth(
   }
 }
 
+/** Prunes the tree at the block that is `pruneDepth` below the head, so that a long run needs little memory. */
 function pruneOld({ tree, head }: RaceTree): void {
   let generations = 0
   for (const { block } of tree.ancestry(head.block.id)) {

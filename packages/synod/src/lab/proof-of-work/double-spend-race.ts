@@ -8,6 +8,7 @@ export interface DoubleSpendAttack {
   readonly share: number
   /** The number of blocks that the merchant waits for, including the block with the payment. */
   readonly confirmations: number
+  /** With `one-block-in-advance`, the attacker has already mined a block when it pays. */
   readonly attack: DoubleSpend
 }
 
@@ -22,7 +23,8 @@ export function doubleSpendSucceeds(attempt: DoubleSpendAttack, stream: RandomSt
   const { share, confirmations, attack } = attempt
   const hopelessLead = hopelessLeadFor(share)
 
-  // The race: count the blocks on each branch until the merchant has delivered and the attacker is ahead.
+  // The race: count the blocks on the honest branch and on the attacker's hidden one, until the merchant has delivered
+  // and the attacker is ahead.
   let honest = 0
   let hidden = attack === 'one-block-in-advance' ? 1 : 0
   while (honest < confirmations || hidden <= honest) {
@@ -49,6 +51,7 @@ function hopelessLeadFor(share: number): number {
 
   const odds = share / (1 - share)
   let lead = 0
+  // An attacker with half of the hash power or more is never hopeless, so the lead is capped.
   for (let chance = 1; chance > 1 / oddsMax && lead < 10_000; chance *= odds) lead++
 
   leads.set(share, lead)

@@ -25,6 +25,7 @@ export class ForgingMiner extends SimulatedMiner {
 
   override timeout(timer: TimerName): void {
     super.timeout(timer)
+    // At one in three of its periodic announcements of the head, it also sends a forged block.
     if (timer !== 'head' || this.env.choose(3) > 0) return
 
     const block = this.forge()
@@ -35,12 +36,12 @@ export class ForgingMiner extends SimulatedMiner {
     const valid = { ...present(this.state.candidate, 'a miner has a candidate'), payments: [] }
     const flaws = this.flawsOf(valid)
 
-    // One more alternative stands for a block without work.
+    // The extra alternative selects no flaw from the list. The block's flaw is then that it lacks proof of work.
     const flaw = flaws[this.env.choose(flaws.length + 1)]
     const content = { ...valid, ...flaw?.() }
     const target = present(targetOf(content.bits), 'a forged block has a target')
 
-    // A block with another flaw needs a nonce that solves it. A block without one needs a nonce that does not.
+    // A block with a flaw from the list must meet its target, and the block without proof of work must miss it.
     const mustBeSolved = flaw !== undefined
     for (let nonce = 0; ; nonce++) {
       const block = blockOf(content, nonce)
@@ -59,12 +60,14 @@ export class ForgingMiner extends SimulatedMiner {
     const tooMany = options.paymentsMax < 100 ? options.paymentsMax + 1 : 0
 
     return [
+      // A target that is too easy or too hard, and a time that is too early.
       () => ({ bits: bitsOf(target * 2n) }),
       () => ({ bits: bitsOf(target / 2n) }),
       () => ({ time: medianTime(head, chain.tree) }),
-      // This one is valid for the nodes whose clocks are ahead.
+      // A time too far in the future. It is valid for the nodes whose clocks are ahead.
       () => ({ time: Math.max(valid.time, Math.floor((env.date() + options.aheadMax) / 1000) + 1) }),
       () => ({ producer: 'not a name' }),
+      // Too many payments, an unsigned one, and the same one twice.
       () => ({ payments: Array.from({ length: tooMany }, (_, i) => this.payment({ sequence: sequence + 1 + i })) }),
       () => ({ payments: [{ ...this.payment({}), signature: new Uint8Array() }] }),
       () => ({ payments: [this.payment({}), this.payment({})] }),

@@ -44,6 +44,7 @@ function onlyValidBlocks(options: ProofOfWorkOptions): Invariant<Node> {
   }
 }
 
+/** A run without forgers has only valid blocks, so no node may mark any as invalid. */
 function noValidBlockIsRejected(forgers: readonly NodeId[]): Invariant<Node> {
   return {
     name: 'no valid block is rejected',
@@ -67,6 +68,7 @@ function minesOnItsHead(options: ProofOfWorkOptions): Invariant<Node> {
       const checked = new WeakSet<object>()
 
       return ({ id, state: { candidate, applied, ledger, tree } }) => {
+        // While the chain is empty, the head is the genesis block, whose ID is `ledger.chain`.
         const head = tree.entries[applied.at(-1)?.id ?? ledger.chain]
         if (candidate === undefined || head === undefined) return `${id} is not mining`
         if (candidate.parent !== head.block.id) return `${id} mines on a block that is not its head`
@@ -85,10 +87,12 @@ function decidesAtDepth({ confirmations }: ProofOfWorkOptions): Invariant<Node> 
   return {
     name: 'a block is decided when it has enough confirmations',
     watch: () => {
+      // How many of each state's decided blocks have been checked.
       const checked = new WeakMap<ProofOfWorkState, number>()
 
       return ({ id, state }) => {
         const { decided, applied } = state
+        // The head itself counts as one confirmation.
         const dueHeight = applied.length - confirmations + 1
         if (decided.length < dueHeight)
           return `${id} has not decided block ${dueHeight}, although its head is ${applied.length}`
@@ -123,6 +127,7 @@ function isConfirmed({ decided, applied, tree }: ProofOfWorkState, height: numbe
 const decisionsAreDurable: Invariant<Node> = {
   name: 'a reported decision is durable',
   watch: () => {
+    // How many of each node's reports have been checked. Here `decided` lists its calls of `env.decide`.
     const checked = new Map<NodeId, number>()
 
     return ({ id, decided, durable }) => {

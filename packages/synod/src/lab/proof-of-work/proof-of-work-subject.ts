@@ -59,6 +59,7 @@ function chainChange(
   )
 }
 
+/** A goal that is reached when a node replaces at least the last `depth` blocks of its chain. */
 function reorganizationOf(name: string, depth: number): Situation<Node> {
   return chainChange(
     name,
@@ -73,6 +74,7 @@ const proofOfWorkSituations: readonly Situation<Node>[] = [
   chainChange('a shorter chain with more work', (before, after) => after.length < before.length),
   whenever('a decided block left the chain', ({ state }) => brokenDecisions(state) > 0),
   whenever('another target', ({ state: { tree, ledger } }) => {
+    // `ledger.chain` is the ID of the genesis block.
     const initialBits = tree.entries[ledger.chain]?.block.bits
     return Object.values(tree.entries).some(({ block }) => block.bits !== initialBits)
   }),
@@ -120,7 +122,8 @@ export const proofOfWorkSubject: Subject<Miner, Node> = {
       return answer(hasSwitched ? 'ok' : 'rejected')
     }
 
-    // The difficulty may be far too high for the core, and one miner may have to overtake a branch from the future.
+    // The extra time for the core scales with the difficulty. That may be far too high for the core's hash power, and
+    // one miner may have to overtake a branch with timestamps from the future.
     play.catchUpTime = (core) => {
       const hashes = core.map((id) => hashesForNextBlock(stage.world.node(id).member?.protocol.state))
       return (blocksToConverge * Math.max(...hashes)) / hashRateOf(plan.settings as Json, plan.nodes)
@@ -140,6 +143,7 @@ function hashRateOf(settings: Json, nodes: readonly NodeId[]): number {
   return (settingsOf(settings).power * hashesPerBlock) / (nodes.length * blockInterval)
 }
 
+/** The expected number of hashes for the block that a miner is working on. */
 function hashesForNextBlock(state: ProofOfWorkState | undefined): number {
   const bits = state?.candidate?.bits ?? easyBits
   return Number(workOf(present(targetOf(bits), 'a candidate has a target')))
@@ -166,7 +170,8 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): Json {
     orphansMax: pick(stream, [1, 100]),
     poolMax: pick(stream, [3, 10_000]),
   }
-  // At eight times the intended rate, the first adjustment reaches its limit. Without any, the run would be too long.
+  // At eight times the intended rate, the first difficulty adjustment reaches its limit. With a long period there is no
+  // adjustment, and such a rate would make the run too long.
   const power = pick(stream, proofOfWork.period < 100 ? [1, 2, 4, 8] : [1, 2])
   const liars = nodes.length < 3 ? [] : nodes.slice(0, pick(stream, [0, 1]))
   return { proofOfWork, power, liars }

@@ -32,8 +32,8 @@ export function racingBlock(miner: string, height: number): RacingBlock {
 }
 
 /**
- * A node's view of a chain whose blocks all have equal work. It uses the production block tree and fork choice rule,
- * without payments or messages.
+ * A node's view of a chain whose blocks all have equal work, for the simulations of races between miners, such as a
+ * double spend. It uses the production block tree and fork choice rule, without payments or messages.
  */
 export class RaceTree {
   readonly state: BlockTreeState<RacingBlock, Branch> = initialTree(genesis, { work: 0n })

@@ -52,6 +52,7 @@ export function selfishRound({ share, followed }: SelfishMining, stream: RandomS
     // The round ends if the honest miners are ahead, or if they come within one block and the attacker publishes all.
     const lead = attackerBlocks.length - publicTree.head.height
     if (lead < 0 || lead === 1) break
+    // Otherwise the attacker publishes just enough blocks to match the public chain.
     publish(publicTree.head.height)
   }
 

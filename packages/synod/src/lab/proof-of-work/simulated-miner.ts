@@ -38,7 +38,7 @@ export class SimulatedMiner extends ProofOfWork {
     this.signerOf = signerOf
   }
 
-  /** Switches to selfish mining. */
+  /** Switches to selfish mining, with all blocks so far counting as published. It always succeeds, and returns true. */
   mineSelfishly(): boolean {
     const { tree } = this.state
     this.state.shown = Object.values(tree.entries).map(({ block }) => block.id)
@@ -48,20 +48,25 @@ export class SimulatedMiner extends ProofOfWork {
   override timeout(timer: TimerName): void {
     super.timeout(timer)
     // Any timer but the periodic announcement of the head may have produced a block.
-    if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, true))
+    const isOwnBlock = true
+    if (timer !== 'head') this.publish(blocksToPublish(this.state, this.env.self, isOwnBlock))
   }
 
   override receive(message: Message, from: NodeId): void {
     const { self } = this.env
-    // `shown` is undefined for an honest miner.
+    // `shown` lists the blocks that a selfish miner has published. It is undefined for an honest miner.
     const heightBefore = this.state.shown && publicHeight(this.state, self)
     super.receive(message, from)
 
     const hasPublicChainGrown = heightBefore !== undefined && publicHeight(this.state, self) > heightBefore
-    if (hasPublicChainGrown) this.publish(blocksToPublish(this.state, self, false))
+    const isOwnBlock = false
+    if (hasPublicChainGrown) this.publish(blocksToPublish(this.state, self, isOwnBlock))
   }
 
-  /** Checks which blocks the node refuses. An invariant cannot, because it sees neither those nor the node's clock. */
+  /**
+   * Takes a block as the production class does, and returns whether it was connected to the tree. It also checks which
+   * blocks the node refuses. An invariant cannot, because it sees neither those nor the node's clock.
+   */
   override take(block: Block): boolean {
     const { chain, env, options } = this
     const isKept = (): boolean => chain.tree.has(block.id) || chain.tree.isOrphan(block.id)
@@ -92,6 +97,7 @@ export class SimulatedMiner extends ProofOfWork {
       if (id !== this.env.self) this.env.sendAhead(id, { type: 'blocks', blocks, wanted: last.id })
   }
 
+  /** Signs and submits a payment. Returns whether the node has accepted it. */
   give(order: Order): boolean {
     const namedPayer = order.from === undefined ? undefined : this.nodes[order.from]
     const payer = namedPayer ?? this.env.self

@@ -12,6 +12,7 @@ import {
 export interface Timewarp {
   /** The number of difficulty adjustments during the attack. */
   readonly periods: number
+  /** Whether a period's duration is measured from its own first block, or from the last one of the previous period. */
   readonly timedFrom: DifficultyRules['timedFrom']
 }
 
@@ -26,6 +27,7 @@ const firstBits = 0x1500_ffff
  */
 export function timewarp({ periods, timedFrom }: Timewarp): number {
   const { period, blockInterval, aheadMax, genesis } = defaultProofOfWorkOptions
+  // The genesis block's target is the easiest allowed. It is set far above the first target, to leave room to rise.
   const rules = { period, blockInterval, aheadMax, timedFrom, genesis: { ...genesis, bits: 0x2000_ffff } }
   const intervalSeconds = blockInterval / 1000
 

@@ -18,8 +18,10 @@ export const commitsOwnTerm: Invariant<RaftNode> = {
       if (role !== 'leader') return undefined
 
       leaders.set(id, { term: currentTerm, commitIndex })
+      // Only an event in which a leader advances its commit index is checked.
       if (before?.term !== currentTerm || before.commitIndex === commitIndex) return undefined
 
+      // `log` begins after the compacted prefix. If the entry is not in it, it is the last compacted one.
       const { term } = log[commitIndex - compacted.index - 1] ?? compacted
       if (term === currentTerm) return undefined
       return `${id} leads term ${currentTerm}, and commits entry ${commitIndex} of term ${term} by counting its replicas`

@@ -5,12 +5,13 @@ import { drawPlan, readArtefact, simulate, type Outcome, type Plan, type Virtual
 import { raftSubject } from './index.ts'
 
 // Goal: data loss is reported exactly when no injected disk fault explains it. Method: otherwise fault-free runs of
-// three nodes, in which the test modifies a stopped node's disk directly.
+// three nodes, in which the test modifies a stopped node's disk directly. A "hole" is a stretch of durable records that
+// a member finds missing when it starts.
 
 const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 6000, without: 'all', load: 5 })
 const crash = { type: 'crash', at: 3000, for: 500, node: 'b' } as const
 
-/** Runs a plan with these faults, and calls `damage` with b's disk while `crash` would have b down. */
+/** Runs a plan with these faults, and calls `damage` with b's disk at 3200 ms. If `crash` is among them, b is down. */
 function run(faults: Plan['faults'], damage: (disk: VirtualDisk) => void): Outcome {
   const subject: typeof raftSubject = {
     ...raftSubject,
@@ -27,11 +28,14 @@ const journal = 'journal-0000000001'
 /** Returns an offset near the end of b's journal, in a record with entries that later records do not replace. */
 function nearEndOf(disk: VirtualDisk): number {
   const text = Buffer.from(disk.files.get(journal)?.bytes ?? []).toString('latin1')
-  // Each record begins with the magic bytes SYNR, and has the length of its payload at offset 12.
+  // Each record begins with the magic bytes SYNR, and has the length of its payload in the four bytes at offset 12.
   const records = [...text.matchAll(/SYNR/g)].map(({ index }) => index)
   // Marks and commit records have no payload.
   const withCommands = records.filter((at) => text.slice(at + 12, at + 16) !== '\0\0\0\0')
-  return present(withCommands.at(-3), 'b has written records') + 60
+
+  const thirdFromLast = present(withCommands.at(-3), 'b has written records')
+  const offsetInRecord = 60
+  return thirdFromLast + offsetInRecord
 }
 
 /** Corrupts a record without marking the disk as damaged, which imitates a bug in the journal. */
@@ -49,6 +53,7 @@ test('a hole on a disk that was never damaged is a violation', () => {
 })
 
 test('a hole on a damaged disk is allowed', () => {
+  // Unlike `spoil`, `corrupt` marks the disk as damaged.
   const { violation, reached } = run([crash], (disk) => disk.corrupt(journal, nearEndOf(disk)))
 
   expect(violation).toBeUndefined()
@@ -60,6 +65,7 @@ test('state that was never persisted is a violation', () => {
     ...raftSubject,
     play(plan, stage) {
       const play = raftSubject.play(plan, stage)
+      // b's vote changes in memory, without a record.
       stage.world.schedule.at(3200, () => {
         present(play.node('b'), 'b has started').state.votedFor = 'z'
       })
@@ -89,6 +95,7 @@ test("a fault on another member's disk does not excuse a halt", () => {
 
 test('a member may halt on a bad block that an earlier write should have repaired', () => {
   const refuse = (disk: VirtualDisk): void => {
+    // This flag tells the simulator that the disk has refused a write to such a block.
     disk.hasRefusedMissed = true
     disk.sync = (_, done) => done(new DiskError('io', 'it is gone'))
   }

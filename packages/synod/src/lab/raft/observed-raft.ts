@@ -26,8 +26,9 @@ export class ObservedRaft
   /** Every vote that has ever reached this member's disk. */
   readonly durableVotes: { readonly term: Term; readonly vote: NodeId }[] = []
   private readonly options: RaftOptions
+  /** Remembers the state at the previous call of `changed`, in order to compare with it. */
   private readonly lastSeen = new WatchedStateChanges()
-  /** The value of `diskChanges` at the last check. */
+  /** The value of `diskChanges` at the previous call of `changed`. */
   private diskChangesSeen = -1
 
   constructor(id: NodeId, options: RaftOptions) {
@@ -35,15 +36,18 @@ export class ObservedRaft
     this.options = options
   }
 
+  /** The state, as the source of the memberships that this member knows. */
   get known(): RaftState {
     return this.state
   }
 
+  /** Describes the votes that a candidate has collected, for the report of a liveness violation. */
   get asks(): string {
     const { role, votes } = this.state
     return role === 'candidate' || role === 'preCandidate' ? `, ${role} with ${JSON.stringify(votes)}` : ''
   }
 
+  /** Whether anything that invariants and coverage goals read has changed since the last call. */
   changed(): boolean {
     this.applyDurable()
     const isSameDisk = this.diskChanges === this.diskChangesSeen
@@ -51,7 +55,10 @@ export class ObservedRaft
     return this.lastSeen.changed(this, isSameDisk)
   }
 
-  /** Describes state that should be on disk but is not. A member under repair is exempt: it reports its own losses. */
+  /**
+   * Describes state that should be on disk but is not, or returns undefined. A member is exempt while some of its
+   * records are not synced, and while it is under repair, because it then reports its own losses.
+   */
   get unwritten(): string | undefined {
     if (this.state.repair !== undefined || !this.allDurable) return undefined
     const { state, durable } = this
@@ -67,8 +74,9 @@ export class ObservedRaft
     if (isNewVote) this.durableVotes.push({ term, vote })
   }
 
-  engine(env: MemberEnvironment<Message, Durable>, count: () => number): Raft {
-    const started = ({ state }: Raft): void => this.started(state, durablePart(state), count)
+  /** Creates the engine for a new start. `durableCount` returns how many of its records are durable. */
+  engine(env: MemberEnvironment<Message, Durable>, durableCount: () => number): Raft {
+    const started = ({ state }: Raft): void => this.started(state, durablePart(state), durableCount)
     return new StartedRaft(this.recording(env), this.options, started)
   }
 }

@@ -22,6 +22,10 @@ import {
 // Scripted runs after which a search of Raft can start (`synod explore raft --begin N`). They let the model checker
 // reach states that are too far from the initial one. Each step selects an event by its text: see
 // log-engine/model/beginning.ts. The servers are a to e.
+//
+// `fires('a')` is a's election timeout, and `gets('b', 'vote', 'a')` delivers a vote from a to b. A server also sends
+// messages to itself, such as its own vote. `excluded` lists the events that the search then leaves out, and
+// `links('a', 'b')` stands for all deliveries between a and b.
 
 /** `receives`, restricted to Raft's message types. */
 const gets: (node: NodeId, type: Message['type'], from: NodeId, ...more: Words) => Words = receives

@@ -8,7 +8,7 @@ export interface RaftInputs {
   /** The number of commands. */
   readonly proposals: number
   readonly reads: number
-  /** The position of a membership change in `changes`, counting from 1, or 0 for none. */
+  /** The position of a membership change in `changes` (engine-inputs.ts), counting from 1, or 0 for none. */
   readonly change: number
   /** The total number of snapshots. Each compacts the server's whole committed log. */
   readonly snapshots: number
@@ -22,6 +22,7 @@ export function raftInputs(nodes: readonly NodeId[], inputs: RaftInputs): readon
   return [...engineInputs(nodes, inputs), ...snapshots]
 }
 
+/** Compacts the whole committed log, unless the server's snapshot already covers it. */
 function takeSnapshot(raft: Raft): void {
   const { commitIndex, snapshot } = raft.state
   if (commitIndex > (snapshot?.index ?? 0)) raft.compact(raft.snapshotAt(commitIndex), commitIndex)

@@ -24,9 +24,10 @@ import {
 type Env = RaftEnvironment & AsksReads
 type Model = System<Raft, Env, EnginePast>
 
+/** The bounds from which each test starts. `RaftBounds` explains them. */
 const small: RaftBounds = { ...plainRaft, servers: 3, terms: 1, rounds: 1, elections: 3, proposals: 0 }
 
-/** Each instance covers a different part of the protocol. */
+/** Each instance covers a different part of the protocol. `change` 1 removes the last server, and 2 the first. */
 const instances: readonly Partial<RaftBounds>[] = [
   { servers: 2, rounds: 2, elections: 2, preVote: true, checkQuorum: true },
   { servers: 2, rounds: 2, elections: 2, reads: 1 },
@@ -42,6 +43,7 @@ const modelOf = (bounds: Partial<RaftBounds>): Model => raftModel({ ...small, ..
 
 describe('an exhaustive search', () => {
   test.each(instances)('finds no violation, and prunes only irrelevant messages: %j', (bounds) => {
+    // This searches twice, with and without the messages that can no longer have an effect, and compares the results.
     const { pruned, full } = expectSoundPruning(modelOf(bounds))
 
     expect(pruned.findings.map(({ property }) => property)).toEqual(
@@ -51,7 +53,8 @@ describe('an exhaustive search', () => {
   })
 })
 
-// The later prefixes need their own bounds. Each has a row in verify/state-counts.md.
+// A prefix is a scripted run after which the search starts. Those after the ninth need their own bounds, and are
+// covered by the rows of verify/state-counts.md.
 test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
   'each predefined prefix can be replayed, and violates no property: %s',
   (_, begin) => {
@@ -62,6 +65,7 @@ test.each(beginnings.slice(0, 9).map(({ what }, i) => [what, i + 1] as const))(
     const report = search(space, { maxStates: 1000 })
 
     expect(firstViolation(report)).toBe(undefined)
+    // The search tells the user that it began with a prefix.
     expect(space.leftOut().join()).toContain('runs that begin otherwise than: ')
   },
 )

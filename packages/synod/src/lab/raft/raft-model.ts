@@ -52,7 +52,10 @@ export interface RaftBounds extends RaftInputs, EngineFeatures {
   readonly dead: boolean
   /** The position of a prefix in `beginnings`, counting from 1, or 0 to start from the initial state. */
   readonly begin: number
-  /** If true, the rejection of an earlier term's request repeats that request's round, as in earlier releases. */
+  /**
+   * If true, a follower that rejects a request of an earlier term repeats that request's round in its response. Members
+   * of earlier releases do this, and may run in one cluster with today's.
+   */
   readonly oldRejections?: boolean
 }
 
@@ -73,7 +76,10 @@ export const plainRaft: Omit<RaftBounds, 'servers' | 'terms' | 'rounds' | 'elect
   begin: 0,
 }
 
-/** Figure 8 takes this many terms. Shorter searches would only report it as never reached. */
+/**
+ * The scenario of Figure 8 in the Raft paper takes this many terms. Shorter searches would only report it as never
+ * reached.
+ */
 const figure8Terms = 4
 
 /**
@@ -86,6 +92,7 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   const maxMessageBytes = bounds.oneEntry ? 1 : defaultRaftOptions.maxMessageBytes
   const options: RaftOptions = { ...defaultRaftOptions, preVote, checkQuorum, maxMessageBytes }
 
+  // The scripted events that run before the search, and those that the search leaves out.
   const { events: before = [], excluded } = beginnings[bounds.begin - 1] ?? {}
   const damage = damageOf(nodes, bounds)
 
@@ -101,6 +108,7 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
     // The methods of the environment whose calls are recorded in the history.
     abilities: ['decide', 'led', 'readable', 'unreadable', 'reconfigured', 'install', 'asked', 'askedLeader'],
     bootstrap: (raft) => bootstrap(raft, nodes, bounds.behind),
+    // The messages in flight have no order.
     network: 'set',
     symmetric,
     // These fields hold sorted lists of servers, which are sorted again when symmetry renames the servers.
@@ -131,7 +139,10 @@ export function raftModel(bounds: RaftBounds): System<Raft, RaftEnvironment & As
   }
 }
 
-/** Rejects the requests of earlier terms as earlier releases do. A leader must be safe beside such followers. */
+/**
+ * A follower whose rejection of an earlier term's request repeats that request's round, as in earlier releases. A
+ * leader must be safe beside such followers, and not take the rejection for a response to its own round of that number.
+ */
 class RaftWithOldRejections extends Raft {
   override receive(message: Message, from: NodeId): void {
     const { currentTerm: term } = this.state

@@ -9,11 +9,13 @@ import { raftProperties } from './raft-properties.ts'
 
 const memberships = [{ index: 0, membership: simpleMembership(['a', 'b', 'c']) }]
 
+/** A running server with these fields, whose whole state is on disk. */
 function server(id: NodeId, fields: Partial<RaftState>): SituationNode<RaftState> {
   const state = { ...initialState(), memberships, ...fields }
   return { id, up: true, state, durable: state }
 }
 
+/** Returns the names of the properties that these servers violate. */
 function violated(nodes: readonly SituationNode<RaftState>[]): string[] {
   const situation = { nodes, history: enginePast.initial }
   const broken = raftProperties.filter((property) => 'broken' in property && property.broken(situation) !== undefined)
@@ -37,6 +39,7 @@ test('logs that share an entry but differ before it violate log matching', () =>
 test('a damaged server counts for a quorum only with what it had before', () => {
   const committed = { currentTerm: 1, votedFor: 'a', log: [{ term: 1 }] }
   const leader = server('a', { ...committed, role: 'leader', termStart: 1, commitIndex: 1 })
+  // b has lost everything. `beforeDamage` is what its disk held until then.
   const damaged = server('b', {})
   const hadEntry = { ...damaged, beforeDamage: server('b', committed).durable }
   const hadOnlyVote = { ...damaged, beforeDamage: server('b', { ...committed, log: [] }).durable }

@@ -9,6 +9,8 @@ import { violationOf, type EnginePast } from '../log-engine/model/engine-past.ts
 // a whole run. A search has no single run, so each is adapted to check either one global state or one step of one
 // server. A property of the kind `always` must hold in every state. One of the kind `sometimes` must hold in at least
 // one, which shows that the bounds are wide enough to be interesting.
+//
+// A function that checks a property returns a description of the violation, or undefined if there is none.
 
 type RaftInvariant = (typeof raftInvariants)[number]
 /** One global state of the search: all servers, and the history that led there. */
@@ -54,12 +56,14 @@ export const raftProperties: readonly SystemProperty<RaftState, Message, EngineP
     .filter(({ name }) => stateInvariants.has(name))
     .map((invariant) => {
       if (invariant.name !== 'durable quorum') return inOneSituation(invariant, inOrder)
+      // `onEitherDisk` also counts a damaged server for what its disk held before the damage.
       return onEitherDisk(inOneSituation(byEitherMembership(invariant), inOrder))
     }),
   onEitherDisk({ name: 'elected by a quorum', broken: minorityElected }),
   onEitherDisk({ name: 'durable membership', broken: minorityChanged }),
   { kind: 'sometimes', name: 'a leader', seen: anyNode(({ role }) => role === 'leader') },
   { kind: 'sometimes', name: 'an entry is decided', seen: anyNode(({ commitIndex }) => commitIndex > 0) },
+  // The entry at index 1 is the first leader's no-op.
   { kind: 'sometimes', name: 'a command is decided', seen: anyNode(({ commitIndex }) => commitIndex > 1) },
   { kind: 'sometimes', name: 'leaders of two terms', seen: twoLeaders },
   { kind: 'sometimes', name: 'an entry is overwritten', seen: ({ nodes }) => nodes.some(hasOverwrittenEntry) },
@@ -114,16 +118,16 @@ function byEitherMembership({ name, watch }: RaftInvariant): RaftInvariant {
 }
 
 /** Caches each state's sorted nodes, which several properties need. */
-const ordered = new WeakMap<GlobalState, readonly WatchedNode<RaftState>[]>()
+const sortedNodes = new WeakMap<GlobalState, readonly WatchedNode<RaftState>[]>()
 
 /** Sorts the nodes as an invariant must see them: followers first, and each leader after those of earlier terms. */
 function inOrder(situation: GlobalState): readonly WatchedNode<RaftState>[] {
-  const known = ordered.get(situation)
+  const known = sortedNodes.get(situation)
   if (known !== undefined) return known
 
   const leaderTerm = ({ state }: WatchedNode<RaftState>): number => (state.role === 'leader' ? state.currentTerm : 0)
   const nodes = watchedNodes(situation).toSorted((a, b) => leaderTerm(a) - leaderTerm(b))
-  ordered.set(situation, nodes)
+  sortedNodes.set(situation, nodes)
   return nodes
 }
 
@@ -175,6 +179,7 @@ function electedByFew({ id, state }: SituationNode<RaftState>, nodes: GlobalStat
 
   const voted = nodes.filter(mayHaveVoted).map((node) => node.id)
 
+  // `termStart` is the index of the leader's first entry, so the membership before it is the one that elected it.
   const { voters = [], outgoing = [] } = membershipAt(state, termStart - 1) ?? {}
   if (isQuorum(voters, voted) && isQuorum(outgoing, voted)) return undefined
   return `${id} leads term ${currentTerm} with votes from ${voted.join(', ')}, which is not a quorum of ${[...voters, ...outgoing].join(', ')}`

@@ -10,9 +10,11 @@ import type { RepairView } from '../log-engine/checks/repair-invariants.ts'
 export const raftRepairView: RepairView<RaftState, { readonly state: RaftState }> = {
   stage: ({ repair }) => {
     if (repair === undefined) return 'intact'
+    // `hardState` is true once the member has recovered its term and vote.
     return repair.hardState ? 'fetching' : 'asking'
   },
   reporters: ({ reports = {} }) => Object.keys(reports),
+  // The voters of every membership that may still be in force.
   candidates: ({ state }) =>
     openMemberships(state).flatMap(({ membership }) => membership.voters.concat(membership.outgoing)),
   term: ({ currentTerm }) => currentTerm,

@@ -22,6 +22,8 @@ import { membershipSituations, raftSituations, removedStopped } from './situatio
 // Goal: the simulator works with Raft as its subject, and Raft passes it. The groups below cover random runs, the plans
 // that are drawn from seeds, admin operations (a plan's `errands`), the liveness check, and shrinking and replay. In an
 // outcome, `fired` counts the faults and admin operations that took effect, and `silent` lists those that never did.
+// `drawPlan(subject, seed, options)` returns a plan, which `without: 'all'` leaves free of faults. "Strikes" are faults
+// that are aimed at particular moments. A subject's `play` creates the run for a plan.
 
 type RaftSubject = typeof raftSubject
 
@@ -39,6 +41,7 @@ function altered(invariants: readonly Invariant<RaftNode>[], core?: (ids: readon
   }
 }
 
+/** Returns the seeds from 1 to `count`. */
 const seeds = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1)
 
 /** Coverage goals that need a dedicated test. */
@@ -208,6 +211,7 @@ describe('a plan', () => {
 
     for (const planSeed of seeds(200)) {
       const { nodes, faults, strikes = [], errands } = drawPlan(raftSubject, planSeed)
+      // The members that may lose data, through a fault or as the `frail` member of a strike.
       const lossy = new Set(
         faults.flatMap((fault) =>
           fault.type === 'wipe' ||
@@ -332,6 +336,7 @@ describe('admin operations', () => {
   test('reach the rare goals: a leader change in a joint phase, and a change that is rolled back', () => {
     const reached = new Set<string>()
     // With this latency, the joint phase is still in progress when leadership is transferred.
+    // The transfer is tried at several delays (`after`). A `patience` of 0 skips the liveness check.
     const handedOver = (after: number): Plan => ({
       ...quiet,
       duration: 6000,
@@ -537,13 +542,14 @@ describe('a failing run', () => {
   test('keeps sending heartbeats while its history is checked', () => {
     const plan = drawPlan(raftSubject, 7, { nodes: 3, duration: 2000, load: 50, without: 'all' })
 
-    const countBeats = (unjudged: boolean): number => {
+    // `beat` is how a run tells its caller that it does not hang. `unjudged` skips the check of the history.
+    const countBeats = ({ unjudged }: { unjudged: boolean }): number => {
       let count = 0
       simulate(raftSubject, plan, { unjudged, beat: () => void count++ })
       return count
     }
 
-    expect(countBeats(false)).toBeGreaterThan(countBeats(true))
+    expect(countBeats({ unjudged: false })).toBeGreaterThan(countBeats({ unjudged: true }))
   })
 
   test('a replay file with an unsupported version is rejected with the reason', () => {

@@ -53,16 +53,17 @@ export function raftJudgedBy(
     name: 'raft',
     ...crashTolerantStore,
     settings: drawSettings,
+    // Creates the run for a plan.
     play: (plan, stage) => new StoreRun(testedRaft, plan, stage, judge, ExtraClients),
   }
 }
 
 /** Draws small limits and short intervals as well as production's, so that short runs reach them. */
 function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettings {
-  const among = <T>(choices: readonly T[]): T => pick(stream, choices)
+  const drawOneOf = <T>(choices: readonly T[]): T => pick(stream, choices)
   const electionTimeoutMin = drawElectionTimeout(stream)
-  const entries = among([20, 50, 200, 100_000])
-  const keepEntries = among([5, 20, 1000])
+  const snapshotEntries = drawOneOf([20, 50, 200, 100_000])
+  const keepEntries = drawOneOf([5, 20, 1000])
   const segmentBytes = drawSegmentBytes(stream, nodes)
 
   const drawn = {
@@ -70,16 +71,16 @@ function drawSettings(stream: RandomState, nodes: readonly NodeId[]): RaftSettin
       electionTimeoutMin,
       heartbeatInterval: electionTimeoutMin / 10,
       // A record must fit into a small segment.
-      maxMessageBytes: Math.min(segmentBytes / 4, among([512, 4096, 65_536])),
-      maxInflightMessages: among([1, 2, 16, 256]),
-      maxUncommittedBytes: among([1024, 64 * 1024, 64 * 1024 * 1024]),
+      maxMessageBytes: Math.min(segmentBytes / 4, drawOneOf([512, 4096, 65_536])),
+      maxInflightMessages: drawOneOf([1, 2, 16, 256]),
+      maxUncommittedBytes: drawOneOf([1024, 64 * 1024, 64 * 1024 * 1024]),
     },
     member: memberSettings({
       electionTimeoutMin,
-      entries,
+      entries: snapshotEntries,
       keepEntries,
       segmentBytes,
-      chunkBytes: among([256, 1024, 65_536]),
+      chunkBytes: drawOneOf([256, 1024, 65_536]),
     }),
   }
   const extraClients = random(stream) < 0.1 ? { watchesAndLocks: true } : {}

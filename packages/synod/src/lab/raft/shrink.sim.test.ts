@@ -4,9 +4,12 @@ import { raftSubject } from './index.ts'
 
 type RaftSubject = typeof raftSubject
 
-// Goal: every intermediate plan during shrinking can be replayed, because it refers only to nodes that exist. Method:
-// the failure needs just two faults. Every list in the plan refers to other nodes too, and one admin operation adds
-// several nodes.
+// Goal: every intermediate plan during shrinking can be replayed, because it refers only to nodes that exist. Shrinking
+// removes parts of a failing plan for as long as it still fails.
+//
+// Method: the failure needs just two faults. Every list in the plan refers to other nodes too, and one admin operation
+// adds several nodes. In a plan, `errands` are the admin operations, `deviations` are single lost messages, and `skew`
+// is each node's initial clock reading.
 
 /** Raft, with an invariant that is violated as long as the plan has both of these faults. */
 const subject: RaftSubject = {
@@ -16,6 +19,7 @@ const subject: RaftSubject = {
     const isBroken = types.has('partition') && types.has('blackout')
     const planted = { name: 'planted', watch: () => () => (isBroken ? 'both faults are there' : undefined) }
     const play = raftSubject.play(plan, stage)
+    // The same run, with only the planted invariant.
     return Object.create(play, { invariants: { value: [planted] } }) as ReturnType<Subject['play']> as ReturnType<
       RaftSubject['play']
     >
@@ -80,6 +84,7 @@ test('removing a node or an admin operation also removes the events that refer t
   })
 
   expect(intermediatePlans).toBeGreaterThan(3)
+  // Only the two faults remain, and they no longer refer to c, d, e or f.
   expect(shrunk?.plan).toMatchObject({ nodes: ['a', 'b'], errands: [], deviations: [] })
   const { faults } = shrunk?.plan ?? plan
   expect(faults).toHaveLength(2)

@@ -26,26 +26,26 @@ function between(name: string, happened: (before: Before, state: WatchedState) =
       return ({ id, state, incarnation }) => {
         const before = seen.get(id)
         if (before === undefined) {
-          seen.set(id, remembered(state, incarnation))
+          seen.set(id, createBefore(state, incarnation))
           return false
         }
 
         const hasHappened = before.incarnation === incarnation && happened(before, state)
-        remember(before, state, incarnation)
+        updateBefore(before, state, incarnation)
         return hasHappened
       }
     },
   }
 }
 
-function remembered(state: WatchedState, incarnation: number): Before {
+function createBefore(state: WatchedState, incarnation: number): Before {
   const before = { incarnation, role: state.role, last: 0, commitIndex: 0, compacted: 0, repairing: false }
-  remember(before, state, incarnation)
+  updateBefore(before, state, incarnation)
   return before
 }
 
 /** Changes the object in place, since this happens after every event. */
-function remember(before: Before, state: WatchedState, incarnation: number): void {
+function updateBefore(before: Before, state: WatchedState, incarnation: number): void {
   before.incarnation = incarnation
   before.role = state.role
   before.last = state.compacted.index + state.log.length
@@ -134,6 +134,7 @@ export const membershipSituations: readonly Situation<RaftNode>[] = [
       return ({ id, state, incarnation }) => {
         const index = state.memberships.at(-1)?.index ?? 0
         const before = newest.get(id)
+        // Remember the new index, and then compare it with the previous one.
         if (before?.index !== index || before.incarnation !== incarnation) newest.set(id, { incarnation, index })
         return before?.incarnation === incarnation && index < before.index
       }

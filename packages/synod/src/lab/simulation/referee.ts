@@ -37,7 +37,10 @@ export type RefereesOf<Message, Durable> = (id: NodeId) => readonly Referee<Mess
 
 type Environment<Message, Durable> = ParticipantEnvironment<Message, Durable> & Responds
 
-/** Like `describeProtocol`, with referees. `prepare` is called once per run, and declares their checks. */
+/**
+ * Like `describeProtocol`, this turns a protocol's description into a system for the simulator to test, but gives each
+ * node referees. `prepare` is called once per run. It declares the referees' checks, and returns their factory.
+ */
 export function describeWithReferees<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
   prepare: (plan: Plan, context: CheckContext) => RefereesOf<Message, Durable>,
@@ -67,6 +70,7 @@ export function withReferees<P extends Protocol<unknown, Message, Durable>, Mess
   }
 }
 
+/** Wraps a node's environment, so that the referees see each of its outputs. */
 function reportingOutputs<Message, Durable>(
   env: Environment<Message, Durable>,
   referees: readonly Referee<Message, Durable>[],
@@ -100,7 +104,10 @@ function reportingOutputs<Message, Durable>(
   } satisfies Partial<typeof env>)
 }
 
-/** Replaces the handlers in place, so that the protocol keeps its class and its input methods. */
+/**
+ * Makes the referees see a node's inputs. It replaces the handlers in place, so that the protocol keeps its class and
+ * its input methods.
+ */
 function reportInputs<Message, Durable>(
   protocol: Protocol<unknown, Message, Durable>,
   referees: readonly Referee<Message, Durable>[],

@@ -20,25 +20,27 @@ export class RememberedDecisions {
    */
   refereeOf(id: NodeId): Referee<unknown, unknown> {
     const { check, recordsAtDecision } = this
-    let restored = 0
-    let persisted = 0
+    let restoredCount = 0
+    let persistedCount = 0
     let hasDecided = false
 
     return {
       restored: () => {
-        restored++
+        restoredCount++
       },
       persisted: () => {
-        persisted++
+        persistedCount++
       },
       decided: () => {
         hasDecided = true
-        if (!recordsAtDecision.has(id)) recordsAtDecision.set(id, restored + persisted)
+        if (!recordsAtDecision.has(id)) recordsAtDecision.set(id, restoredCount + persistedCount)
       },
+      // This is called after the node's `start`, during which it must have reported its decision again.
       started: () => {
         const needed = recordsAtDecision.get(id)
         if (needed === undefined) return
-        if (restored < needed) {
+        if (restoredCount < needed) {
+          // The restart lost a record from before the decision, so the node need not remember it.
           recordsAtDecision.delete(id)
           return
         }

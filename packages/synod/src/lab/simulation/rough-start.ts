@@ -4,6 +4,8 @@ import { between, chance, pick, within, type Fault, type Plan } from '../../simu
 /**
  * Adds heavy loss, long delays and short crashes to a plan, from just before its first operation. On a working network,
  * the first attempt at a decision succeeds, and the rules for taking over from a failed one are never used.
+ *
+ * Returns the plan's faults with the added ones. 15% of the plans get none. `pace` is the protocol's time scale.
  */
 export function withRoughStart(stream: RandomState, plan: Plan, pace: Milliseconds): readonly Fault[] {
   const [first] = plan.operations
@@ -14,7 +16,7 @@ export function withRoughStart(stream: RandomState, plan: Plan, pace: Millisecon
   const share = within(stream, 40, 75) / 100
   const faults: Fault[] = [{ type: 'loss', ...period, share, links }]
 
-  // Delayed and repeated messages arrive when their attempt is over.
+  // In half of the plans, messages are also delayed and repeated, so that they arrive when their attempt is over.
   if (chance(stream, 0.5)) {
     const latency = { kind: 'exponential', min: 0.1, mean: Math.round(pace * between(stream, 0.1, 0.6)) } as const
     faults.push({ type: 'latency', ...period, latency, links })
@@ -46,7 +48,7 @@ export function mostlyLosing<Message, Env extends Environment<Message, never>>(
   return overlay(env, { send }) as Env
 }
 
-/** Every link between the nodes, in both directions. */
+/** Every link between the nodes, in both directions, each written as `from>to`. */
 export function allLinks(nodes: readonly NodeId[]): string[] {
   return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => `${from}>${to}`))
 }

@@ -10,7 +10,9 @@ import type { StoreSettings } from '../tested-engine.ts'
 // Method: run shortened plans of the campaign until each check has been in force. Only those plans are run that can
 // help a check which is still missing.
 
+/** The number of plans that are drawn for each engine. */
 const seeds = 200
+/** How many of them may be run. */
 const runsMax = 30
 
 const settingsOf = (plan: Plan): StoreSettings => plan.settings as StoreSettings
@@ -47,6 +49,7 @@ function canHelp(plan: Plan, check: string): boolean {
 /** Returns the names of a subject's checks. Every run declares all of them, even an empty run. */
 function checksOf<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
   const empty = drawPlan(subject, 1, { duration: 1, without: 'all' })
+  // `checks` maps each check's name to whether it was in force. With a `patience` of 0, there is no liveness check.
   const { checks = new Map<string, boolean>() } = simulate(subject, { ...empty, patience: 0 })
   expect(checks.has(checkNames.linearizability)).toBe(true)
   return [...checks.keys()]
@@ -65,6 +68,7 @@ function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Si
 
   for (let seed = 0; seed < seeds && runs < runsMax && missing.length > 0; seed++) {
     const plan = shortPlan(subject, seed)
+    // While checks with special needs are missing, skip the plans that can help none of them.
     const rare = missing.filter((name) => name in needs)
     if (rare.length > 0 && !rare.some((name) => canHelp(plan, name))) continue
 
@@ -80,7 +84,8 @@ function neverInForce<Simulated extends SimulatedNode, Node>(subject: Subject<Si
 function rarelyPlanned<Simulated extends SimulatedNode, Node>(subject: Subject<Simulated, Node>): string[] {
   const plans = Array.from({ length: seeds }, (_, seed) => shortPlan(subject, seed))
 
-  return checksOf(subject).filter((name) => plans.filter((plan) => canHelp(plan, name)).length < seeds / 25)
+  const plansMin = seeds / 25
+  return checksOf(subject).filter((name) => plans.filter((plan) => canHelp(plan, name)).length < plansMin)
 }
 
 test('the plans of each engine give every check something to do', () => {

@@ -2,15 +2,23 @@ import type { Invariant, NodeId } from '../../../core/index.ts'
 
 // Two invariants about a member's disk. `StoreRun` adds them to the invariants of every log engine. A "hole" is a
 // stretch of durable records that recovery found missing, which the member then repairs from its peers.
+//
+// An invariant's `watch` returns the function that checks a node after each event. That function describes a
+// violation, or returns undefined if there is none. `precondition` says when the invariant is really put to the test.
 
 /** The part of a node that these invariants read, for any engine. */
 export interface MayRepair {
   readonly id: NodeId
-  /** How often the member was started. */
+  /** The number of the member's starts so far: 1 until its first restart. */
   readonly incarnation?: number
+  /** The engine's state in memory. `repair` is undefined unless a hole is being repaired. */
   readonly state: { readonly repair: unknown }
+  /** The same state as a power failure would leave it. */
   readonly durable: { readonly repair: unknown }
-  /** Describes state that the node has in memory but not on disk, although all its records are durable. */
+  /**
+   * Describes state that the node has in memory but not on disk, although all its records are durable. Undefined if
+   * there is no such state.
+   */
   readonly unwritten: string | undefined
 }
 

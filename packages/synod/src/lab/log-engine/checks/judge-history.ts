@@ -9,15 +9,20 @@ export type HistoryJudge = (
 ) => void
 
 /**
- * Checks that the history is linearizable. Calls that create subjects with it are marked pure, so that a bundler can
+ * Checks that the history is linearizable: that some order of the operations, each taking effect between its request
+ * and its response, explains all results.
+ *
+ * `StoreRun` calls it at the end of a run, but receives it as an argument instead of importing it. A bundler can thus
  * omit the checker from programs that do not use it.
  */
 export const judgeHistory: HistoryJudge = (history, stage) => {
   const linearizability = declareCheck(stage, checkNames.linearizability)
+  // A run puts the check to the test (`inForce`) only if some operation succeeded.
   if (history.events.some(({ type }) => type === 'ok')) linearizability.inForce()
 
   const model = store()
-  // A real time limit would make runs nondeterministic, so this clock never advances.
+  // The checker reads this clock as it works, and `beat` tells the simulator that the run does not hang. A real time
+  // limit would make runs nondeterministic, so the clock never advances.
   const clock = (): number => {
     stage.beat()
     return 0

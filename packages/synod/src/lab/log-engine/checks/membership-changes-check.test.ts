@@ -2,11 +2,15 @@ import { describe, expect, test } from 'vitest'
 import { simpleMembership, type MembershipChange } from '../../../core/index.ts'
 import { MembershipChangesCheck } from './membership-changes-check.ts'
 
+// Goal: the simulator's check of membership changes reports exactly the responses that contradict the final membership.
+// A response is `ok`, `rejected` or `unknown`. `verdict` describes a contradiction, or returns undefined if there is
+// none. The cluster begins with a, b and c.
+
 const add: MembershipChange = { type: 'addVoter', id: 'd', contact: '' }
 const remove: MembershipChange = { type: 'remove', id: 'a' }
 
 describe('responses to membership changes are checked against the final membership', () => {
-  // The change, its response, the final voters, and the violation that is expected.
+  // The change, its response, the final voters (one letter each), and the violation that is expected, if any.
   const cases = [
     [add, 'ok', 'abc', 'd was added, but the members are a, b, c'],
     [add, 'ok', 'abcd', undefined],
@@ -52,6 +56,7 @@ describe('responses to membership changes are checked against the final membersh
     check.asked([remove])
     check.answered([remove], 'ok')
 
+    // `outgoing` are the old voters of a joint membership, and `learnersNext` those that become learners when it ends.
     const joint = { ...simpleMembership(['b', 'c']), outgoing: ['a', 'b'], autoLeave: true }
     expect(check.verdict(joint)).toBeUndefined()
     expect(check.verdict({ ...joint, learnersNext: ['a'] })).toBe('a was removed, but the members are a, b, c')
@@ -70,6 +75,7 @@ describe('responses to membership changes are checked against the final membersh
 })
 
 test('a member counts as removed once its removal is both requested and decided', () => {
+  // The second argument of `isRemoved` is the decided membership.
   const check = new MembershipChangesCheck()
   expect(check.isRemoved('a', simpleMembership(['b', 'c']))).toBe(false)
 

@@ -6,13 +6,16 @@ import { checkNames } from './store-checks.ts'
  * Compares the responses to membership changes with their actual effects. `StoreRun` reports each request to `asked`
  * and each response to `answered`, and calls `judge` at the end of the run. Each ID is added and removed at most once,
  * so the final membership shows which changes took effect.
+ *
+ * A response is `ok` (the change took effect), `rejected` (it never will) or `unknown` (either is allowed). A `decided`
+ * argument is the newest committed membership, or undefined if the run has seen none.
  */
 export class MembershipChangesCheck {
   /** The response to each request to add a node. */
   private readonly added = new Map<NodeId, Answer>()
   /** Nodes that were to be added. Without a successful response, a node may never have become a member. */
   private readonly requestedAdditions = new Set<NodeId>()
-  /** For each node, the number of removal requests that were not rejected. */
+  /** For each node, the removal requests that may take effect: a request adds one, and its rejection subtracts one. */
   private readonly requestedRemovals = new Map<NodeId, number>()
   /** The nodes whose removal was acknowledged. */
   private readonly removed = new Set<NodeId>()
@@ -40,7 +43,7 @@ export class MembershipChangesCheck {
     return this.requestedRemovals.get(id) ?? 0
   }
 
-  /** Whether a removal was requested, and is decided. */
+  /** Whether the node's removal was requested, and the decided membership no longer lists it. */
   isRemoved(id: NodeId, decided: Membership | undefined): boolean {
     return this.removals(id) > 0 && decided !== undefined && !membersOf(decided).includes(id)
   }
@@ -50,6 +53,7 @@ export class MembershipChangesCheck {
     if (this.added.size + this.requestedRemovals.size === 0) return
 
     const check = declareCheck(context, checkNames.changes)
+    // The run had membership changes, so it has put this check to the test.
     check.inForce()
     const problem = this.verdict(decided)
     if (problem !== undefined) check.fail(problem)
@@ -68,7 +72,7 @@ export class MembershipChangesCheck {
         return `${id} was added, but the ${memberList}`
     }
 
-    // Whether an outgoing voter may still be listed is up to `checkReleasedVoters`.
+    // A removed member may remain among the outgoing voters of a joint membership. `checkReleasedVoters` checks those.
     const staying = new Set([...decided.voters, ...decided.learners, ...decided.learnersNext])
     for (const id of this.removed) if (staying.has(id)) return `${id} was removed, but the ${memberList}`
 

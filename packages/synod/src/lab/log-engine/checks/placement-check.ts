@@ -5,6 +5,7 @@ import type { Check, Duration, Plan, RunContext, SimulatedNode } from '../../../
 import { checkNames } from './store-checks.ts'
 import { hasFault } from './tolerance-check.ts'
 
+/** What the check reads of a member. */
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'health' | 'leadership'>
 
 interface Cluster {
@@ -13,8 +14,13 @@ interface Cluster {
 }
 
 const checksPerTimeout = 2
-/** The election timeouts within which the effects of a fault end, and for which an operator's choice lasts. */
-const timeouts = { recovery: 12, choice: 300 }
+/** Durations, in election timeouts. */
+const timeouts = {
+  /** The effects of a fault end within this time. */
+  recovery: 12,
+  /** A leader that an operator chose by a transfer may stay for this long, whatever its priority. */
+  choice: 300,
+}
 
 /** Returns a time that a draw from this distribution practically never exceeds. */
 function longest(duration: Duration): Milliseconds {
@@ -36,14 +42,17 @@ export class PlacementCheck<Simulated extends Checked> {
   private readonly settles: Check
   /** The times at which an operator asks for a leadership transfer. */
   private readonly transfers: readonly Milliseconds[]
-  /** Connection resets, clock jumps and transfers can cause an election, but `hasFault` cannot see them. */
+  /**
+   * The periods with connection resets, clock jumps or leadership transfers. These can cause an election, but
+   * `hasFault` cannot see them. Each begins `at` a time, and lasts `for` a duration.
+   */
   private readonly transients: readonly { readonly at: Milliseconds; readonly for: Milliseconds }[]
   /** The longest delay of a message and a sync, without faults or bottlenecks. */
   private readonly jitter: Milliseconds
   /** The leader and the commit index at the previous sample. */
   private leader: NodeId | undefined
   private committed: Index = 0
-  /** The voters with their incarnations at the previous sample, as text. */
+  /** The voters with their incarnations (`life`) at the previous sample, as text. A restart thus changes it. */
   private voters = ''
   /** For how many election timeouts the cluster has been calm. */
   private calmTimeouts = 0
@@ -54,6 +63,7 @@ export class PlacementCheck<Simulated extends Checked> {
     this.settles = declareCheck(stage, checkNames.placement)
     this.jitter = longest(plan.latency) + longest(plan.syncTime)
 
+    // A transfer is either an admin operation (`errands`), or a step of a fault that is aimed at a moment (`strikes`).
     const requestedTransfers = plan.errands.filter(({ type }) => type === 'transfer').map(({ at }) => ({ at, for: 0 }))
     const strikesWithTransfer = (plan.strikes ?? []).filter(({ steps }) =>
       steps.some(({ type }) => type === 'transfer'),
@@ -72,7 +82,7 @@ export class PlacementCheck<Simulated extends Checked> {
     return 2.5 * timeouts.recovery * this.cluster.electionTimeout
   }
 
-  /** Checks now, and then periodically. */
+  /** Samples the cluster now, checks it if it has been calm for long enough, and schedules the next sample. */
   run(): void {
     const { world } = this.stage
     const running = [...world.nodes.values()].flatMap(({ id, member }) => (world.isUp(id) ? (member ?? []) : []))
@@ -92,6 +102,7 @@ export class PlacementCheck<Simulated extends Checked> {
     world.schedule.after(this.cluster.electionTimeout / checksPerTimeout, () => this.run())
   }
 
+  /** Whether all voters of this member's membership are healthy, caught up and fast enough to avoid elections. */
   private isCalm({ status: { membership } }: Simulated): boolean {
     const { world } = this.stage
     const { electionTimeout } = this.cluster
@@ -105,15 +116,15 @@ export class PlacementCheck<Simulated extends Checked> {
 
     return membership.voters.every((id) => {
       const { member } = world.node(id)
-      // Earlier damage to its disk does not matter once it is repaired and healthy again.
+      // Only current faults count: a member whose disk was damaged earlier is calm once it is healthy again.
       if (member === undefined || hasFault(world, id, membership.voters)) return false
 
       // Long delays cause ordinary elections. An entry may take several steps to apply.
       const delay = this.jitter + world.bottlenecks.syncTime(id) + 4 * world.bottlenecks.applyTime(id)
       if (delay > electionTimeout / 3) return false
 
-      const isWilling = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
-      return isWilling && member.applied >= this.committed
+      const isWillingToLead = member.health.condition === 'healthy' && !member.leadership.candidacy.declines
+      return isWillingToLead && member.applied >= this.committed
     })
   }
 
@@ -124,6 +135,7 @@ export class PlacementCheck<Simulated extends Checked> {
     return this.transfers.some((at) => at <= now && now < at + hold)
   }
 
+  /** Fails if leadership has moved without a gain in priority, or has not reached the highest priority in time. */
   private check(leader: NodeId): void {
     this.settles.inForce()
 

@@ -9,7 +9,9 @@ interface Request {
   readonly faults: ReadonlyMap<NodeId, KnownFault>
 }
 
+/** A fault that a machine had at some moment. */
 interface KnownFault {
+  /** Completes a sentence about the machine, such as "is down". */
   readonly text: string
   /** Whether the machine has been unable to store and acknowledge entries ever since. */
   lasts(): boolean
@@ -46,33 +48,37 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       if (fault !== undefined) faults.set(id, fault)
     }
 
-    // A node that was never started is no member.
+    // The check is only put to the test (`inForce`) if a member has a fault. `life` is 0 for a node that was never
+    // started, which is not a member.
     const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
     if (checked.length > 0 && hasFaultyMember) this.check.inForce()
 
     const request = { changes: checked, faults }
     this.requests.add(request)
     return (answer) => {
+      // A request with an unknown outcome may still take effect.
       if (answer !== 'unknown') this.requests.delete(request)
     }
   }
 
-  /** Called with each membership in a member's log, and the decided one. */
+  /** Checks a membership that is in some member's log, once. `decided` is the newest committed one, if any is known. */
   logged({ voters }: Membership, decided: Membership | undefined): void {
     const key = voters.join()
+    // A node that is added later begins with an empty membership, which is not a change.
     if (this.checkedVoters.has(key) || voters.length === 0) return
 
     this.checkedVoters.add(key)
     if (decided === undefined) return
 
-    // Find the request that caused this change.
-    // A joining member becomes a voter without a request.
+    // Find the request that caused this change: one that promotes a new voter, or removes or demotes a former one.
+    // Joining members are ignored, because they become voters without a request.
     const isChanged = (id: NodeId): boolean =>
       voters.includes(id) !== decided.voters.includes(id) && !decided.joining.includes(id)
     const isCause = ({ type, id }: MembershipChange): boolean =>
       isChanged(id) && voters.includes(id) === (type === 'promote')
     const request = [...this.requests].find(({ changes }) => changes.some(isCause))
 
+    // Find the voters whose fault has lasted since that request. Without a request, there are none.
     const failed = [...(request?.faults ?? [])].filter(([id, fault]) => voters.includes(id) && fault.lasts())
     if (voters.length - failed.length >= this.faultModel.quorum(voters.length)) return
 
@@ -86,6 +92,8 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
   private faultOf(id: NodeId): KnownFault | undefined {
     const { world } = this
     const node = world.node(id)
+    // These are the values of this moment. A fault has lasted if they are unchanged: `life` increases at every start
+    // and crash, `syncs` counts the disk's syncs, and `shortage` is the error of a full disk.
     const { life, syncs, disk } = node
     const { shortage } = disk
 
@@ -101,7 +109,7 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
         text: 'has a full disk',
         lasts: () => shortage !== undefined && disk.shortage === shortage && node.life === life,
       },
-      // A leader that becomes the only voter needs no peer.
+      // Being cut off counts only while the machine syncs nothing: a leader that becomes the only voter needs no peer.
       {
         text: 'receives no messages',
         lasts: () => isCutOff() && received() === receivedBefore && node.syncs === syncs,

@@ -4,10 +4,13 @@ import type { MemberParts } from '../../../member/index.ts'
 import type { StoreContext } from '../../../store/index.ts'
 import type { ReadChecks } from './read-checks.ts'
 
-/** The production member, which reports its reads and the frames that it receives to `ReadChecks`. */
+/**
+ * The production member, as a simulated run uses it. It also reports its reads and the frames that it receives to
+ * `ReadChecks`, which checks that a quorum confirmed each read before it was served. Its behavior is unchanged.
+ */
 export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Message, Durable, StoreContext> {
   private readonly checks: ReadChecks
-  /** Returns the number of the event in which the arriving frame was sent. */
+  /** Returns when the frame that is being handled was sent, as the number of a simulator event. */
   private readonly frameSent: () => number
 
   constructor(parts: MemberParts<Message, Durable, StoreContext>, checks: ReadChecks, frameSent: () => number) {
@@ -17,6 +20,7 @@ export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Messag
     checks.started(parts.options.self)
   }
 
+  /** Starts a read, and reports how it ends: `readable` is called when it may be served, and `failed` otherwise. */
   override read(context: StoreContext): void {
     const read = this.checks.arrived(this.options.self)
 
@@ -33,6 +37,7 @@ export class ReadCheckedMember<Message, Durable> extends MemberWithLeases<Messag
     })
   }
 
+  /** Handles a frame from a peer. */
   override arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     this.checks.delivered(from, this.options.self, this.frameSent())
     super.arrived(from, frame, version)

@@ -5,11 +5,15 @@ import { checkNames } from './store-checks.ts'
 
 // Goal: `ReadChecks` reports exactly the reads that are not safe. Method: scripts of messages between imaginary
 // members. Messages have no content, because the checks follow only who has heard from whom.
+//
+// A read is safe if a quorum was heard after it arrived (`quorumHeard`), and if its read index covers everything that
+// was decided by then (`readIndexCovers`).
 
 const { readIndex: readIndexCovers, readQuorum: quorumHeard } = checkNames
 
 /** Voters in term 1, of which `a` leads. The test plays the simulator's part. */
 class Cluster {
+  /** The names of the checks that have failed. */
   readonly violations: string[] = []
   readonly checks: ReadChecks
   private readonly statuses = new Map<NodeId, Partial<EngineStatus>>()
@@ -31,7 +35,7 @@ class Cluster {
     this.checks.observe(id)
   }
 
-  /** Returns a function that delivers the message. */
+  /** Sends a message, and returns a function that delivers it. */
   send(from: NodeId, to: NodeId): () => void {
     const sent = this.event
     this.event++
@@ -41,12 +45,17 @@ class Cluster {
     }
   }
 
-  roundTrip(from: NodeId, to: NodeId): void {
-    this.send(from, to)()
-    this.send(to, from)()
+  sendAndDeliver(from: NodeId, to: NodeId): void {
+    const deliver = this.send(from, to)
+    deliver()
   }
 
-  /** Returns a function that serves the read. */
+  roundTrip(from: NodeId, to: NodeId): void {
+    this.sendAndDeliver(from, to)
+    this.sendAndDeliver(to, from)
+  }
+
+  /** Lets a read arrive at a member. Returns a function that serves it, with a read index. */
   read(id: NodeId): (index?: number) => void {
     this.event++
     const read = this.checks.arrived(id)
@@ -57,6 +66,7 @@ class Cluster {
 test.each([
   { reader: 'a', peer: 'b', violations: [] },
   { reader: 'b', peer: 'a', violations: [] },
+  // Two followers are a majority, but only the leader can confirm a read.
   { reader: 'b', peer: 'c', violations: [quorumHeard] },
   { reader: 'a', peer: 'learner', violations: [quorumHeard] },
 ])('a read at $reader after a round trip to $peer violates $violations', ({ reader, peer, violations }) => {
@@ -75,7 +85,7 @@ test('a response to a request from before the read does not confirm it', () => {
   const serve = cluster.read('a')
 
   deliverRequest()
-  cluster.send('b', 'a')()
+  cluster.sendAndDeliver('b', 'a')
   serve()
 
   expect(cluster.violations).toEqual([quorumHeard])
@@ -98,11 +108,13 @@ test('a read must cover what another member had decided', () => {
   const serve = cluster.read('a')
 
   cluster.roundTrip('a', 'b')
-  serve(4)
+  const staleReadIndex = 4
+  serve(staleReadIndex)
 
   expect(cluster.violations).toEqual([readIndexCovers])
 })
 
+// With four replicas, the reader must have heard from three, including itself.
 test.each([
   { peers: ['c'], violations: [quorumHeard] },
   { peers: ['c', 'd'], violations: [] },

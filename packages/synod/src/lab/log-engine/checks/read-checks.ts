@@ -23,6 +23,7 @@ export interface OpenRead {
   readonly member: NodeId
   /** The highest index that any member had decided when the read arrived. */
   readonly decided: Index
+  /** Tracks which members have heard of the read, through any chain of messages that began after its arrival. */
   readonly witnesses: ReadWitnesses
   /** The lowest term in which each witness has been since it heard of the read. */
   readonly terms: Map<NodeId, Term>
@@ -67,6 +68,7 @@ export class ReadChecks {
     for (const read of this.open) if (read.member === id) this.open.delete(read)
   }
 
+  /** Called when a client's read arrives at a member. Pass the result to `served` or `failed`. */
   arrived(id: NodeId): OpenRead {
     const witnesses = new ReadWitnesses(id, this.context.event())
     const read: OpenRead = { member: id, decided: this.decided, witnesses, terms: new Map() }
@@ -86,11 +88,15 @@ export class ReadChecks {
     const now = this.context.event()
     for (const { witnesses } of this.open) witnesses.delivered(from, to, sent, now)
 
-    // The frame may both confirm a read and end the leadership, or change the voters.
+    // Observe the receiver before it handles the frame. The frame may confirm a read, and also end the receiver's
+    // leadership or change its voters.
     this.observe(to)
   }
 
-  /** Also observes an engine at the moment when it confirms a read. Its voters may have changed in the same event. */
+  /**
+   * Wraps an engine's environment, so that the engine is also observed at the moment when it confirms a read. The end
+   * of the event would not be enough, because the voters may change within the same event.
+   */
   watching<Message, Durable>(env: MemberEnvironment<Message, Durable>): MemberEnvironment<Message, Durable> {
     const readable = (id: ReadId, index: Index): void => {
       this.observe(env.self)
@@ -99,7 +105,7 @@ export class ReadChecks {
     return overlay(env, { readable })
   }
 
-  /** Called after each event at a member. */
+  /** Called after each event at a member. Marks the open reads that this member is now entitled to confirm. */
   observe(id: NodeId): void {
     const status = this.context.status(id)
     if (status === undefined) return
@@ -114,12 +120,14 @@ export class ReadChecks {
     }
   }
 
+  /** Checks both conditions for a read that its member is about to serve. */
   served(read: OpenRead, { readIndex, applied }: Serving): void {
     const { member, decided, witnesses } = read
     this.observe(member)
     this.open.delete(read)
 
-    // A power cut can end the process in the middle of an event. No client gets the rest of its responses.
+    // Byzantine members are not checked. Neither is a process that a power cut has ended in the middle of this event,
+    // because no client gets the rest of its responses.
     if (this.context.liars.has(member) || this.context.status(member) === undefined) return
 
     this.indexCheck.inForce()
@@ -129,6 +137,7 @@ export class ReadChecks {
       return
     }
 
+    // A single voter is its own quorum, so its reads do not put this check to the test (`inForce`).
     if (this.context.electorate(member).voters.length > 1) this.quorumCheck.inForce()
     if (!witnesses.isConfirmedAt(member)) {
       const heard = witnesses.knownTo(member).join(', ')
@@ -137,12 +146,16 @@ export class ReadChecks {
     }
   }
 
+  /** With crash faults, the leader confirms a read. With Byzantine faults, the member that serves it does. */
   private canConfirm(read: OpenRead, id: NodeId, status: EngineStatus): boolean {
     if (this.context.faultModel.isByzantine) return id === read.member && this.hasHeardEnoughReplicas(read)
     return status.leading && this.hasHeardMajority(read, id, status.term)
   }
 
-  /** If a majority had not entered a later term after the read arrived, then no later leader existed at its arrival. */
+  /**
+   * Whether the leader has heard from a majority that was still in its term, or an earlier one, after the read arrived.
+   * No later leader can then have existed at the read's arrival.
+   */
   private hasHeardMajority({ witnesses, terms }: OpenRead, leader: NodeId, term: Term): boolean {
     const votes: Record<NodeId, boolean> = {}
     for (const id of witnesses.knownTo(leader)) votes[id] = (terms.get(id) ?? Infinity) <= term
@@ -155,8 +168,10 @@ export class ReadChecks {
     const { faultModel, liars } = this.context
     const { voters } = this.context.electorate(member)
     const known = witnesses.knownTo(member)
+    // Byzantine members count as heard, because they may respond before they are asked.
     const heard = voters.filter((id) => known.includes(id) || liars.has(id))
 
+    // `faultModel.witnesses` is f + 1, the smallest number of replicas that must include an honest one.
     const sharedWithAnyQuorum = heard.length + faultModel.quorum(voters.length) - voters.length
     return sharedWithAnyQuorum >= faultModel.witnesses(voters.length)
   }

@@ -12,6 +12,7 @@ import type { Index, Invariant, NodeId, Term } from '../../../core/index.ts'
 /** A term and an index. They are ordered by term first. */
 export type Mark = readonly [term: Term, index: Index]
 
+/** A member as the invariants see it. `state` is in memory, and `durable` is what a power failure would leave. */
 interface RepairNode<State> {
   readonly id: NodeId
   readonly incarnation: number
@@ -34,8 +35,12 @@ export interface RepairView<State, Node> {
   recovered(state: State): Index
   /** Identifies the entry at an index. Returns undefined if there is none, or if it is compacted. */
   entry(state: State, index: Index): string | undefined
-  /** No candidate can win with an earlier vote once something beyond every member's `latest` is decided. */
+  /**
+   * How far this member has got. In Raft, it is the term and index of its last entry. Once something beyond every
+   * member's `latest` is decided, no candidate can win with a vote from before.
+   */
   latest(state: State): Mark
+  /** How far this member knows the log to be decided, in a form that can be compared with `latest`. */
   latestDecided(state: State): Mark
 }
 
@@ -50,6 +55,7 @@ function laterOf(one: Mark, other: Mark): Mark {
 /** What all members had on disk, and for whom they could vote, when one member began its repair. */
 interface StartOfRepair {
   readonly incarnation: number
+  /** The greatest `RepairView.latest` of all members. */
   readonly latest: Mark
   readonly terms: ReadonlyMap<NodeId, Term>
   readonly candidates: ReadonlyMap<NodeId, readonly NodeId[]>
@@ -81,7 +87,8 @@ export function forgottenVotesAreVoid<State, Node extends RepairNode<State>>(
           return undefined
         }
 
-        // The member is not asking. If it was at its previous event, check that it was entitled to stop.
+        // The member is not asking. If the same process was at its previous event, check that it was entitled to stop:
+        // either something newer than all earlier candidacies is decided, or it has overlooked no candidate.
         starts.delete(id)
         if (!isSameProcess || isBefore(start.latest, latestDecided)) return undefined
         return findOverlookedCandidate(view, node, nodes, start)
@@ -114,7 +121,8 @@ function findOverlookedCandidate<State, Node extends RepairNode<State>>(
   const bestInformed = nodes.reduce((one, other) => (view.decided(other.state) > view.decided(one.state) ? other : one))
   const voters = view.candidates(bestInformed)
 
-  // These could give a candidate the other votes that it needs.
+  // The "electors" are the voters that have reported to the member. They could give a candidate the other votes that it
+  // needs, so the member must also have heard from everyone for whom they may vote.
   const electors = nodes.filter((node) => reporters.includes(node.id) && voters.includes(node.id))
   const intactElectors = electors.filter((node) => view.stage(node.state) === 'intact')
 
@@ -125,7 +133,8 @@ function findOverlookedCandidate<State, Node extends RepairNode<State>>(
     if (unheard !== undefined)
       return `${id} resumes without a report from ${unheard}, which may hold its vote and can get that of ${elector.id}`
 
-    // A peer that has lost records itself may have forgotten that term, and its candidacy with it.
+    // The member must also have adopted the elector's term. Take the lower of its terms then and now: an elector that
+    // has lost records since may have forgotten that term, and its candidacy with it.
     const term = Math.min(start.terms.get(elector.id) ?? 0, view.term(elector.durable))
     if (view.term(state) < term)
       return `${id} resumes in term ${view.term(state)}, although it may have voted for ${elector.id} in term ${term}`
@@ -152,6 +161,7 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
 
         const repair = repairs.get(id)
         if (view.stage(state) !== 'intact') {
+          // A restart during a repair continues it, so the index from its beginning is kept.
           if (repair?.incarnation !== incarnation)
             repairs.set(id, { incarnation, decidedAtLoss: repair?.decidedAtLoss ?? decided })
           return undefined
@@ -160,6 +170,7 @@ export function repairsRecoverDecided<State, Node extends RepairNode<State>>(
         const lostDisk = disks.get(id)
         disks.set(id, durable)
         repairs.delete(id)
+        // There is nothing to check unless this process was repairing, and an intact disk was seen before that.
         if (lostDisk === undefined || repair?.incarnation !== incarnation) return undefined
 
         // The repair has just ended. It is incomplete if the first entry that it lacks was decided and on the lost

@@ -1,7 +1,10 @@
 import type { FaultModel } from '../../../core/index.ts'
 import { declareCheck, type CheckContext } from '../../../simulator/index.ts'
 
-/** The names of the checks that a run of a log engine has besides its invariants and those of the simulator. */
+/**
+ * The names of the checks in a simulated run of a log engine, besides its invariants and the simulator's own checks.
+ * A violation is reported under its check's name.
+ */
 export const checkNames = {
   linearizability: 'linearizability',
   readIndex: 'a read covers what was decided when it arrived',
@@ -20,8 +23,11 @@ export const checkNames = {
 } as const
 
 /**
- * PBFT has no leader priorities. Each of its members counts a lease's time by its own clock, whoever leads. The
- * response to a member's consent does not say whether the membership will change.
+ * The checks that do not apply to PBFT, the Byzantine engine:
+ *
+ * - `placement`, because PBFT has no leader priorities;
+ * - `leaseExpiry`, because each member counts a lease's time by its own clock, whoever leads;
+ * - `changes`, because a member only consents to a change, and its response does not say whether it will happen.
  */
 const crashTolerantOnly: ReadonlySet<string> = new Set([
   checkNames.placement,
@@ -29,7 +35,10 @@ const crashTolerantOnly: ReadonlySet<string> = new Set([
   checkNames.changes,
 ])
 
-/** Declares all checks that apply to an engine, including those that this run's settings leave out. */
+/**
+ * Declares all checks that apply to an engine, including those that this run's settings leave out. A campaign of many
+ * runs can then name the checks that none of them put to the test.
+ */
 export function declareStoreChecks(context: CheckContext, { isByzantine }: FaultModel): void {
   for (const name of Object.values(checkNames)) {
     if (!isByzantine || !crashTolerantOnly.has(name)) declareCheck(context, name)

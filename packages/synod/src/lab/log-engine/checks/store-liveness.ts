@@ -15,14 +15,18 @@ interface Parts {
   readonly plan: Plan
   readonly settings: StoreSettings
   readonly faultModel: FaultModel
+  /** The longest round trip with which the cluster must still make progress. */
   readonly roundTripMax: Milliseconds
-  /** See `TestedEngine`. */
+  /** How many commands the engine can decide with one sync, or Infinity if there is no limit. */
   readonly commandsPerSync: number
+  /** The Byzantine members. */
   readonly liars: ReadonlySet<NodeId>
   /** Tracks the newest decided membership. */
   readonly decided: DecidedMembership
+  /** Tracks the members whose disk was replaced by an older copy. */
   readonly reverts: Reverts
   readonly observed: ReadonlyMap<NodeId, Pick<ObservedEngine<never, never, never>, 'known' | 'asks'>>
+  /** The clients that use watches, leases and locks, if the run has them. */
   readonly extraClients: WatchesAndLocks | undefined
   submit(id: NodeId, client: string, operation: StoreOperation, answer: (how: Answer) => void): void
 }
@@ -36,7 +40,7 @@ const roundTrip = pace / 20
  * Progress is shown by a "probe", which is one write at each member of the core.
  */
 export class StoreLiveness<Message, Durable> {
-  /** The members of the last core that were under repair. */
+  /** The members of the last core that were under repair, and so must finish their repair. */
   demandedRepairs: readonly NodeId[] = []
   private readonly world: World<StoreMember<Message, Durable>>
   private readonly parts: Parts
@@ -49,7 +53,8 @@ export class StoreLiveness<Message, Durable> {
 
   /**
    * Chooses a quorum of the decided membership, and of every membership that may still take effect. Members under
-   * repair are added to it, because a quorum of the others must be enough to repair them.
+   * repair are added to it, because a quorum of the others must be enough to repair them. Returns undefined if the
+   * candidates include no such quorum.
    */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const healthy = candidates.filter((id) => this.takesPart(id))
@@ -75,6 +80,7 @@ export class StoreLiveness<Message, Durable> {
     return newest !== undefined && newest.learners.includes(id) && readContact(newest.contacts[id]).disk === undefined
   }
 
+  /** Returns the candidates that are under repair, except those that may halt at a bad block (see `takesPart`). */
   private underRepair(candidates: readonly NodeId[]): NodeId[] {
     return candidates.filter((id) => {
       const { member, disk } = this.world.node(id)
@@ -86,7 +92,8 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * The Byzantine members stay connected. The honest ones must make progress, and repair damaged members, despite them.
+   * Chooses the core in Byzantine mode. The Byzantine members are part of it, so that they stay connected. A quorum of
+   * honest ones must make progress, and repair damaged members, despite them.
    */
   private honestCore(healthy: readonly NodeId[], candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const honest = healthy.filter((id) => !this.parts.liars.has(id))
@@ -119,7 +126,7 @@ export class StoreLiveness<Message, Durable> {
     const applyTimes = members.map(
       ({ applied, options }) => (last - applied) * world.bottlenecks.applyTime(options.self),
     )
-    // Some entries take several steps.
+    // Double the time, because some entries take several steps to apply.
     const backlog = 2 * Math.max(0, ...applyTimes)
 
     if (!this.parts.faultModel.isByzantine) return backlog
@@ -129,7 +136,10 @@ export class StoreLiveness<Message, Durable> {
     return backlog + decisionsBehind * (roundTrip + world.bottlenecks.longestRoundTrip)
   }
 
-  /** A member with a bad block that it cannot know about is excluded, because it halts when it writes there. */
+  /**
+   * Whether a member can count toward a quorum: it is running, is not under repair, and its disk is not an older copy.
+   * A member with a bad block that it cannot know about is also excluded, because it halts when it writes there.
+   */
   takesPart(id: NodeId): boolean {
     const { member, disk } = this.world.node(id)
     if (this.parts.reverts.isUnnoticed(id) || member?.state.lifecycle.type === 'reverted') return false
@@ -137,8 +147,8 @@ export class StoreLiveness<Message, Durable> {
   }
 
   /**
-   * A node may be missing if its disk was damaged or replaced, if it was removed, or if it is an initial member that
-   * has not yet met all the others.
+   * Whether a node is excused for not taking part. It is if it is Byzantine, if its disk was damaged or replaced, if it
+   * was removed, or if it is an initial member that has not yet met all the others.
    */
   mayBeMissing(id: NodeId): boolean {
     const { member, halted, disk } = this.world.node(id)
@@ -157,17 +167,17 @@ export class StoreLiveness<Message, Durable> {
    * exception: a quorum may follow a leader outside the core that some core nodes cannot reach. The core cannot depose
    * that leader (Ongaro §9.6), so one acknowledged write is then enough.
    */
-  settled(all: readonly NodeId[]): boolean {
-    const honest = all.filter((id) => !this.parts.liars.has(id))
+  settled(chosenCore: readonly NodeId[]): boolean {
+    const honest = chosenCore.filter((id) => !this.parts.liars.has(id))
 
     // Since the core was chosen, some of its nodes may have been removed, or may have failed to join.
     const { newest } = this.parts.decided
-    const known = newest === undefined ? honest : membersOf(newest)
+    const currentMembers = newest === undefined ? honest : membersOf(newest)
 
-    // A member under repair may also find more damage, and halt. `mayHalt` has checked that it had a cause.
-    const isGivenUp = (id: NodeId): boolean =>
+    // A member under repair may also find more damage, and halt. `StoreRun.mayHalt` has checked that it had a cause.
+    const hasHaltedInRepair = (id: NodeId): boolean =>
       this.demandedRepairs.includes(id) && this.world.node(id).halted !== undefined
-    const core = honest.filter((id) => known.includes(id) && !isGivenUp(id))
+    const core = honest.filter((id) => currentMembers.includes(id) && !hasHaltedInRepair(id))
     const members = core.map((id) => this.world.node(id).member)
 
     for (const id of core) if (!this.probes.has(id)) this.probe(id)
@@ -177,10 +187,11 @@ export class StoreLiveness<Message, Durable> {
       return leader !== undefined && !core.includes(leader)
     })
 
-    // With rotating leadership, the core replaces a leader outside it.
+    // This is the exception above. It does not apply to PBFT, whose core replaces a leader outside it.
     if (followingOutsider.length > 0 && !this.parts.faultModel.isByzantine) return true
 
     if (members.some((member) => member?.status.repairing === true)) return false
+    // Every lease must have expired by the end.
     if (core.some((id) => this.parts.extraClients?.hasLeases(id) === true)) return false
 
     const appliedIndexes = new Set(members.map((member) => member?.applied))
@@ -198,10 +209,11 @@ export class StoreLiveness<Message, Durable> {
     const statuses = [...world.nodes.keys()].filter(isHealthy).flatMap((id) => world.node(id).member?.status ?? [])
     const [newest] = statuses.toSorted((a, b) => b.decided - a.decided)
 
-    // A member's consent to a change may take effect at any later time.
+    // In Byzantine mode, an admin operation is a member's consent to a change, which may take effect at any later time.
     if (newest === undefined || (isByzantine && this.parts.plan.errands.length > 0)) return undefined
 
     const { membership, decided, lastIndex } = newest
+    // An undecided entry may be a change, a joint membership is yet to end, and a joining member will become a voter.
     if (decided < lastIndex || isJoint(membership) || membership.joining.some(isHealthy)) return undefined
 
     const members = membership.voters.filter(isHealthy)

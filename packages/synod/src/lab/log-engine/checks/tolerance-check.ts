@@ -4,11 +4,13 @@ import { declareCheck, roundTripWithProgress } from '../../../simulator/index.ts
 import type { Check, RunContext, SimulatedNode, World } from '../../../simulator/index.ts'
 import { checkNames } from './store-checks.ts'
 
+/** What the check reads of a member. */
 type Checked = SimulatedNode & Pick<Member<unknown, unknown, unknown>, 'status' | 'applied' | 'phase' | 'health'>
 
 interface Cluster {
   readonly faultModel: FaultModel
   readonly electionTimeout: Milliseconds
+  /** The Byzantine members, whose reports are not checked. */
   readonly liars: ReadonlySet<NodeId>
 }
 
@@ -53,6 +55,7 @@ export class ToleranceCheck<Simulated extends Checked> {
       this.committed = Math.max(this.committed, member?.applied ?? 0)
     }
 
+    // A sync since the last check can have stored at most what has been appended by now.
     for (const { id, syncs } of honest) {
       const hasSynced = this.stored.get(id)?.syncs !== syncs
       if (hasSynced) this.stored.set(id, { syncs, index: this.appended })
@@ -77,7 +80,8 @@ export class ToleranceCheck<Simulated extends Checked> {
     if (!voters.includes(id)) return
 
     const { tolerance, members } = member.health.view()
-    // A member that has just recovered counts again before it has caught up, so each new report gets the full time.
+    // The facts start again at age 0 when the member restarts (`life`), or its report or voters change. A voter that
+    // has just recovered is counted again before it has caught up, so each new report gets the full time.
     const facts = new Facts(`${this.world.node(id).life} ${tolerance} ${voters.join()}`, this.facts.get(id))
     this.facts.set(id, facts)
 
@@ -88,7 +92,7 @@ export class ToleranceCheck<Simulated extends Checked> {
         `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
       )
 
-    // While no voter has failed, no report can be too high.
+    // The check is only put to the test (`inForce`) once a voter has failed. Until then, no report can be too high.
     if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.inForce()
     if (tolerance > Math.max(0, actual)) {
       const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
@@ -100,21 +104,26 @@ export class ToleranceCheck<Simulated extends Checked> {
       fail(members.map((peer) => `it regards ${peer.id} as ${peer.condition}`))
   }
 
+  /** The number of checks within which a member must notice a change other than silence. */
   private get checksToNotice(): number {
     return timeoutsToNotice.other + transitMax / this.cluster.electionTimeout
   }
 
-  /** Returns why `observer` must not count this voter, if there is a reason that it must have noticed. */
+  /** Returns why `observer` must not count the voter `id`, or undefined if it cannot have noticed a reason yet. */
   private failureOf(id: NodeId, observer: NodeId, facts: Facts): string | undefined {
     const { member, life, syncs, received } = this.world.node(id)
-    const heard = this.world.node(observer).received.get(id)
-    if (id !== observer && facts.age(`${id} sent ${heard}`) > timeoutsToNotice.silence) return 'is silent'
+    // Each fact includes a counter, so it is the same fact only for as long as that counter stands still.
+    const framesHeard = this.world.node(observer).received.get(id)
+    if (id !== observer && facts.age(`${id} sent ${framesHeard}`) > timeoutsToNotice.silence) return 'is silent'
     if (member === undefined || this.cluster.liars.has(id)) return undefined
 
-    const lasts = (fact: string): boolean => facts.age(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
-    if (id !== observer && lasts(`received ${received.get(observer)}`)) return `receives nothing from ${observer}`
-    if ((this.stored.get(id)?.index ?? 0) < this.committed && lasts(`synced ${syncs}`)) return 'stores no entries'
-    if (member.applied < this.committed && lasts(`applied ${member.applied}`)) return 'applies no entries'
+    const hasLongBeenTrue = (fact: string): boolean =>
+      facts.age(`${id} ${life} ${fact}`, this.isIdle(id)) > this.checksToNotice
+    if (id !== observer && hasLongBeenTrue(`received ${received.get(observer)}`))
+      return `receives nothing from ${observer}`
+    if ((this.stored.get(id)?.index ?? 0) < this.committed && hasLongBeenTrue(`synced ${syncs}`))
+      return 'stores no entries'
+    if (member.applied < this.committed && hasLongBeenTrue(`applied ${member.applied}`)) return 'applies no entries'
     return undefined
   }
 
@@ -145,6 +154,7 @@ export function hasFault<Simulated extends SimulatedNode>(
 ): boolean {
   const { disk, links, diskStalledUntil, turnTime, stalled } = world.node(id)
   const { capacity, syncTime, noDescriptors } = disk.faults
+  // `turnTime` is the time that each event takes, which is 0 unless a fault slows the machine down.
   if (!world.isUp(id) || stalled || turnTime > 0) return true
   if (diskStalledUntil > world.now || noDescriptors === true) return true
 
@@ -164,7 +174,10 @@ class Facts {
     this.earlier = previous?.context === context ? previous.ages : undefined
   }
 
-  /** Records that a fact holds, and returns its count. If `counts` is false, this check does not add to it. */
+  /**
+   * Records that a fact holds, and returns its age: the number of consecutive checks at which it has held. If `counts`
+   * is false, the fact keeps its age without growing older.
+   */
   age(fact: string, counts = true): number {
     const age = (this.earlier?.get(fact) ?? 0) + (counts ? 1 : 0)
     this.ages.set(fact, age)

@@ -14,20 +14,24 @@ export type Step = Words | RepeatedEvents
 
 /** A fixed prefix of events, which lets a search start close to a distant state. */
 export interface Beginning {
+  /** Describes the state that the events lead to. */
   readonly what: string
   readonly events: readonly Step[]
   /** Events that the search leaves out, to stay small. */
   readonly excluded?: readonly Words[]
 }
 
+/** Selects the event in which a node's timer fires. */
 export function fires(node: NodeId, timer: TimerName = 'election'): Words {
   return [`${node}: the timer ${timer} fires`]
 }
 
+/** Selects the delivery of a message of this type. `more` are further substrings of its description. */
 export function receives(node: NodeId, type: string, from: NodeId, ...more: Words): Words {
   return [`${node} receives `, `"type":"${type}"`, `from ${from}`, ...more]
 }
 
+/** Selects a client's or an administrator's request to a node, such as "propose 1". */
 export function asked(node: NodeId, what: string): Words {
   return [`${node} is asked to ${what}`]
 }
@@ -35,6 +39,7 @@ export function asked(node: NodeId, what: string): Words {
 /** Delivers all messages between these nodes, and the responses to them, until none has an effect. */
 export function exchange(...nodes: readonly NodeId[]): Step {
   const others = ['a', 'b', 'c', 'd', 'e'].filter((id) => !nodes.includes(id))
+  // Repeat every delivery, except those to or from another node.
   return { each: [' receives '], except: others.flatMap((id) => [[`${id} receives `], [`from ${id}`]]) }
 }
 
@@ -67,7 +72,7 @@ export function timeouts(timer: TimerName): Words {
   return [`the timer ${timer} fires`]
 }
 
-/** The events of a node that has failed. */
+/** All deliveries, timeouts and requests at a node. Excluding them from a search makes the node act as failed. */
 export function silent(node: NodeId): Words[] {
   return [[`${node} receives `], [`${node}: the timer`], [`${node} is asked`]]
 }

@@ -7,7 +7,7 @@ import { changes, type ModeledEngine } from './engine-inputs.ts'
  * extends the search. Each is off by default.
  */
 export interface EngineFeatures {
-  /** The number of reads at followers, which the leader may confirm without a round. */
+  /** The number of reads at followers. The leader may confirm them without a round of heartbeats. */
   readonly followerReads?: number
   /** If true, all servers are far apart, so a leader starts a round for each read without waiting for the last one. */
   readonly distant?: boolean
@@ -18,14 +18,16 @@ export interface EngineFeatures {
   /** How often a server under repair may repeat its requests. */
   readonly retries?: number
   /**
-   * The highest index in any log, or 0 for no limit. A repair needs one, because its requests can make a leader append.
+   * The highest index in any log, or 0 for no limit. A search with a repair needs this limit, because the repair's
+   * requests can make a leader append entries.
    */
   readonly entries?: number
 }
 
+/** One `Bound` for each field of `Values`. */
 type Flags<Values> = { readonly [Key in keyof Values]-?: Bound<NonNullable<Values[Key]>> }
 
-/** The flags of `synod explore` for `EngineFeatures`. */
+/** The flags for `EngineFeatures`. `integer` takes a help text, a default, a minimum and a maximum. */
 export const featureBounds: Flags<EngineFeatures> = {
   followerReads: integer('Number of reads at followers, which the leader may confirm at once', 0, 0, 4),
   distant: toggle('1: servers are far apart, so the rounds of reads overlap'),
@@ -45,7 +47,10 @@ export const changeBound: Bound<number> = integer(
   changes.length,
 )
 
-/** Returns the disk damage that these bounds allow. The engine is told of it as a member would tell it of a hole. */
+/**
+ * Returns the disk damage that these bounds allow, or undefined for none. After the damage, `report` tells the engine
+ * that it has lost records, as a real member does when it finds a hole in its journal.
+ */
 export function damageOf(
   nodes: readonly NodeId[],
   { damaged = 0, gaps = false }: EngineFeatures,
@@ -63,6 +68,7 @@ export function withLinks<Env extends LinkDelays>(env: Env, { distant = false }:
   return overlay(env, { roundTrip: () => 50 }) as LinkDelays as Env
 }
 
+/** Whether a log that ends at `lastIndex` is within the `entries` bound. */
 export function isWithinEntries(lastIndex: Index, { entries = 0 }: EngineFeatures): boolean {
   return entries === 0 || lastIndex <= entries
 }

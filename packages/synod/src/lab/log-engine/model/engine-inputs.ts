@@ -17,7 +17,7 @@ interface EngineInputs {
   readonly change?: number
 }
 
-/** The membership changes that a search can include. Each step is one request. */
+/** The membership changes that a search can include. `steps` returns a change's requests, each a list of changes. */
 export const changes: readonly {
   readonly what: string
   readonly steps: (nodes: readonly NodeId[]) => readonly (readonly MembershipChange[])[]
@@ -63,7 +63,10 @@ export function times<Engine = ModeledEngine>(
   return Array.from({ length: count }, (_, i) => input(i + 1))
 }
 
-/** Records the start of a read only on a leader, because other servers reject it. */
+/**
+ * Starts a read, and records that in the search's history with `asked`. It does nothing unless the server leads,
+ * because other servers reject reads.
+ */
 function read(engine: ModeledEngine, id: ReadId): void {
   if (!engine.status.leading) return
 
@@ -73,8 +76,11 @@ function read(engine: ModeledEngine, id: ReadId): void {
 }
 
 /**
- * Records a request that the leader may confirm at once. The conditions are those of `Reads.flush` in the member. Any
- * other request becomes a read at the leader when it arrives, which `read` covers.
+ * Records, in the search's history, that a follower asks its leader for a read index. No message is sent: a property
+ * checks in every later state what the leader would respond if it confirmed the read at once. A request that the leader
+ * cannot confirm at once becomes a read at the leader, which `read` covers.
+ *
+ * A follower asks under the same conditions as in the member's `Reads.flush`.
  */
 function readAtFollower({ status, env }: ModeledEngine): void {
   if (status.leading || status.leader === undefined || status.repairing) return

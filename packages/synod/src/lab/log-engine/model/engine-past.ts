@@ -3,13 +3,18 @@ import type { HistoryFold, Output } from '../../../explorer/index.ts'
 
 /** The history that a log engine's safety properties need: each term's leader, all decisions, and each read's index. */
 export interface EnginePast {
+  /** The leader of each term. */
   readonly leaders: Readonly<Record<number, NodeId>>
+  /** A description of the entry that was decided at each index. */
   readonly decided: Readonly<Record<Index, string>>
   /** For each read in flight, the last index that was decided when it began. */
   readonly reads?: Readonly<Record<ReadId, Index>>
   /** The requests that followers have sent for their reads. Each may reach its leader at any later time. */
   readonly followerReads?: readonly FollowerRead[]
-  /** Two nodes led one term, two commands were decided at one index, or a read was answered too early. */
+  /**
+   * Set if two nodes led one term, two commands were decided at one index, or a read got a wrong index. `by` lists the
+   * nodes that are the subject of `text`, if it needs one.
+   */
   readonly broken?: { readonly what: 'safety' | 'reads'; readonly text: string; readonly by: readonly NodeId[] }
 }
 
@@ -18,19 +23,21 @@ export interface FollowerRead {
   readonly follower: NodeId
   readonly leader: NodeId
   readonly term: Term
-  /** The last index that was decided when the read began. */
+  /** The lowest read index that would be correct: the last index that was decided when the read began. */
   readonly least: Index
 }
 
 /** Extra outputs with which the model records the start of a read. */
 export interface AsksReads {
+  /** A leader has begun a read. */
   asked(id: ReadId): void
+  /** A follower has asked its leader for a read index. */
   askedLeader?(leader: NodeId, term: Term): void
 }
 
 /**
  * Builds an `EnginePast` during model checking. The model checker calls `record` for each output, which is a call that
- * an engine makes to its environment. The first violation of safety is stored in the history, as `broken`.
+ * an engine makes to its environment. A violation of safety is stored in the history, as `broken`.
  */
 export const enginePast: HistoryFold<EnginePast> = {
   initial: { leaders: {}, decided: {} },
@@ -64,12 +71,13 @@ function recordLeader(history: EnginePast, { node, arguments: [reportedLeader, t
 }
 
 function recordDecision(history: EnginePast, { arguments: [index, term, command] }: Output): EnginePast {
+  // A no-op has no command, and commands are numbered from 1.
   const { sequence = 0 } = (command ?? {}) as { sequence?: number }
   const entry = sequence === 0 ? `no-op of term ${String(term)}` : `command ${sequence} of term ${String(term)}`
 
-  const before = history.decided[Number(index)] ?? entry
-  if (before !== entry)
-    return withViolation(history, 'safety', `${before} and ${entry} are both decided at ${String(index)}`)
+  const earlierEntry = history.decided[Number(index)] ?? entry
+  if (earlierEntry !== entry)
+    return withViolation(history, 'safety', `${earlierEntry} and ${entry} are both decided at ${String(index)}`)
   return { ...history, decided: { ...history.decided, [Number(index)]: entry } }
 }
 
@@ -86,12 +94,12 @@ function recordFollowerRead(history: EnginePast, { node, arguments: [leader, ter
  * ReadIndex (Ongaro §6.4): a read must see everything that was decided when it began, and nothing that is undecided.
  */
 function recordReadIndex(history: EnginePast, { arguments: [id, index] }: Output): EnginePast {
-  const least = present(history.reads?.[Number(id)], 'a completed read must have been requested')
+  const decidedAtStart = present(history.reads?.[Number(id)], 'a completed read must have been requested')
   const last = lastDecided(history)
   const read = `read ${String(id)} is answered at ${String(index)}`
 
-  if (Number(index) < least)
-    return withViolation(history, 'reads', `${read}, but index ${least} was already decided when it began`)
+  if (Number(index) < decidedAtStart)
+    return withViolation(history, 'reads', `${read}, but index ${decidedAtStart} was already decided when it began`)
   if (Number(index) > last) return withViolation(history, 'reads', `${read}, but the last decided index is ${last}`)
   return withoutRead(history, Number(id))
 }
@@ -126,7 +134,7 @@ export function violationOf(what: 'safety' | 'reads'): (history: EnginePast) => 
   }
 }
 
-/** The origin is empty, because the model has no member that reads it. */
+/** Returns an empty command that is identified by its number. It has no origin, which only a member would read. */
 export function commandNumbered(sequence: number): Command {
   return { origin: '', sequence, checksum: sequence, bytes: new Uint8Array(0) }
 }

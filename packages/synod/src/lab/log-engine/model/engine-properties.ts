@@ -10,6 +10,7 @@ type Seen<State> = Situation<State, EnginePast>
 /** Returns an engine in the state of this node. It only answers questions, and must not handle an event. */
 type EngineOf<State> = (node: SituationNode<State>) => ModeledEngine<State>
 
+/** An invariant about the nodes' disks. `broken` describes a violation, or returns undefined. */
 interface DiskInvariant<State> {
   readonly name: string
   readonly broken: (situation: Seen<State>) => string | undefined
@@ -18,6 +19,9 @@ interface DiskInvariant<State> {
 /**
  * Returns the properties that the model checker verifies for followers' reads and for repair, if the bounds allow
  * those. The Raft and Multi-Paxos models share them. `make` creates the model's engine.
+ *
+ * An `always` property must hold in every state. A `sometimes` property must be `seen` in at least one, which shows
+ * that the search reaches the behavior in question.
  */
 export function engineProperties<State>(
   make: (env: never) => ModeledEngine<State>,
@@ -35,6 +39,7 @@ export function engineProperties<State>(
 
   if (damaged > 0) {
     const isRepairing = (node: SituationNode<State>): boolean => engineOf(node).status.repairing
+    // `beforeDamage` is a node's disk from before it lost records, so only a node that was damaged has it.
     const isRepaired = (node: SituationNode<State>): boolean => node.beforeDamage !== undefined && !isRepairing(node)
     properties.push({ kind: 'sometimes', name: 'a repair ends', seen: ({ nodes }) => nodes.some(isRepaired) })
   }
@@ -42,6 +47,7 @@ export function engineProperties<State>(
   return properties
 }
 
+/** Creates one engine for each node, and reuses it for every state of the search by replacing its `state`. */
 function enginesFrom<State>(make: (env: never) => ModeledEngine<State>): EngineOf<State> {
   const engines = new Map<NodeId, ModeledEngine<State>>()
   return ({ id, state }) => {
@@ -59,8 +65,9 @@ interface Answer extends FollowerRead {
 }
 
 /**
- * The responses that leaders would give without a round, if the followers' requests arrived now. The conditions are
- * those of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a request.
+ * The responses that leaders would give without a round of heartbeats, if the followers' requests arrived now. The
+ * conditions are those of `Reads.handleRequest` in the member. Checking them in every state covers every delay of a
+ * request.
  */
 function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: EngineOf<State>): Answer[] {
   const answers: Answer[] = []
@@ -75,6 +82,7 @@ function immediateAnswers<State>({ nodes, history }: Seen<State>, engineOf: Engi
   return answers
 }
 
+/** Describes a response that misses an entry which was decided before its read began, or returns undefined. */
 function staleAnswer(answers: readonly Answer[]): string | undefined {
   const stale = answers.find(({ index, least }) => index < least)
   if (stale === undefined) return undefined
@@ -95,11 +103,12 @@ export function onEitherDisk<State>({
     kind: 'always',
     name,
     broken(situation) {
-      const text = broken(situation)
-      if (text === undefined) return undefined
+      const violation = broken(situation)
+      if (violation === undefined) return undefined
 
+      // The invariant is violated only if it also fails with the disks from before the damage.
       const nodes = situation.nodes.map((node) => ({ ...node, durable: node.beforeDamage ?? node.durable }))
-      return broken({ ...situation, nodes }) === undefined ? undefined : text
+      return broken({ ...situation, nodes }) === undefined ? undefined : violation
     },
   }
 }

@@ -20,8 +20,8 @@ import {
 // During the run, `changesOf` turns each into the membership changes that are valid at that time.
 
 /**
- * An admin operation. It lists candidates, and applies to the first one that is valid as far as the receiving member
- * knows. It can therefore have an effect even if an earlier operation failed.
+ * An admin operation. Most kinds list candidate nodes in `of`, and apply to the first one that is valid as far as the
+ * receiving member knows. An operation can therefore have an effect even if an earlier one failed.
  */
 export type EngineAdminOperation =
   | { readonly type: 'addVoter' | 'addLearner'; readonly id: NodeId }
@@ -32,8 +32,8 @@ export type EngineAdminOperation =
   /** Removes any member, the leader, or a member that is down. */
   | { readonly type: 'remove' | 'removeLeader' | 'removeDown'; readonly of: readonly NodeId[] }
   /**
-   * Several changes at once: removes or demotes a number of these voters, promotes these learners, and adds these
-   * nodes.
+   * Several changes at once: removes `count` of the voters in `of` (or demotes them, if `demoted` is true), promotes
+   * the learners in `promoted`, and adds the nodes in `added` as voters.
    */
   | {
       readonly type: 'replace'
@@ -85,12 +85,15 @@ const kindsWithStrikes = {
 /** All names under which operations are counted. */
 export const adminOperationTypes: readonly Kind[] = [...new Set(kinds)]
 
+/** The most nodes that one run creates beyond its initial ones. */
 const addedNodesMax = 12
+/** A cluster of this size skips `addVoter` and `addLearner` operations. */
 const membersMax = 8
 /** The number of nodes that an operation may be sent to. */
 const contactedMax = 4
 /** The typical time for which a change is still in progress, in milliseconds. */
 const changeDuration = 50
+/** The metadata of an added member: only a format version, and no addresses. */
 const contact = '{"v":1}'
 
 export const engineAdministration: Administration = {
@@ -120,12 +123,14 @@ class OperationGenerator {
     this.expected = { voters: context.nodes.length, learners: 0 }
   }
 
+  /** Draws the operation for the time `at`, with the nodes to send it to and the new nodes that it needs. */
   adminOperation(at: number): AdminOperation {
     const hasStrikes = this.context.hasStrikes === true
     const type = hasStrikes ? this.drawEffectiveKind() : this.drawKind(at)
-    // An added node may not have joined yet, and would reject the operation.
+    // With strikes, only initial nodes are contacted. An added node may not have joined yet, and would reject it.
     const nodes = this.shuffled(hasStrikes ? this.context.nodes : this.known).slice(0, contactedMax)
 
+    // Drawing an operation adds the nodes that it creates to `known`.
     const knownBefore = new Set(this.known)
     const operation = this.drawOperation(type)
     const added = this.known.filter((id) => !knownBefore.has(id))
@@ -158,7 +163,10 @@ class OperationGenerator {
     expected.learners += (operation.demoted ? leaving : 0) - promoted
   }
 
-  /** If leadership is transferred just after a joint phase begins, the next leader must complete it. */
+  /**
+   * Draws a kind for a run without strikes. Just after a `replace`, it prefers a leadership transfer, so that the next
+   * leader must complete the joint membership that the `replace` began.
+   */
   private drawKind(at: number): Kind {
     const isTransfer = at - this.replacedAt < changeDuration && random(this.stream) < 0.7
     const type = isTransfer
@@ -178,6 +186,7 @@ class OperationGenerator {
 
   private drawOperation(type: Kind): EngineAdminOperation {
     const { stream, known, context } = this
+    // The `lasting` nodes must stay, so that the disk losses on the others remain within what the protocol tolerates.
     const removable = (): NodeId[] => this.shuffled(known.filter((id) => !context.lasting.includes(id)))
 
     switch (type) {
@@ -212,8 +221,8 @@ class OperationGenerator {
   }
 
   private shuffled(ids: readonly NodeId[]): NodeId[] {
-    const left = [...ids]
-    return ids.flatMap(() => left.splice(choose(this.stream, left.length), 1))
+    const remaining = [...ids]
+    return ids.flatMap(() => remaining.splice(choose(this.stream, remaining.length), 1))
   }
 
   /** Returns an unused node ID. */
@@ -240,7 +249,8 @@ export function changesOf(
 ): readonly MembershipChange[] {
   const { voters, learners } = membership
   const members = membersOf(membership)
-  const firstOf = (ids: readonly NodeId[], is: (id: NodeId) => boolean): NodeId[] => ids.filter(is).slice(0, 1)
+  const firstOf = (ids: readonly NodeId[], isValid: (id: NodeId) => boolean): NodeId[] =>
+    ids.filter(isValid).slice(0, 1)
   const remove = (id: NodeId): MembershipChange => ({ type: 'remove', id })
 
   switch (adminOperation.type) {

@@ -21,10 +21,13 @@ type Conditions =
 export const crashTolerantStore: Pick<Subject, Conditions> = {
   // A size is drawn as often as it is listed.
   sizes: [1, 2, 3, 3, 3, 4, 5, 5, 7],
+  // The time scale in milliseconds, from which the durations of faults and the latencies derive.
   pace,
+  // The nodes have disks, so power failures and disk faults are injected.
   durable: true,
   // The number of disks that may lose data: only a minority.
   frail: (nodes) => nodes - majority(nodes),
+  // The nodes are production members, and not bare protocols.
   runsMembers: true,
   operation: drawOperation,
   administration: engineAdministration,
@@ -33,12 +36,18 @@ export const crashTolerantStore: Pick<Subject, Conditions> = {
   strikes: true,
 }
 
-/** Usually returns production's timeout, `pace`. Shorter ones cost many more events, without adding new kinds. */
+/**
+ * Usually returns production's election timeout, which equals `pace`. Shorter ones are rare, because they make a run
+ * cost many more events without adding new kinds of event.
+ */
 export function drawElectionTimeout(stream: RandomState): Milliseconds {
   return random(stream) < 0.8 ? pace : pick(stream, [pace / 2, pace / 5])
 }
 
-/** A large cluster needs larger segments, because each one begins with two lists of all members. */
+/**
+ * Draws the size of a journal segment. A large cluster needs larger segments, because each one begins with two lists of
+ * all members: at least one unit for every eight nodes.
+ */
 export function drawSegmentBytes(stream: RandomState, nodes: readonly NodeId[]): number {
   const unit = 16 * 1024
   const unitsMin = Math.ceil(nodes.length / 8)

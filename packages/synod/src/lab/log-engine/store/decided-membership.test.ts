@@ -3,9 +3,13 @@ import { simpleMembership, type Membership } from '../../../core/index.ts'
 import { initialState, type PlacedMembership, type RaftState } from '../../../protocols/raft/index.ts'
 import { DecidedMembership, quorumOfAll } from './decided-membership.ts'
 
-/** A member that has these memberships in its log, and has committed up to `commitIndex`. */
-function state(commitIndex: number, ...memberships: PlacedMembership[]): RaftState {
-  return { ...initialState(), commitIndex, memberships }
+// Tests of how a simulated run tracks the decided membership, and chooses the members that must make progress after its
+// faults. For example, `state({ committed: 4 }, at(1, 'abc'), at(5, 'abcd'))` is a member that has committed the voters
+// a, b and c, and has an uncommitted entry at index 5 that adds d.
+
+/** A member that has these memberships in its log, and has committed up to the index `committed`. */
+function state({ committed }: { committed: number }, ...memberships: PlacedMembership[]): RaftState {
+  return { ...initialState(), commitIndex: committed, memberships }
 }
 
 /** A membership at this log index. Each letter of `voters` is one node. */
@@ -23,15 +27,19 @@ function decidedBy(...states: RaftState[]): DecidedMembership {
 describe('the decided membership', () => {
   test('is the newest one that any member knew to be committed', () => {
     const decided = decidedBy(
-      state(7, at(1, 'abc'), at(5, 'abcd'), at(8, 'bcd')),
-      state(4, at(1, 'abc'), at(5, 'abcd')),
+      state({ committed: 7 }, at(1, 'abc'), at(5, 'abcd'), at(8, 'bcd')),
+      state({ committed: 4 }, at(1, 'abc'), at(5, 'abcd')),
     )
 
     expect(decided.newest?.voters).toEqual(['a', 'b', 'c', 'd'])
   })
 
   test('is not affected by restarts, or by a joining member with an empty membership', () => {
-    const decided = decidedBy(state(5, at(5, 'ab')), state(0, at(0, 'abc')), state(9, at(0, '')))
+    const upToDate = state({ committed: 5 }, at(5, 'ab'))
+    const restarted = state({ committed: 0 }, at(0, 'abc'))
+    const joining = state({ committed: 9 }, at(0, ''))
+
+    const decided = decidedBy(upToDate, restarted, joining)
 
     expect(decided.newest?.voters).toEqual(['a', 'b'])
   })
@@ -39,7 +47,7 @@ describe('the decided membership', () => {
 
 describe('the required quorums include', () => {
   test('both halves of a joint membership', () => {
-    const joint = state(6, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
+    const joint = state({ committed: 6 }, at(6, 'ade', { outgoing: ['a', 'b', 'c'], autoLeave: true }))
 
     expect(decidedBy(joint).pendingVoterSets([joint])).toEqual([
       ['a', 'd', 'e'],
@@ -48,8 +56,8 @@ describe('the required quorums include', () => {
   })
 
   test('uncommitted memberships in any log, but not superseded ones', () => {
-    const ahead = state(5, at(5, 'abc'), at(9, 'abcd'))
-    const behind = state(2, at(1, 'a'), at(3, 'ab'))
+    const ahead = state({ committed: 5 }, at(5, 'abc'), at(9, 'abcd'))
+    const behind = state({ committed: 2 }, at(1, 'a'), at(3, 'ab'))
 
     expect(decidedBy(ahead, behind).pendingVoterSets([ahead, behind])).toEqual([
       ['a', 'b', 'c'],
@@ -58,7 +66,8 @@ describe('the required quorums include', () => {
   })
 
   test('joining members, but not other learners', () => {
-    const growing = state(5, at(5, 'ab', { learners: ['c', 'd', 'e'], joining: ['c', 'd'] }))
+    // The joining learners may become voters in any order.
+    const growing = state({ committed: 5 }, at(5, 'ab', { learners: ['c', 'd', 'e'], joining: ['c', 'd'] }))
 
     expect(decidedBy(growing).pendingVoterSets([growing])).toEqual([
       ['a', 'b'],
@@ -76,6 +85,7 @@ describe('the core, which must make progress after the faults,', () => {
   ]
 
   test('is a minimal set with a majority of every voter set', () => {
+    // The first argument lists the candidates, in order of preference. x is in no voter set.
     expect(quorumOfAll(['x', 'a', 'd', 'c', 'e', 'b'], voterSets)).toEqual(['a', 'c', 'd'])
     expect(quorumOfAll(['a', 'b', 'c', 'd'], voterSets)).toEqual(['b', 'c', 'd'])
   })

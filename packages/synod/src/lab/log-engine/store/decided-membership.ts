@@ -2,6 +2,7 @@ import { majority, type Index, type Membership, type NodeId } from '../../../cor
 
 /** The parts of a member's memberships that are read here. */
 export interface KnownMemberships {
+  /** The memberships in the member's log, oldest first, each with the index of its entry. */
   readonly memberships: readonly { readonly index: Index; readonly membership: Membership }[]
   readonly commitIndex: Index
 }
@@ -14,7 +15,7 @@ export class DecidedMembership {
   /** That membership, with the index of its log entry. */
   private logged: KnownMemberships['memberships'][number] | undefined
 
-  /** Called after each event at a node. */
+  /** Called after each event at a node. Adopts the node's newest committed membership, if it is newer than ours. */
   look({ memberships, commitIndex }: KnownMemberships): void {
     for (let i = memberships.length - 1; i >= 0; i--) {
       const logged = memberships[i]
@@ -26,6 +27,7 @@ export class DecidedMembership {
     }
   }
 
+  /** Undefined until some node has committed a membership. */
   get newest(): Membership | undefined {
     return this.logged?.membership
   }
@@ -48,6 +50,7 @@ export class DecidedMembership {
   }
 }
 
+/** Returns the voters with each subset of the joining members added, and the outgoing voters of a joint membership. */
 function voterSetsOf({ voters, outgoing, joining }: Membership): (readonly NodeId[])[] {
   let grown: (readonly NodeId[])[] = [voters]
   for (const id of joining) grown = grown.flatMap((before) => [before, [...before, id].toSorted()])
@@ -62,20 +65,20 @@ export function quorumOfAll(
   candidates: readonly NodeId[],
   voterSets: readonly (readonly NodeId[])[],
 ): readonly NodeId[] | undefined {
-  const lacksMajority = (voters: readonly NodeId[], core: readonly NodeId[]): boolean =>
-    core.filter((id) => voters.includes(id)).length < majority(voters.length)
+  const lacksMajority = (voters: readonly NodeId[], chosen: readonly NodeId[]): boolean =>
+    chosen.filter((id) => voters.includes(id)).length < majority(voters.length)
 
   // Take each candidate that some voter set still needs.
-  let core: NodeId[] = []
+  let chosen: NodeId[] = []
   for (const id of candidates) {
-    if (voterSets.some((voters) => voters.includes(id) && lacksMajority(voters, core))) core.push(id)
+    if (voterSets.some((voters) => voters.includes(id) && lacksMajority(voters, chosen))) chosen.push(id)
   }
-  if (voterSets.length === 0 || voterSets.some((voters) => lacksMajority(voters, core))) return undefined
+  if (voterSets.length === 0 || voterSets.some((voters) => lacksMajority(voters, chosen))) return undefined
 
   // A later choice may have made an earlier one unnecessary.
-  for (const id of core) {
-    const without = core.filter((other) => other !== id)
-    if (!voterSets.some((voters) => lacksMajority(voters, without))) core = without
+  for (const id of chosen) {
+    const without = chosen.filter((other) => other !== id)
+    if (!voterSets.some((voters) => lacksMajority(voters, without))) chosen = without
   }
-  return core.toSorted()
+  return chosen.toSorted()
 }

@@ -4,7 +4,13 @@ import type { VirtualDisk } from '../../../simulator/index.ts'
 /** The number of syncs that are remembered. */
 const syncsMax = 16
 
-/** Remembers where the last syncs of one process's journal ended, so that a fault can undo exactly those. */
+/**
+ * Remembers where the last syncs of one process's journal ended, so that a simulated fault can undo exactly those, as a
+ * disk does that loses acknowledged writes. `StruckStore` keeps one for each member.
+ *
+ * A position is a byte offset in the whole journal. The journal's `synced` is the position up to which it is synced,
+ * and its `durable` is the number of records that this process has made durable.
+ */
 export class JournalTail {
   readonly journal: Pick<Journal<unknown>, 'synced' | 'durable' | 'segments'>
   /** The positions up to which the journal was synced, the newest last. */
@@ -23,15 +29,18 @@ export class JournalTail {
     if (this.positions.length > syncsMax) this.positions.shift()
   }
 
-  /** Truncates the newest segment, so that it loses what these syncs wrote, or all its records if it has fewer. */
+  /** Truncates the newest segment, so that it loses what the last `syncs` syncs wrote, or at most all its records. */
   lose(disk: VirtualDisk, syncs: number): void {
+    // A segment's file begins with its "head", which is `head.length` bytes long. The records follow, and the first of
+    // them has the position `head.start`.
     const head = this.journal.segments.inUse.at(-1)
-    const position = this.positions.at(-1 - syncs) ?? this.positions[0]
-    if (head === undefined || position === undefined) return
+    const keptUpTo = this.positions.at(-1 - syncs) ?? this.positions[0]
+    if (head === undefined || keptUpTo === undefined) return
 
-    // A segment ends with a copy of its head, where no record is read. If the last record that is read extends into
-    // that place, even by one byte, recovery knows that the file was truncated.
-    const recordsEnd = head.length + Math.max(0, position - head.start)
+    // The last `head.length` bytes of a file are reserved for a copy of the head. Make the file one byte too short for
+    // the kept records and that copy. The last record then extends into the reserved place, from which recovery knows
+    // that the file was truncated.
+    const recordsEnd = head.length + Math.max(0, keptUpTo - head.start)
     const length = recordsEnd + head.length - 1
 
     const name = segmentFileName(head.id)

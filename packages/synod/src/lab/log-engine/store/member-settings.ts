@@ -2,15 +2,16 @@ import type { Milliseconds, NodeId, RandomState } from '../../../core/index.ts'
 import { defaultMemberOptions, memberTimeouts, type MemberOptions } from '../../../member/index.ts'
 import { chance, pick } from '../../../simulator/index.ts'
 
-/**
- * The randomly drawn settings of a simulated run's members. `entries`, `keepEntries` and `chunkBytes` are for
- * snapshots.
- */
+/** The settings of a simulated run's members that are drawn from its seed. */
 export interface DrawnForMembers {
   readonly electionTimeoutMin: number
+  /** The number of log entries between snapshots. */
   readonly entries: number
+  /** The number of log entries that are kept behind a snapshot. */
   readonly keepEntries: number
+  /** The size of a journal segment. */
   readonly segmentBytes: number
+  /** The size of the chunks in which a snapshot is sent. */
   readonly chunkBytes: number
 }
 
@@ -44,7 +45,10 @@ export function memberSettings({
   }
 }
 
-/** Draws leader priorities for a third of the runs. They are often equal, and include the first added member. */
+/**
+ * Draws leader priorities for a third of the runs. There are only three values, so ties are common. `n1`, the first
+ * member that a run may add, gets a priority too.
+ */
 export function drawPriorities(
   stream: RandomState,
   nodes: readonly NodeId[],
@@ -55,7 +59,7 @@ export function drawPriorities(
   return { leaderPriorities: Object.fromEntries(entries) }
 }
 
-/** Draws the options in which the server and `replicate()` differ. */
+/** Draws the options that the two hosts of a member, the server and the library's `replicate()`, set differently. */
 export function withHostOptions(
   stream: RandomState,
   options: Partial<MemberOptions>,

@@ -8,8 +8,10 @@ import { raftSubject } from '../../raft/index.ts'
 // Goal: every engine survives a disk that is replaced by an older copy (a revert), and a journal that loses its end.
 // Method: one simulated run of each with just these two faults.
 
+/** A plan with three client operations per second, and without faults of its own. */
 const options = { nodes: 4, duration: 9000, load: 3, without: 'all' } as const
 const faults: Plan['faults'] = [
+  // The disk of a is replaced by a copy that is at least a second old (`age`).
   { type: 'revert', at: 1000, age: 1000, for: 300, node: 'a' },
   { type: 'truncation', at: 8000, for: 300, node: 'a' },
 ]
@@ -26,6 +28,7 @@ test.each([
   const { violation, fired } = runEngine()
 
   expect(violation).toBeUndefined()
+  // Both faults really happened.
   expect(fired.get('revert')).toBe(1)
   expect(fired.get('truncation')).toBe(1)
 })

@@ -2,6 +2,7 @@ import type { NodeId } from '../../../core/index.ts'
 import type { Member } from '../../../member/index.ts'
 import type { Check } from '../../../simulator/index.ts'
 
+/** How far a journal has got. Places are ordered by epoch first, and then by byte position. */
 interface JournalPlace {
   readonly epoch: number
   readonly position: number
@@ -14,6 +15,7 @@ type WatchedMember = Pick<Member<never, never, never>, 'watermarks'> & {
 
 interface Machine {
   readonly halted: { readonly code: string } | undefined
+  /** The peers that have accepted this machine's handshake since it last started. */
   readonly welcomedBy: ReadonlySet<NodeId>
   readonly disk: { readonly isDamaged: boolean }
 }
@@ -68,7 +70,10 @@ export class Reverts {
     this.members.set(id, member)
   }
 
-  /** Whether this member was reverted and has not recorded that yet. Once it has, the revert is forgotten. */
+  /**
+   * Whether this member was reverted, and has not yet recorded that on its disk. If it has recorded it by now, this
+   * call also forgets the revert.
+   */
   isUnnoticed(id: NodeId): boolean {
     if (id !== this.unnoticed?.id) return false
     if (this.members.get(id)?.watermarks?.saved?.isReverted === true) this.unnoticed = undefined
@@ -89,6 +94,7 @@ export class Reverts {
     if (id === unnoticed.id) this.restartIfRepairing(id)
   }
 
+  /** Fails if the reverted member has accepted this witness's connection, and still handles messages. */
   private checkWitness(witness: NodeId, reverted: NodeId): void {
     const { world, check } = this.context
     const machine = world.nodes.get(witness)
@@ -109,6 +115,7 @@ export class Reverts {
    */
   private restartIfRepairing(id: NodeId): void {
     const member = this.members.get(id)
+    // The member has written to its journal, and its watermarks list no earlier process (`runs`).
     const isRepairing = member?.watermarks?.history.runs.length === 0 && member.journal.durable !== 0
     if (!isRepairing) return
 
@@ -123,8 +130,9 @@ export class Reverts {
   }
 
   /**
-   * Called when a disk is copied. Returns a function that the simulator calls to ask whether it may revert to the copy
-   * now. That is so once every peer is a witness.
+   * Called when a disk is copied. Returns a function that the simulator calls when it wants to revert to that copy. If
+   * every peer is a witness by then, the function records the revert and returns true. If it returns false, the
+   * simulator must leave the disk alone.
    */
   diskCopied(id: NodeId): () => boolean {
     const place = this.placeOfCopy(id)
@@ -133,7 +141,10 @@ export class Reverts {
     return () => this.areAllWitnesses(id, place) && this.revert(id, place, { isHarmless: false })
   }
 
-  /** Like `diskCopied`, for a strike. One witness is enough, if the engine has persisted nothing since the copy. */
+  /**
+   * Like `diskCopied`, for a fault that copies the disk of a stopped member. It also allows a revert with only one
+   * witness, if the engine has persisted nothing since the copy and the cluster is not Byzantine.
+   */
   diskCopiedWhileDown(id: NodeId): () => boolean {
     const { context } = this
     const place = this.placeOfCopy(id)
@@ -149,7 +160,10 @@ export class Reverts {
     }
   }
 
-  /** Returns undefined if the member could not notice a revert to a copy that is made now. */
+  /**
+   * Returns the place at which a copy of the journal would end now. Returns undefined if no revert to it is allowed:
+   * the member has saved no watermarks, and so could not notice one, or another revert is still unnoticed.
+   */
   private placeOfCopy(id: NodeId): JournalPlace | undefined {
     const member = this.members.get(id)
     if (member?.watermarks?.saved === undefined || this.unnoticed !== undefined) return undefined
@@ -158,6 +172,7 @@ export class Reverts {
     return { epoch, position }
   }
 
+  /** Returns the members whose saved watermark of `id` is beyond this place. */
   private witnessesOf(id: NodeId, { epoch, position }: JournalPlace): NodeId[] {
     const knowsMore = ({ watermarks }: WatchedMember): boolean => {
       const seen = watermarks?.saved?.peers.get(id)
@@ -174,11 +189,12 @@ export class Reverts {
     return [...this.members.keys()].every((peer) => peer === id || isRemoved(peer) || witnesses.includes(peer))
   }
 
-  /** Records a revert, and returns true. Only one may be unnoticed at a time. */
+  /** Records a revert, and returns true. Returns false if another is still unnoticed, because only one may be. */
   private revert(id: NodeId, place: JournalPlace, { isHarmless }: Pick<Unnoticed, 'isHarmless'>): boolean {
     if (this.unnoticed !== undefined) return false
 
     this.unnoticed = { id, witnesses: this.witnessesOf(id, place), isHarmless }
+    // Until the member starts again, a stand-in replaces its last process, whose watermarks are gone with the disk.
     this.members.set(id, { watermarks: undefined, journal: { ...place, durable: 0 }, state: { runsEngine: false } })
     return true
   }

@@ -1,17 +1,27 @@
-import type { ApplyControl } from '../../../core/index.ts'
-import { ReplicatedStore, type Budget } from '../../../store/index.ts'
+import type { ApplyControl, Index } from '../../../core/index.ts'
+import { ReplicatedStore, type Budget, type StoreContext } from '../../../store/index.ts'
 
-/** The production store, in which every step of applying takes simulated time, and which a fault can stall. */
+/**
+ * The production store as a simulated member runs it: every step of applying a command takes simulated time, and a
+ * fault can stall it.
+ *
+ * The member begins a command with `applyInSteps`. That and `proceed` return true if the command is unfinished, in
+ * which case the member calls `proceed` later. They return false once it is finished.
+ */
 export class SimulatedStore extends ReplicatedStore {
+  /** Charges the member for one step, in simulated time. */
   private readonly spendTime: () => void
   /** The number of faults that currently stall the store. */
   private stalls = 0
   /** The command that arrived during a stall, and the function that tells the member to proceed with it. */
   private stalled: { readonly command: Parameters<ReplicatedStore['applyInSteps']>; resume(): void } | undefined
 
+  /** `budget` limits the work of each command. Only Byzantine mode has one. */
   constructor(spendTime: () => void, budget: Budget | undefined) {
-    // With a step size of 1, every deletion of several keys runs in steps.
-    super(undefined, 1, budget)
+    // With one key per step, every deletion of several keys runs in steps.
+    const keysPerStep = 1
+    const defaultChecksum = undefined
+    super(defaultChecksum, keysPerStep, budget)
     this.spendTime = spendTime
   }
 
@@ -28,15 +38,21 @@ export class SimulatedStore extends ReplicatedStore {
     }
   }
 
-  override applyInSteps(...command: Parameters<ReplicatedStore['applyInSteps']>): boolean {
-    const [, , , control] = command
+  override applyInSteps(
+    index: Index,
+    operations: Uint8Array,
+    contexts: readonly StoreContext[] | undefined,
+    control?: ApplyControl,
+  ): boolean {
+    // `control` lets the store make the member wait. A caller that passes none cannot wait, so it is not stalled.
     if (this.stalls > 0 && control !== undefined) {
-      this.stalled = { command, resume: control.block('storage') }
+      this.stalled = { command: [index, operations, contexts, control], resume: control.block('storage') }
+      // The command is unfinished. When the stall ends, `resume` makes the member call `proceed`, which begins it.
       return true
     }
 
     this.spendTime()
-    return super.applyInSteps(...command)
+    return super.applyInSteps(index, operations, contexts, control)
   }
 
   override proceed(control?: ApplyControl): boolean {

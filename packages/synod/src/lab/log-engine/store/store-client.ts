@@ -46,7 +46,7 @@ interface StoreAccess {
 export class StoreClients {
   readonly recorder: Recorder<StoreOperation, StoreResult> = new Recorder('store')
   private readonly now: () => number
-  /** The clients whose operation is in flight. */
+  /** For each client with an operation in flight, the callbacks of that operation. */
   private readonly waiting = new Map<string, StoreContext>()
   /** The changes of each revision, as the first member that applied it reported them. */
   private readonly revisions = new Map<number, string>()
@@ -57,7 +57,10 @@ export class StoreClients {
     this.now = now
   }
 
-  /** Sends an operation to a member, and calls `answer` at most once. Its puts attach their keys to `lease`. */
+  /**
+   * Sends an operation to a member (`access`), whose store is `machine`, and calls `answer` at most once. The
+   * operation's puts attach their keys to `lease`, unless that is 0.
+   */
   submit(
     access: StoreAccess,
     machine: ReplicatedStore,
@@ -69,7 +72,7 @@ export class StoreClients {
     this.recorder.invoke(client, this.now(), operation)
 
     const settle = (outcome: Answer, response: string, record: () => void): void => {
-      // The client has stopped waiting.
+      // Ignore a late response, for which the client has stopped waiting.
       if (this.waiting.get(client) !== context) return
       this.waiting.delete(client)
       record()
@@ -80,6 +83,7 @@ export class StoreClients {
     const rejected = (response: string, reason: string): void =>
       settle('rejected', response, () => this.recorder.rejected(client, this.now(), reason))
 
+    // The member calls one of these: `applied` for a write, `readable` when a read may be served, or `failed`.
     const context: StoreContext = {
       applied: (result) => {
         if (result === errors.leaseNotFound) rejected(errors.leaseNotFound.message, 'lost-lease')
@@ -100,7 +104,7 @@ export class StoreClients {
     else access.submit(encoded(operation, lease), context)
   }
 
-  /** The client has stopped waiting. */
+  /** Records that a client has stopped waiting, so the outcome of its operation is unknown. */
   abandoned(client: string): void {
     if (!this.waiting.delete(client)) return
     this.recorder.unknown(client, this.now(), 'no answer')
@@ -115,7 +119,10 @@ export class StoreClients {
     this.recorder.ok(client, this.now(), { type: 'delete', deleted: 1, revision })
   }
 
-  /** Called when a member applies a revision. Returns a description of any mismatch. */
+  /**
+   * Called when a member applies a revision. If an earlier member made other changes in that revision, it returns a
+   * description of the mismatch, and otherwise undefined.
+   */
   changed(id: NodeId, revision: number, changes: readonly KeyValue[]): string | undefined {
     const all = changes.map(changeOf)
     const text = JSON.stringify(all)
@@ -131,6 +138,7 @@ export class StoreClients {
   }
 }
 
+/** Translates a change of the store for the model. The store marks a deleted key with version 0. */
 export function changeOf(kv: KeyValue): Change {
   const key = decodeUtf8(kv.key)
   return kv.version === 0 ? { type: 'delete', key } : { type: 'put', key, value: decodeUtf8(kv.value) }
@@ -142,9 +150,11 @@ const out = new Writer()
 function encoded(operation: StoreOperation, lease: bigint): Uint8Array {
   out.reset()
   encodeOperation(out, operationOf(operation, lease))
+  // The writer's `control` buffer holds the encoded bytes.
   return out.control.subarray(0, out.length)
 }
 
+/** Translates a write of the model into the store's operation. */
 function operationOf(operation: StoreOperation, lease: bigint): Operation {
   if (operation.type === 'compact') return { type: 'compact', revision: operation.revision, physical: false }
   if (operation.type === 'observe' || operation.type === 'within')
@@ -159,11 +169,12 @@ function operationOf(operation: StoreOperation, lease: bigint): Operation {
   return request
 }
 
-const none = new Uint8Array(0)
+/** An empty range end selects a single key. */
+const noRangeEnd = new Uint8Array(0)
 
 function rangeRequest({ key, end, ...options }: Extract<StoreRequest, { type: 'get' }>): RangeRequest {
   const { limit = 0, revision = 0, serializable = false } = options
-  const rangeEnd = end === undefined ? none : encodeUtf8(end)
+  const rangeEnd = end === undefined ? noRangeEnd : encodeUtf8(end)
   return rangeOf(encodeUtf8(key), { rangeEnd, limit, revision, serializable })
 }
 
@@ -174,7 +185,7 @@ function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
     case 'put':
       return putOf(encodeUtf8(operation.key), encodeUtf8(operation.value), { lease })
     case 'delete': {
-      const rangeEnd = operation.end === undefined ? none : encodeUtf8(operation.end)
+      const rangeEnd = operation.end === undefined ? noRangeEnd : encodeUtf8(operation.end)
       return { type: 'deleteRange', key: encodeUtf8(operation.key), rangeEnd, prevKv: false }
     }
     case 'txn':
@@ -187,7 +198,7 @@ function requestOf(operation: StoreRequest, lease: bigint): RequestOp {
   }
 }
 
-const results = {
+const comparisons = {
   '=': compareResults.equal,
   '!=': compareResults.notEqual,
   '<': compareResults.less,
@@ -195,7 +206,7 @@ const results = {
 } as const
 
 function compareOf(compare: StoreCompare): Compare {
-  const common = { result: results[compare.is], key: encodeUtf8(compare.key), rangeEnd: none }
+  const common = { result: comparisons[compare.is], key: encodeUtf8(compare.key), rangeEnd: noRangeEnd }
   switch (compare.target) {
     case 'value':
       return {
@@ -224,6 +235,7 @@ function rangeIn(store: Store, operation: Extract<StoreRequest, { type: 'get' }>
   return resultOf(store.range(rangeRequest(operation)))
 }
 
+/** Translates a result of the store for the model. */
 function resultOf(result: OperationResult | RangeResult): StoreResult {
   if (result.type === 'error') return refusalOf(result)
   if (result.type === 'compact') return { type: 'compact', revision: result.revision }

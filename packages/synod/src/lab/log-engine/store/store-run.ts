@@ -33,8 +33,11 @@ import { StruckStore } from './struck-store.ts'
 /** The maximum number of learners in runs with admin operations. */
 const learnersMax = 3
 
-/** Enlarges the segments, because each begins with all uncompacted memberships and their metadata. */
-function segmentsThatHoldMemberships({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
+/**
+ * Returns the options for runs with admin operations. It limits the learners, and enlarges the journal's segments,
+ * because each begins with all uncompacted memberships and their metadata.
+ */
+function optionsForAdminOperations({ segmentBytes = 0 }: Partial<MemberOptions>): Partial<MemberOptions> {
   const changes = { ...defaultMemberOptions.changes, learners: learnersMax }
   return { changes, segmentBytes: Math.max(segmentBytes, 128 * 1024) }
 }
@@ -49,7 +52,7 @@ function amongHonest<Node extends MayRepair>(invariant: Invariant<Node>, liars: 
       let nodeCount = 0
       return (node, nodes) => {
         if (liars.has(node.id)) return undefined
-        // A run only ever adds nodes.
+        // A run only ever adds nodes, so the list needs updating only when their number changes.
         if (nodes.length !== nodeCount) honest = nodes.filter(({ id }) => !liars.has(id))
         nodeCount = nodes.length
         return checkInvariant(node, honest)
@@ -71,8 +74,11 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   Node
 > {
   readonly invariants: readonly Invariant<Node>[]
+  /** The coverage goals: states that a campaign of many runs must reach at least once. */
   readonly situations: readonly Situation<Node>[]
+  /** The longest round trip with which the cluster must still make progress. */
   readonly roundTripMax: Milliseconds
+  /** How long the run must go on after its faults have ended. Only the check of leader priorities needs any time. */
   readonly calmTime: Milliseconds = 0
   /** Undefined if the plan has no strikes. */
   readonly strikeTarget: StruckStore<Message, Durable> | undefined
@@ -85,11 +91,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
   private readonly judgeHistory: HistoryJudge
   /** Each node's engine as the invariants see it, across restarts. */
   private readonly observed = new Map<NodeId, ObservedEngine<Message, Durable, Node>>()
+  /** Each node's store, from its latest start. */
   private readonly machines = new Map<NodeId, ReplicatedStore>()
   private readonly clients: StoreClients
   private readonly changes = new MembershipChangesCheck()
   private readonly storesAgree: Check
   private readonly decided = new DecidedMembership()
+  /** The clients that use watches, leases and locks. Undefined unless the settings ask for them. */
   private readonly extraClients: WatchesAndLocks | undefined
   private readonly liars: ReadonlySet<NodeId>
   private readonly reverts: Reverts
@@ -128,6 +136,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.settings = settingsOf(plan) as StoreSettings
     const { electionTimeout, watermarks } = { ...defaultMemberOptions, ...this.settings.member }
     this.roundTripMax = roundTripWithProgress(electionTimeout)
+    // These three checks rely on members sharing their health, which they do only with the `watermarks` option.
     if (watermarks === true) {
       const { faultModel } = tested.engine
       this.quorum = new QuorumAfterChange(stage.world, faultModel, declareCheck(stage, checkNames.quorumAfterChange))
@@ -193,6 +202,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const isTolerated = liars.size < faultModel.witnesses(this.plan.nodes.length)
 
     return new ReadChecks({
+      // Dropping the violations switches these checks off.
       ...(isTolerated ? stage : { violation: () => undefined }),
       faultModel,
       liars,
@@ -223,6 +233,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     )
     this.machines.set(id, machine)
 
+    // Checks that all honest members make the same changes in each revision.
     const agreement: StoreObserver = {
       changed: (revision, changes) => {
         const broken = this.liars.has(id) ? undefined : this.clients.changed(id, revision, changes)
@@ -235,6 +246,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       engine: {
         ...engine,
         create: (env) => {
+          // The engine's environment is wrapped, so that its reads and its durable records can be observed.
           const watched = this.readChecks.watching(env)
           return running.engine(...countingDurable(watched, () => member.journal))
         },
@@ -244,7 +256,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       digests: engine.faultModel.isByzantine ? virtualDigests : undefined,
       settings: {
         ...options,
-        ...(this.plan.errands.length > 0 && segmentsThatHoldMemberships(options)),
+        ...(this.plan.errands.length > 0 && optionsForAdminOperations(options)),
         cluster: '00000000000000c1',
         self: id,
         ...this.bootstrapOf(id),
@@ -276,11 +288,13 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     const { newest } = this.decided
     const members = newest === undefined ? nodes : membersOf(newest)
     const peers = members.filter((other) => other !== id)
+    // A simulated peer needs no address, so each one's is empty.
     return { introducers: Object.fromEntries(peers.map((peer) => [peer, ''])) }
   }
 
   /**
-   * Returns the disk ID that the initial membership lists for a node, unless it lists none or the disk was replaced.
+   * Returns the disk ID that the initial membership lists for a node, which is that of the node's first disk. Returns
+   * undefined if it lists none, or if the disk was wiped since.
    */
   private namedDisk(id: NodeId): string | undefined {
     const { world } = this.stage
@@ -288,6 +302,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     return isNamed && !world.node(id).disk.suffered.has('wipe') ? world.diskIdOf(id, 1) : undefined
   }
 
+  /** Returns a node as the invariants see it, or undefined until its engine has started for the first time. */
   node(id: NodeId): Node | undefined {
     const observed = this.observed.get(id)
     return observed === undefined || observed.incarnation === 0 ? undefined : observed.node
@@ -309,6 +324,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.decided.look(known)
   }
 
+  /** Submits a client's operation at a member. A node without a process does not respond. */
   submit(id: NodeId, client: string, operation: unknown, answer: (how: Answer, response: string) => void): void {
     const { member } = this.stage.world.node(id)
     const machine = present(this.machines.get(id), `${id} has a store`)
@@ -325,6 +341,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     })
   }
 
+  /** Submits an admin operation at a member. A node without a process does not respond. */
   administer(id: NodeId, operation: unknown, answer: (how: Answer) => void): void {
     const { member } = this.stage.world.node(id)
     if (member === undefined) return
@@ -359,7 +376,10 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     })
   }
 
-  /** Sends a leadership transfer to the node that the contacted member considers the leader. */
+  /**
+   * Sends a leadership transfer to the node that the contacted member considers the leader. If `to` is undefined, the
+   * leader chooses its successor.
+   */
   private transfer(leader: NodeId, to: NodeId | undefined, answer: (how: Answer) => void): void {
     const { world } = this.stage
     if (!world.isUp(leader)) {
@@ -367,7 +387,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
       return
     }
 
-    // The node may crash before it handles the request.
+    // The node may crash before it handles the request, so a timeout responds too.
     world.schedule.after(10 * pace, () => answer('unknown'))
     world.act(leader, () => answer(world.node(leader).member?.transfer(to) === true ? 'ok' : 'rejected'))
   }
@@ -376,13 +396,15 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     this.clients.abandoned(client)
   }
 
+  /** Returns a function that says whether the simulator may revert to this copy now. See `Reverts.diskCopied`. */
   diskCopied(id: NodeId): () => boolean {
     return this.reverts.diskCopied(id)
   }
 
   /** Whether a member has a valid cause to halt with this error code. */
   mayHalt(id: NodeId, code: string): boolean {
-    // An adversary that took its own forgeries for a revert would stop attacking.
+    // A Byzantine member may halt for any reason but one: if it took its own forgeries for a sign that its disk was
+    // reverted, it would stop attacking.
     if (this.liars.has(id) && code !== 'reverted') return true
     const node = this.stage.world.node(id)
     const { suffered, isDamaged } = node.disk
@@ -402,7 +424,7 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     }
   }
 
-  // Liveness
+  // Liveness. `StoreLiveness` documents these methods.
 
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     return this.liveness.core(candidates)
@@ -447,14 +469,17 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
     for (const [id, machine] of this.machines) {
       if (this.liars.has(id) || this.stage.world.node(id).member === undefined) continue
 
+      // Revision 0 means the newest one.
       const hash = machine.store.hashKv(0)
       const isError = 'type' in hash
       if (isError) continue
+      // The hash is computed in steps, and the last step returns it.
       let sum: number | undefined
       while (sum === undefined) sum = hash.step(1024 * 1024)
 
       const at = `${machine.store.revision} compacted ${machine.store.compacted}`
 
+      // The check is only put to the test (`inForce`) if two stores can be compared.
       if (sums.has(at)) this.storesAgree.inForce()
       const known = sums.get(at) ?? `${sum}`
       sums.set(at, known)

@@ -13,6 +13,7 @@ interface ServiceTraits {
   readonly isLeaderStable: boolean
   /** Whether the plan's delays keep deposing the leader. Slow disks then leave no time between two elections. */
   readonly hasLongDelays: boolean
+  /** How many commands the engine can decide with one sync, or Infinity if there is no limit. */
   readonly commandsPerSync: number
 }
 
@@ -29,6 +30,7 @@ export function storeService<Message, Durable>(
     present(world.node(id).member, `${id} runs`)
   let acknowledged = 0
 
+  // The "first leader" is the one that the members follow now, before the outage begins.
   const leader = members.map((id) => member(id).status.leader).find((known) => known !== undefined)
   const term = Math.max(...members.map((id) => member(id).status.term))
   const followsFirstLeader = (id: NodeId): boolean => {
@@ -36,21 +38,27 @@ export function storeService<Message, Durable>(
     return status.leader === leader && status.term === term
   }
 
-  // In a window that is too small for one request from each member and a checkpoint, they wait for each other's syncs.
+  // PBFT orders only the indexes within a window. If that is too small for one request from each member and a
+  // checkpoint, the members wait for each other's syncs.
   const hasRoomForAll = members.every((id) => {
     const { window, membership } = member(id).status
     return window === undefined || window.high - window.low >= 2 * membership.voters.length
   })
 
-  // Each member has two commands in flight, and gives a write eight syncs. A slower engine is overloaded, and says so.
-  const isFastEnough = 2 * members.length <= 8 * commandsPerSync
+  // Each member has some commands in flight, and allows a write the time of a few syncs. An engine that cannot decide
+  // that many commands in that time is overloaded.
+  const commandsInFlightPerMember = 2
+  const syncsPerWrite = 8
+  const isFastEnough = commandsInFlightPerMember * members.length <= syncsPerWrite * commandsPerSync
 
   return {
     members,
+    // If this is false, the simulator does not slow the disks down.
     hasTimeToSpare: hasRoomForAll && isFastEnough && !hasLongDelays,
     spare,
     leader,
     followsFirstLeader: isLeaderStable ? followsFirstLeader : undefined,
+    // `done` is told whether the write succeeded.
     write: (id, done, isSmall = false) => {
       const isLarge = !isSmall && acknowledged < largeWrites
       const bytes = isLarge ? Math.min(member(id).options.segmentBytes / 8, 64 * 1024) : 1
@@ -70,10 +78,11 @@ export function storeService<Message, Durable>(
   }
 }
 
-/** Takes space in the journal, but changes neither the store nor what the other clients see. */
+/** Encodes a write that takes space in the journal, but changes neither the store nor what the other clients see. */
 function deletionOfMissingKey(keyBytes: number): Uint8Array {
   const out = new Writer()
   const key = new Uint8Array(keyBytes).fill(0xff)
   encodeOperation(out, { type: 'deleteRange', key, rangeEnd: new Uint8Array(0), prevKv: false })
+  // The writer's `control` buffer holds the encoded bytes.
   return out.control.slice(0, out.length)
 }

@@ -10,10 +10,11 @@ import { checkNames } from '../checks/store-checks.ts'
 // Goal: strikes do what they say. A strike is a script of faults, whose steps wait for a moment (`on`), such as a vote,
 // and aim at a role (`target`), such as the leader. `frail` is the member whose disk may be damaged, and `actor` the
 // one at which the moment happened. Method: runs that have one strike and no other fault.
+// In a step, `for` is a duration and `after` a delay, in milliseconds.
 
 const engines = [raftSubject, multiPaxosSubject] as readonly unknown[] as readonly Subject[]
 
-/** A quiet cluster of three with one strike. The disk of `c` may be damaged. */
+/** A quiet cluster of three with one strike, which begins at 2000 ms. The disk of `c` may be damaged. */
 function struck(subject: Subject, steps: readonly Step[]): Plan {
   const quiet = drawPlan(subject, 1, { nodes: 3, duration: 6000, without: 'all' })
   return { ...quiet, operations: [], patience: 0, strikes: [{ at: 2000, for: 4000, frail: 'c', steps }] }
@@ -31,6 +32,7 @@ const raft = raftSubject as unknown as Subject
 test.each(engines)(
   '$name: a voter loses the vote that it has just synced, notices that, and is repaired',
   (subject) => {
+    // The transfer causes an election. Once c has synced its vote, its journal loses that one sync.
     const plan = struck(subject, [
       { type: 'transfer', target: 'follower' },
       { on: 'vote', of: 'frail', type: 'truncation', syncs: 1, for: 10 },
@@ -55,10 +57,11 @@ test('a fault hits the member at which its moment happened', () => {
 
   const [transfer, crash] = lines.filter((line) => line.startsWith('strike: '))
   expect(transfer).toMatch(/^strike: leadership is transferred to [ab]$/)
-  expect(crash).toBe(`strike: crash of ${transfer?.at(-1)}, for 10 ms`)
+  const newLeader = transfer?.at(-1)
+  expect(crash).toBe(`strike: crash of ${newLeader}, for 10 ms`)
 })
 
-/** Returns how many of a strike's requests succeed within 500 ms. */
+/** Returns how many of a strike's requests succeed within its first 500 ms, from 2000 to 2500 ms. */
 function answered(steps: readonly Step[]): number {
   let count = 0
   const ended = (_: unknown, how: string): void => {
@@ -72,6 +75,7 @@ function answered(steps: readonly Step[]): number {
 const requests: Step = { type: 'requests', target: 'leader', count: 3, every: 1 }
 
 test('held messages arrive when they are released', () => {
+  // All messages to the leader are held back, for longer than the run lasts.
   const hold: Step = { type: 'hold', group: ['leader'], direction: 'in', window: 9000, copies: false, for: 9000 }
 
   expect(answered([hold, requests])).toBe(0)
@@ -91,14 +95,18 @@ test('the members get reads after an acknowledgement', () => {
 
   const { outcome } = run(raft, plan)
 
+  // This check was in force, which it can only be if reads were served.
   expect(outcome.checks?.get(checkNames.readQuorum)).toBe(true)
 })
 
 test('a reverted member that has worked with other peers halts when it meets its only witness', () => {
   const plan = struck(raft, [
+    // c talks to only one follower while its disk is copied, and for a while after. That follower alone sees later
+    // writes of c, which makes it the only "witness" of the revert.
     { type: 'partition', group: ['frail'], direction: 'both', except: 'follower', resets: false, for: 800 },
     { type: 'copy', for: 1 },
     { after: 800, type: 'revert', for: 1 },
+    // After the revert, c works with the other peer, and cannot reach the witness for a second.
     { type: 'partition', group: ['frail'], direction: 'both', only: 'follower', resets: false, for: 1000 },
     { type: 'requests', target: 'leader', count: 10, every: 20 },
   ])
@@ -111,6 +119,7 @@ test('a reverted member that has worked with other peers halts when it meets its
 })
 
 test('shrinking removes the steps that a failure does not need, and the replay file repeats the rest', () => {
+  // A planted invariant that any restart violates. Of the three steps below, only the crash causes one.
   const planted = {
     name: 'no restart',
     watch: () => (node: unknown) => ((node as { incarnation: number }).incarnation > 1 ? 'restarted' : undefined),

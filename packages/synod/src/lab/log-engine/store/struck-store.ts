@@ -7,7 +7,7 @@ import { Moments } from './moments.ts'
 import type { Reverts } from './reverts.ts'
 import type { SimulatedStore } from './simulated-store.ts'
 
-/** More reads would only join those that wait. */
+/** A strike starts no read at a member with this many in flight, because it would only join those that wait. */
 const readsInFlightMax = 6
 
 /**
@@ -19,6 +19,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
   readonly moments: Moments = new Moments()
   private readonly world: World<MemberWithLeases<Message, Durable, StoreContext>>
   private readonly reverts: Reverts
+  /** The Byzantine members. They report no moments, and get no reads. */
   private readonly liars: ReadonlySet<NodeId>
   private readonly tails = new Map<NodeId, JournalTail>()
   private readonly stores = new Map<NodeId, SimulatedStore>()
@@ -29,6 +30,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     this.liars = liars
   }
 
+  /** Called whenever a member's process starts. */
   started(id: NodeId, { journal }: MemberWithLeases<Message, Durable, StoreContext>, store: SimulatedStore): void {
     this.tails.set(id, new JournalTail(journal))
     this.stores.set(id, store)
@@ -49,6 +51,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     return this.moments.roles
   }
 
+  /** Asks the leader, if it is up, to transfer its leadership to `to`. */
   transfer(leader: NodeId, to: NodeId): void {
     const { world } = this
     if (!world.isUp(leader)) return
@@ -56,7 +59,7 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     world.schedule.after(0, () =>
       world.act(leader, () => {
         const { member } = world.node(leader)
-        // With rotating leadership, the successor cannot be chosen.
+        // PBFT's leadership rotates in a fixed order, so its successor cannot be chosen.
         const successor = member?.engine.faultModel.isByzantine === true ? undefined : to
         if (member?.transfer(successor) === true) this.moments.report('handover', leader)
       }),
@@ -86,13 +89,16 @@ export class StruckStore<Message, Durable> implements StrikeTarget {
     })
   }
 
+  /** Makes a member's disk lose what its last `syncs` syncs wrote. */
   loseSyncs(id: NodeId, syncs: number): void {
     this.tails.get(id)?.lose(this.world.node(id).disk, syncs)
   }
 
+  /** Called when a disk is copied. Returns a function that says whether the simulator may revert to that copy now. */
   diskCopied(id: NodeId): () => boolean {
     return this.reverts.diskCopiedWhileDown(id)
   }
 }
 
+/** The callbacks of a read whose result is not needed. */
 const ignored: StoreContext = { applied: () => undefined, readable: () => undefined, failed: () => undefined }

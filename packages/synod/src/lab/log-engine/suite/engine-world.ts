@@ -57,7 +57,10 @@ export interface EngineWorldOptions {
   readonly lost: number
   /** Messages duplicated per thousand. */
   readonly duplicated: number
-  /** How long deferrable messages are delayed. Unlike on a real member, other traffic does not flush them earlier. */
+  /**
+   * How long deferrable messages ("news") are delayed. They are notifications that no client waits for. Unlike on a
+   * real member, other traffic does not flush them earlier.
+   */
   readonly newsDelay: Milliseconds
 }
 
@@ -73,6 +76,7 @@ interface Packet<Message> {
 /** The events of a world. */
 export type Happening<Message> =
   | { type: 'sent'; from: NodeId; to: NodeId; message: Message; lost: boolean }
+  // `node` has learned that `by` leads, or that nobody does.
   | { type: 'led'; node: NodeId; by: NodeId | undefined; term: Term }
   | { type: 'decided'; node: NodeId; index: Index; term: Term; command: Command | undefined }
   | { type: 'readable'; node: NodeId; id: number; index: Index }
@@ -105,7 +109,7 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   /** All records that the engine has persisted. The first `synced` of them are durable. */
   journal: Durable[]
   synced: number
-  /** The sync in progress: when it began, when it ends, and how many records are durable then. */
+  /** The sync in progress: when it began (`from`), when it ends (`at`), and how many records are durable then. */
   syncing: { readonly from: number; readonly at: number; through: number } | undefined
   /** Outgoing messages that wait until the first `after` records are durable. */
   held: { readonly after: number; readonly to: NodeId; readonly message: Message }[]
@@ -114,8 +118,9 @@ export interface EngineMember<State, Message, Durable> extends EngineNode<State>
   machine: Machine
   /** Snapshots that the engine has requested, and whose completion has not been reported yet. */
   taken: SnapshotId[]
-  /** The records that the next start cannot read, and whether the snapshot's file is gone. */
+  /** The positions in `journal` of the records that a start cannot read. */
   readonly unreadable: Set<number>
+  /** Whether the next start finds the snapshot's file gone. */
   snapshotUnreadable: boolean
 }
 
@@ -152,7 +157,9 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
   readonly snapshots: Map<Index, Machine> = new Map()
   /** The messages in flight. */
   packets: Packet<Message>[] = []
+  /** The `order` of the next packet. */
   private order: number = 0
+  /** Each member as the invariants see it. */
   private readonly nodes = new Map<NodeId, Node>()
   private watches: readonly { readonly name: string; readonly watch: Watch<Node> }[]
   /** For each read in flight, its member, and the index that was decided when it began. */
@@ -181,6 +188,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.install(id, simpleMembership([]))
   }
 
+  /** Creates a stopped member, whose journal has only the record of this membership. */
   private install(id: NodeId, membership: Membership): void {
     const create = (): LogEngine<State, Message, Durable> => this.parts.create(this.environment(id))
     const engine = create()
@@ -232,6 +240,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
         member().journal.push(record)
         this.beginSync(member())
       },
+      // `send` waits until all earlier records are durable, and `sendAhead` does not.
       send: (to, message) => {
         const { journal, synced, held } = member()
         if (journal.length === synced) this.transmit(id, to, message)
@@ -315,6 +324,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return min + random(this.random) * (max - min)
   }
 
+  /** Starts a sync of the member's new records, unless one is in progress or there are none. */
   private beginSync(member: EngineMember<State, Message, Durable>): void {
     const { syncing, journal } = member
 
@@ -326,6 +336,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     member.syncing = { from: this.now, at: this.now + time, through: journal.length }
   }
 
+  /** Makes the first `through` records durable, and sends the messages that waited for them. */
   private endSync(member: EngineMember<State, Message, Durable>, through: number): void {
     for (const record of member.journal.slice(member.synced, through)) member.shadow.restore(record)
     member.synced = through
@@ -390,17 +401,17 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
 
   /**
    * Runs the next event: a message delivery, a completed sync or snapshot, or a timer. Returns false if none is due by
-   * `until`.
+   * `until`. If `timers` is false, timers do not fire.
    */
   step(until: number, timers = true): boolean {
     // Find the earliest event. At equal times packets come first, in the order in which they were sent.
     let at = until
     let event: (() => void) | undefined
-    let order = Infinity
+    let bestOrder = Infinity
     const consider = (when: number, run: () => void, tie = Infinity): void => {
-      if (when > at || (when === at && event !== undefined && tie >= order)) return
+      if (when > at || (when === at && event !== undefined && tie >= bestOrder)) return
       at = when
-      order = tie
+      bestOrder = tie
       event = run
     }
 
@@ -453,7 +464,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     this.packets = []
   }
 
-  /** Runs until `condition` holds. Returns false on timeout. */
+  /** Runs until `condition` holds, and returns true. Returns false on timeout. If `timers` is false, none fires. */
   until(condition: () => boolean, timeout: Milliseconds = 100 * electionTimeout, timers = true): boolean {
     const end = this.now + timeout
     while (!condition()) {
@@ -477,7 +488,7 @@ export class EngineWorld<State = unknown, Message = unknown, Durable = unknown, 
     return outcome
   }
 
-  /** Starts a read, which must see everything that any member has decided so far. */
+  /** Starts a read, which must see everything that any member has decided so far. Returns whether it was accepted. */
   read(id: NodeId, read: number): boolean {
     const { up, engine } = this.member(id)
     if (!up) return false

@@ -11,6 +11,9 @@ import { electionTimeout, EngineWorld, type EngineWorldOptions, type LogEnginePa
 // The conformance suite for log engines. `logEngineClaims` lists the claims, and each has a function below that proves
 // it on a fresh `EngineWorld`. Commands are identified by their sequence numbers. "News" is a deferrable message: one
 // that tells a follower of a decision for which no client is waiting there.
+//
+// `world.until(condition)` runs the world until the condition holds, and returns false on timeout. `world.propose` and
+// `world.read` take a member and a sequence number or read ID, and return whether the member accepted the request.
 
 /** A guarantee that every log engine must give, with a test function that throws if the engine breaks it. */
 export interface Claim {
@@ -170,9 +173,9 @@ function proposerOf(world: World, turn: number): NodeId {
   return present(ids[turn % ids.length], 'a running member')
 }
 
-/** Returns a name that no initial member has. */
-function newNodeId(world: World, after = 0): NodeId {
-  return names.charAt(world.options.members.length + after)
+/** Returns a name that no initial member has: the first such name, or a later one if `skipped` is given. */
+function newNodeId(world: World, skipped = 0): NodeId {
+  return names.charAt(world.options.members.length + skipped)
 }
 
 /**
@@ -232,6 +235,7 @@ function proveFollowersReject(world: World): void {
 function proveAllAccept(world: World): void {
   const ids = running(world)
   for (const [i, id] of ids.entries()) assert(world.propose(id, 1 + i), `${id} must accept a command`)
+  // The first commands are numbered from 1, and the second ones from 101.
   const accepted = ids.map((id, i) => world.propose(id, 101 + i))
 
   for (const sequence of range(1, ids.length)) awaitApplied(world, sequence)
@@ -266,7 +270,7 @@ function proveAllRead(world: World): void {
   }
 }
 
-/** A member defers deferrable messages, so a message for which a client waits must not be deferrable. */
+/** A real member delays deferrable messages, so a message for which a client waits must not be deferrable. */
 function proveDeferredNotifications(world: World): void {
   const leader = awaitLeader(world)
   commit(world, 1)
@@ -278,7 +282,8 @@ function proveDeferredNotifications(world: World): void {
   // A client waits at the follower that forwarded this command.
   world.news.length = 0
   const asked = world.now
-  assert(world.propose(leader, 2, 1, waiting), 'the leader must accept a forwarded command')
+  const commandBytes = 1
+  assert(world.propose(leader, 2, commandBytes, waiting), 'the leader must accept a forwarded command')
   assert(
     world.until(() => hasApplied(world, waiting, 2)),
     'the forwarding member must learn the decision',
@@ -295,10 +300,13 @@ function proveDeferredNotifications(world: World): void {
   )
 }
 
-/** Effectively forever. */
+/** A delay of deferrable messages that is effectively forever, so that a proof fails if anything waits for one. */
 const newsDelay = 100 * electionTimeout
 
-/** Yields states in which only the leader knows of a decision, at several times between two heartbeats. */
+/**
+ * Brings the world into states in which only the leader knows of a decision, at several times between two heartbeats.
+ * In each, it yields the sequence number of that command.
+ */
 function* unannouncedDecisions(world: World): Generator<number> {
   for (const round of range(1, 10)) {
     commit(world, 100 * round)
@@ -319,6 +327,7 @@ function proveTransferIsNotDeferred(world: World): void {
     const leader = awaitLeader(world)
     const successor = present(others(world, leader)[0], 'a follower')
 
+    // In every other round, a further command is in flight during the transfer.
     if (unannounced % 2 === 0) assert(world.propose(leader, unannounced + 1), 'the leader must accept a second command')
     assert(world.engine(leader).transfer(successor), 'the leader must accept the transfer')
     assert(
@@ -453,9 +462,9 @@ function proveCrashSafety(startWorld: (options: Partial<EngineWorldOptions>) => 
     const step = victim === 'leader' ? stride : 3 * stride
 
     // Continue until all members have applied the accepted commands, however many messages the engine needs.
-    let isOver = false
-    for (let events = 1; events < crashPointsMin || !isOver; events += step)
-      isOver = crashAfter(startWorld({ sync: [1, 3], delay: [1, 4] }), events, victim)
+    let wasAllApplied = false
+    for (let events = 1; events < crashPointsMin || !wasAllApplied; events += step)
+      wasAllApplied = crashAfter(startWorld({ sync: [1, 3], delay: [1, 4] }), events, victim)
   }
 }
 
@@ -472,9 +481,10 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
   const accepted = range(2, 4).filter((sequence) => world.propose(proposerOf(world, sequence), sequence))
 
   const deadline = world.now + 5 * electionTimeout
+  // With no time limit, each step runs exactly one event.
   for (let i = 0; i < events; i++) world.step(Infinity)
-  const isOver = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
-  assert(isOver || events < crashPointsMin || world.now < deadline, 'accepted commands must be decided')
+  const wasAllApplied = running(world).every((id) => accepted.every((sequence) => hasApplied(world, id, sequence)))
+  assert(wasAllApplied || events < crashPointsMin || world.now < deadline, 'accepted commands must be decided')
 
   const logs = [...world.members.values()].map(({ machine }) => machine.commands)
   const [longestLog] = logs.toSorted((a, b) => b.length - a.length)
@@ -486,7 +496,7 @@ function crashAfter(world: World, events: number, victim: 'leader' | 'follower')
 
   const decided = present(longestLog, 'the longest decided log').join()
   assert(appliedCommands(world, id).startsWith(decided), `a crash after ${events} events lost a decided command`)
-  return isOver
+  return wasAllApplied
 }
 
 function proveBlackoutSafety(world: World): void {
@@ -516,7 +526,8 @@ function proveSnapshotCatchUp(world: World): void {
 
 function proveRestartFromSnapshot(world: World): void {
   for (const sequence of range(1, 10)) commit(world, sequence)
-  world.compact('a', 2)
+  const entriesKept = 2
+  world.compact('a', entriesKept)
   for (const sequence of range(11, 15)) commit(world, sequence)
 
   world.crash('a')
@@ -648,8 +659,9 @@ function proveLeaderRemoval(world: World): void {
   const leaving = awaitLeader(world)
 
   requestChange(world, 'remove', leaving)
-  const isOver = (): boolean => world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
-  assert(world.until(isOver), 'another member must take over')
+  const hasNewLeader = (): boolean =>
+    world.leader() !== undefined && world.leader() !== leaving && hasOneVoterLess(world)
+  assert(world.until(hasNewLeader), 'another member must take over')
 
   assert(
     world.until(() => !membersOf(world.engine(leaving).status.committedMembership).includes(leaving)),

@@ -5,9 +5,12 @@ import { electionTimeout, type EngineNode } from './engine-world.ts'
 import { logEngineClaims } from './log-engine-suite.ts'
 import { randomWorld, type Dangers, type Met } from './random-world.ts'
 
+// Tests of Raft and Multi-Paxos as bare engines in an `EngineWorld`, without members or a store.
+
 const electionTimeoutMin = electionTimeout
 const heartbeatInterval = electionTimeout / 5
 
+/** Describes Raft to the suite. Small messages hold only a few commands, and `look` needs no conversion. */
 const raft = {
   name: 'Raft',
   create: (env: ConstructorParameters<typeof Raft>[0]) =>
@@ -16,6 +19,7 @@ const raft = {
   look: (node: EngineNode<Raft['state']>) => node,
 }
 
+/** `alpha` is the most slots that Multi-Paxos may have undecided at once. */
 const multiPaxos = multiPaxosParts({ electionTimeoutMin, heartbeatInterval, alpha: 4, maxMessageBytes: 300 })
 
 // Raft and Multi-Paxos must pass the conformance suite, whose claims are defined in log-engine-suite.ts.
@@ -35,7 +39,7 @@ describe.each([
   { name: raft.name, play: (seed: number, dangers: Dangers) => randomWorld(raft, seed, dangers) },
   { name: multiPaxos.name, play: (seed: number, dangers: Dangers) => randomWorld(multiPaxos, seed, dangers) },
 ])('random runs of $name', ({ play }) => {
-  /** Runs these many seeds, and returns how often each coverage goal was reached. */
+  /** Runs the seeds from 1 to `seeds`, and returns how often each coverage goal was reached. */
   const runSeeds = (seeds: number, dangers: Dangers): Met => {
     const sum: Met = {}
     for (let seed = 1; seed <= seeds; seed++) {
@@ -51,6 +55,7 @@ describe.each([
   test('violate no invariant, and recover', () => {
     const met = runSeeds(70, {})
 
+    // A violation would have thrown. These counts show that the runs did each kind of thing several times.
     const goals = [
       'proposed',
       'read',
@@ -75,6 +80,7 @@ describe.each([
   test('survive membership changes', () => {
     const met = runSeeds(60, { changes: true })
 
+    // Changes were accepted, and were also refused with each of these three codes.
     for (const goal of ['changed', 'exists', 'unknown-member', 'pending'])
       expect(met[goal] ?? 0, goal).toBeGreaterThan(5)
   })

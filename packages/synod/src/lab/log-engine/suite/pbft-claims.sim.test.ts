@@ -14,6 +14,7 @@ interface Exception {
 
 const fewestReplicas = 'Three replicas tolerate no Byzantine fault, so a cluster of four ignores consent to a removal.'
 
+/** The sections (§) are those of the PBFT paper. "News" is the suite's word for a message that may be delayed. */
 const cannotHold: readonly Exception[] = [
   {
     claim: 'a member that does not lead refuses, and what is refused is never decided',
@@ -74,6 +75,7 @@ const cannotHold: readonly Exception[] = [
   },
 ]
 
+/** Returns the suite's claims for a PBFT cluster of this size. Each has a `prove` function that throws on failure. */
 function claimsWith(size: number): readonly Claim[] {
   const parts = pbftParts('abcde'.slice(0, size).split(''))
   return logEngineClaims(parts, { size, takesCommands: 'every member', consentTo })

@@ -25,11 +25,12 @@ export interface Dangers {
   readonly ignored?: readonly string[]
 }
 
-/** How often each coverage goal was reached. */
+/** How often each coverage goal was reached, by name. Tests use it to show that their runs did something. */
 export type Met = Record<string, number>
 
 /** Members, delays and losses for a random run. */
 export function randomWorldOptions(seed: number): EngineWorldOptions {
+  // The multiplier only keeps this stream apart from the others that derive from the same seed.
   const stream = seeded(seed * 7919 + 1)
   return {
     seed,
@@ -85,6 +86,7 @@ class RandomRun<State, Message, Durable, Node> {
   constructor(world: EngineWorld<State, Message, Durable, Node>, dangers: Dangers) {
     const { seed, members } = world.options
     this.world = world
+    // The multiplier only keeps this stream apart from the others that derive from the same seed.
     this.stream = seeded(seed * 7907 + 1)
     this.machines = [...members]
     this.dangers = dangers
@@ -100,13 +102,17 @@ class RandomRun<State, Message, Durable, Node> {
     return present(this.machines[choose(this.stream, this.machines.length)], 'the world must have a node')
   }
 
+  /** Injects one event, and lets up to 60 ms pass. */
   step(): void {
     if (this.dangers.changes === true && choose(this.stream, 5) === 0) this.requestChanges()
     else this.injectEvent()
     this.world.run(random(this.stream) * 60)
   }
 
-  /** Draws a node and an event. An event that needs a running node passes its turn to the next if the node is down. */
+  /**
+   * Draws a node and an event. If the event needs a running node and the node is down, the next branch that applies is
+   * taken instead.
+   */
   private injectEvent(): void {
     const { world, stream } = this
     const id = this.anyNode()
@@ -197,6 +203,7 @@ class RandomRun<State, Message, Durable, Node> {
     }
 
     const outcome = world.change(leader, ...changes)
+    // A refused change has an error code.
     this.countGoal('code' in outcome ? outcome.code : 'changed')
     if ('code' in outcome) return
 
@@ -212,11 +219,12 @@ class RandomRun<State, Message, Durable, Node> {
     const { stream } = this
     const member = this.world.member(id)
 
-    // Few members get as far as a snapshot, so most of those lose it.
+    // Few members get as far as a snapshot, so one that has a snapshot loses it three times in four.
     if (choose(stream, 4) < 3 && member.engine.status.snapshot !== undefined) {
       member.snapshotUnreadable = true
       this.countGoal('snapshot lost')
     } else if (choose(stream, 2) === 0) {
+      // Lose one to three consecutive records. The journal's first record is spared.
       const first = 1 + choose(stream, Math.max(1, member.journal.length - 1))
       for (let offset = choose(stream, 3); offset >= 0; offset--)
         if (first + offset < member.journal.length) member.unreadable.add(first + offset)
@@ -238,19 +246,23 @@ class RandomRun<State, Message, Durable, Node> {
     this.startSome(() => true)
 
     const leaderStatus = (): ReturnType<typeof world.engine>['status'] => world.engine(world.leader() ?? 'a').status
-    const electorate = (): NodeId[] => membersOf(leaderStatus().membership)
+    const currentMembers = (): NodeId[] => membersOf(leaderStatus().membership)
 
     // Propose a probe command until all members have applied one.
     let probe = 0
     const isEverywhere = (): boolean =>
       probe > 0 &&
-      electorate().every((id) => world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`))
+      // An applied command is written as its origin's letter, followed by its number.
+      currentMembers().every((id) =>
+        world.member(id).machine.commands.some((command) => command.slice(1) === `${probe}`),
+      )
     for (let tries = 0; tries < 100 && !isEverywhere(); tries++) {
       const leader = world.leader()
       if (leader !== undefined && world.propose(leader, this.nextSequence())) probe = this.sequence
       this.runUntil(isEverywhere, 1)
     }
     if (this.lacksQuorum()) {
+      // No progress can be expected.
       this.countGoal('hopeless')
       return
     }
@@ -262,7 +274,7 @@ class RandomRun<State, Message, Durable, Node> {
     }
     assert(this.runUntil(isDone), 'liveness: membership changes must complete')
 
-    const applied = (): string[] => electorate().map((id) => world.member(id).machine.commands.join())
+    const applied = (): string[] => currentMembers().map((id) => world.member(id).machine.commands.join())
     assert(
       this.runUntil(() => new Set(applied()).size === 1),
       'agreement: all members have applied the same commands',
@@ -271,6 +283,7 @@ class RandomRun<State, Message, Durable, Node> {
     this.met['answered'] = world.answered.size
     this.met['dropped'] = world.dropped.size
     this.met['installed'] = world.installed
+    // "Whole" means that the damaged member ends the run fully repaired.
     if (this.damaged !== undefined && !world.engine(this.damaged).status.repairing) this.countGoal('whole')
   }
 

@@ -7,7 +7,7 @@ export const probeInterval = 500
 /** The first probes of a streak do not count, because a leader change can lose the time since the last checkpoint. */
 const uncountedProbes = 3
 
-/** One member's probes. */
+/** A member's current streak of successful probes, all in one term. */
 interface Streak {
   term: number
   /** The number of consecutive probes that were applied before the next one was due. */
@@ -44,7 +44,10 @@ export class AbandonedLeases {
     this.check = check
   }
 
-  /** The lease's holder has no request in flight, and will send no more. */
+  /**
+   * Adds a lease whose holder has no request in flight, and will send no more. `term` and `limit` are as in
+   * `Abandoned`.
+   */
   add(id: bigint, term: number, limit: Milliseconds): void {
     this.abandoned.set(id, { term, limit, counted: 0 })
   }
@@ -55,8 +58,10 @@ export class AbandonedLeases {
     const streak = this.streaks.get(member) ?? { term, length: 0, isInFlight: false }
     this.streaks.set(member, streak)
 
+    // Lease time passes once the store keeps checkpoints, and this term's leader has written its first one.
     const isCounting = (): boolean => member.store.hasRule('lease-checkpoints') && member.store.leases.term === term
     const isLeading = leading && isCounting()
+    // The streak ends if the member no longer leads, or if its last probe is still not applied.
     if (!isLeading || streak.isInFlight || streak.term !== term) streak.length = 0
     if (!isLeading || streak.isInFlight) return
 
@@ -74,8 +79,8 @@ export class AbandonedLeases {
   }
 
   /**
-   * Starts all counts again if the lease time has gone back, which happens if a leader is replaced before its first
-   * checkpoint.
+   * Notes the leader's checkpoint, and starts all counts again if the lease time has gone back. That happens if a
+   * leader is replaced before its first checkpoint.
    */
   private noteReset({ store: { leases } }: LessorMember): void {
     if (leases.term < this.newest.term) return

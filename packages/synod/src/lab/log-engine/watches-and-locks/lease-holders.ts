@@ -2,7 +2,10 @@ import { choose, type Milliseconds, type RandomState } from '../../../core/index
 import type { Check } from '../../../simulator/index.ts'
 import { lostLease } from '../../../store/index.ts'
 
-/** Receives the TTL in seconds that a member granted, `lostLease`, or undefined if there was no response. */
+/**
+ * The callback of a grant or renewal. It receives the TTL in seconds that a member promised, `lostLease` if the lease
+ * no longer exists, or undefined if there was no response.
+ */
 export type Promised = (seconds: number | undefined) => void
 
 /** The lease clients' view of the world. Each request goes to any running member, and gets one callback. */
@@ -22,7 +25,7 @@ export interface LeasedWorld {
 const ttlSeconds = 3
 /** The longest pause between two renewals: some come just in time, and some too late. */
 const pauseMax = 3300
-/** Longer than many leaders last. */
+/** The TTL of the leases that are abandoned. It is longer than many leaders last, so it spans leader changes. */
 const abandonedTtlSeconds = 5
 
 /**
@@ -32,8 +35,11 @@ const abandonedTtlSeconds = 5
  */
 export class LeaseHolders {
   private readonly world: LeasedWorld
+  /** Each client's lease. */
   private readonly held = new Map<string, bigint>()
+  /** For each lease, the time before which it must not expire. */
   private readonly promisedUntil = new Map<bigint, Milliseconds>()
+  /** For each lease that has expired, the time at which the first member applied that. */
   private readonly endedAt = new Map<bigint, Milliseconds>()
   private lastId = 0n
 
@@ -78,7 +84,7 @@ export class LeaseHolders {
     else world.renew(id, promised)
   }
 
-  /** The abandoning client's next step: it grants a new lease, or renews the given one for the last time. */
+  /** The abandoning client's next step: it asks for a new lease, or renews the lease `held` for the last time. */
   private abandonOne(held?: bigint): void {
     const { world } = this
     const id = held ?? this.newLeaseId()
@@ -92,6 +98,7 @@ export class LeaseHolders {
 
       this.recordPromise(id, askedAt + seconds * 1000)
 
+      // Half of the new leases are renewed once before they are abandoned.
       const willRenew = held === undefined && choose(world.random, 2) === 0
       if (!willRenew) world.abandoned(id, seconds)
       this.afterPause(() => this.abandonOne(willRenew ? id : undefined))
@@ -119,6 +126,7 @@ export class LeaseHolders {
     this.check(id)
   }
 
+  /** Fails if the lease has expired before its promised time. The promise and the expiry may be seen in any order. */
   private check(id: bigint): void {
     const until = this.promisedUntil.get(id) ?? 0
     const end = this.endedAt.get(id) ?? Infinity

@@ -22,6 +22,7 @@ export interface LockedWorld {
 }
 
 const lockKey = 'lock'
+/** The key that the lock protects. Its value is the writer's fence: the revision at which it acquired the lock. */
 const fencedKey = 'fenced'
 /** A holder's longest pause, which exceeds the lease's TTL. */
 const pauseMax = 4000
@@ -75,12 +76,13 @@ export class LockHolders {
 
   /** Writes until the lock is lost. `fence` is the revision at which this client acquired it. */
   private write(client: string, fence: number): void {
-    // Only the write of a former holder must be stopped.
+    // The check is only put to the test (`inForce`) by a former holder, whose write must be stopped.
     if (fence < this.createdAt || this.createdAt === 0) this.world.check.inForce()
 
     const fencedWrite = ifCreatedAt(fence, { type: 'put', key: fencedKey, value: String(fence) })
     const noLease = 0n
     this.world.ask(client, fencedWrite, noLease, (outcome, response) => {
+      // If the outcome is unknown, the client still believes that it holds the lock.
       const isLost = resultOf(outcome, response)?.succeeded === false
       if (isLost) this.afterPause(() => this.acquire(client))
       else this.afterPause(() => this.write(client, fence))
@@ -111,6 +113,7 @@ export class LockHolders {
   }
 }
 
+/** Returns a transaction's result, or undefined if it was rejected or its outcome is unknown. */
 function resultOf(outcome: Answer, response: string): Extract<StoreResult, { type: 'txn' }> | undefined {
   const result = outcome === 'ok' ? (JSON.parse(response) as StoreResult) : undefined
   return result?.type === 'txn' ? result : undefined

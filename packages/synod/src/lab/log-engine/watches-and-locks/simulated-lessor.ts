@@ -23,14 +23,18 @@ export interface LeasingMember {
 interface SimulatedPorts extends Pick<LessorPorts, 'now' | 'newQuestion'> {
   /** Runs a function after a delay, unless the incarnation has ended. */
   readonly after: (delay: Milliseconds, run: () => void) => void
-  /** From this time on, a leader proposes the store's upgrade. */
+  /** From this time on, a leader proposes the upgrade that makes the store keep checkpoints of the lease time. */
   readonly upgradeAt: Milliseconds
 }
 
-/** The delay after which the other members expire a lease that a Byzantine leader has not. */
+/** The delay in milliseconds after which the other members expire a lease that a Byzantine leader has not. */
 const overdue = 2000
-/** Much shorter than in production, where it would hide a lease that expires slightly early. */
+/**
+ * How long the lessor waits beyond a lease's TTL, in milliseconds. It is much shorter than in production, because a
+ * long one would hide a lease that expires slightly early.
+ */
 export const gracePeriod = 100
+/** How often a leader checks whether to propose the upgrade. */
 const upgradeInterval = 700
 
 const ignore = (): void => {}
@@ -75,7 +79,7 @@ export class SimulatedLessor {
     this.lessor.start()
     this.every = every
 
-    // A store starts with the rules of an earlier release, until a leader proposes the upgrade.
+    // A store starts without lease checkpoints, like one from before they existed, until a leader proposes the upgrade.
     every(upgradeInterval, () => {
       const isUpgraded = machine.store.hasRule('lease-checkpoints')
       if (isUpgraded || !incarnation.status.leading || sharedPorts.now() < upgradeAt) return
@@ -95,14 +99,16 @@ export class SimulatedLessor {
   }
 
   /**
-   * Renews a lease as a keep-alive stream does, but without retrying the request to the leader. Every fourth lease
-   * is renewed through the log, as under a leader of an earlier release.
+   * Renews a lease as a keep-alive stream does, but without retrying the request to the leader. Most leases use lease
+   * queries, which go directly to the leader. Every fourth is renewed through the log instead, as it would be under a
+   * leader whose release has no such queries.
    */
   renew(id: bigint, promised: Promised): void {
     const { lessor, member } = this
     const usesQueries = id % 4n !== 0n
 
     const renewAfterRead = (): void => {
+      // `renewHere` returns undefined if this member cannot renew the lease itself, and must ask the leader.
       const seconds = member.store.leases.get(id) === undefined ? lostLease : lessor.renewHere(id)
       if (seconds !== undefined) promised(seconds)
       else if (usesQueries) lessor.askAfterRead('leaseRenew', id, promised)
@@ -112,7 +118,7 @@ export class SimulatedLessor {
       member.replica.read({ readable: renewAfterRead, applied: ignore, failed: () => promised(undefined) })
     }
 
-    // Try without a read first, and fall back to one.
+    // Try without a linearizable read first. The response is the lease's TTL, or undefined if a read is needed.
     const onResponse = (seconds: readonly number[] | undefined): void => {
       if (seconds === undefined) readAndRenew()
       else promised(seconds[0])

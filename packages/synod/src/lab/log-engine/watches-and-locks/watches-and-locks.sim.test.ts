@@ -5,16 +5,18 @@ import { pbftSubject } from '../../pbft/index.ts'
 import { raftSubject } from '../../raft/index.ts'
 
 // Goal: the simulated watch, lease and lock clients detect bugs, and report none in correct code. Method: runs with
-// these clients and all kinds of faults. This file also catches the watch mutants.
+// these clients and all kinds of faults. The clients make their own checks, so each test only expects no violation.
+// The mutants of watches that name this file (see verify/mutants) show that those checks can fail.
 
 function withClients(plan: Plan): Plan {
   return { ...plan, settings: { ...(plan.settings as object), watchesAndLocks: true } }
 }
 
-/** A run without faults, in which leadership is transferred at intervals shorter than an abandoned lease's TTL. */
+/** A run without faults, in which leadership is transferred every 4 s. An abandoned lease's TTL is longer: 5 s. */
 function withTransfers(subject: typeof raftSubject, seed: number, duration: number): Plan {
   const plan = withClients(drawPlan(subject, seed, { duration, nodes: 3 }))
   const { nodes } = plan
+  // `errands` are the plan's admin operations.
   const errands = Array.from({ length: Math.floor(duration / 4000) }, (_, i) => ({
     at: 4000 * (i + 1),
     nodes,
@@ -54,6 +56,7 @@ for (const subject of [raftSubject, multiPaxosSubject, pbftSubject] as unknown a
 }
 
 test('a new leader does not renew a lease that its predecessor is about to expire', () => {
+  // This seed reaches that moment within the shortened run. A `patience` of 0 skips the liveness check.
   const plan = withClients(drawPlan(raftSubject, 2342, { without: ['strikes'] }))
 
   expect(simulate(raftSubject, { ...plan, duration: 23_000, patience: 0 }).violation).toBeUndefined()

@@ -12,6 +12,7 @@ import { WatchingClients } from './watching-clients.ts'
 
 /** The key that each watching client watches. Undefined means all keys. */
 const watched = [undefined, undefined, 'a', 'fenced']
+/** The clients that hold leases, and use them to compete for the lock. */
 const holders = ['holder 1', 'holder 2', 'holder 3']
 /** A client's timeout. */
 const clientTimeout = 5000
@@ -45,7 +46,9 @@ interface Incarnation {
 export class WatchesAndLocks {
   private readonly watching: WatchingClients
   private readonly leases: LeaseHolders
+  /** Undefined in Byzantine mode, where this check does not apply. */
   private readonly abandoned: AbandonedLeases | undefined
+  /** The time from which a leader upgrades the store, so that it keeps checkpoints of the lease time. */
   private readonly upgradeAt: Milliseconds
   private readonly stage: ClientContext
   private readonly liars: readonly NodeId[] | undefined
@@ -74,10 +77,11 @@ export class WatchesAndLocks {
 
     this.random = draws.for('lock holders')
     const common = { random: this.random, now, after, isOver: () => now() >= plan.duration }
-    // One run in four begins with the behavior of earlier releases.
+    // One run in four begins without lease checkpoints, like a cluster from before they existed, and upgrades later.
     this.upgradeAt = choose(this.random, 4) === 0 ? plan.duration / 3 : 0
 
-    // With PBFT each member counts by its own clock, so a primary that was cut off before has counted less.
+    // The check of timely expiry does not apply to PBFT. There each member counts a lease's time by its own clock, so a
+    // new primary that was cut off earlier has counted less of that time.
     if (liars === undefined) this.abandoned = new AbandonedLeases(declareCheck(stage, checkNames.leaseExpiry))
     this.leases = new LeaseHolders(holders, {
       ...common,
@@ -160,8 +164,8 @@ export class WatchesAndLocks {
   }
 
   /**
-   * Called when a member starts. Returns the observers for its store. Its lessor uses the world's clock, because a fast
-   * clock really does expire leases early.
+   * Called when a member starts. Returns the observers for its store. Its lessor uses the world's clock, and not the
+   * member's, because a fast clock really does expire leases early.
    */
   began(id: NodeId, member: LeasingMember, machine: ReplicatedStore): readonly StoreObserver[] {
     const { world, now } = this.stage
@@ -180,11 +184,12 @@ export class WatchesAndLocks {
     const { abandoned } = this
     if (abandoned !== undefined) leases.every(probeInterval, () => abandoned.probe(leases.member))
 
+    // What a Byzantine member's store does is not checked.
     if (this.liars?.includes(id) === true) return [leases.lessor]
     return [this.watching.began(id, machine), leases.lessor, { ended: (lease) => this.leases.ended(lease.id) }]
   }
 
-  /** No client renews a lease after the faults have ended, so all leases must expire. */
+  /** Whether a member's store still has leases. No client renews one after the faults end, so all must expire. */
   hasLeases(id: NodeId): boolean {
     return (this.incarnations.get(id)?.machine.store.leases.count ?? 0) > 0
   }

@@ -9,7 +9,10 @@ import { changeOf } from '../store/store-client.ts'
 // file, runs several `WatchingClient`s. Each has a `Connection` to the production `Watches` of some member, and moves
 // to another member now and then.
 
-/** A watch response. One without events is a progress notification. */
+/**
+ * A watch response. `through` is the last revision that it covers, and `changes` are by revision. `oldest` is the
+ * oldest revision that is still available after a compaction.
+ */
 type Response =
   | { readonly type: 'events'; readonly through: number; readonly changes: ReadonlyMap<number, readonly Change[]> }
   | { readonly type: 'progress'; readonly through: number }
@@ -43,12 +46,13 @@ const stepTime = 0.1
 class MemberWatches {
   readonly watches: Watches
   private readonly machine: ReplicatedStore
+  /** True once the member has been restarted, which ends this incarnation's connections. */
   isOver = false
 
   constructor(machine: ReplicatedStore, after: WatchedWorld['after']) {
     this.machine = machine
 
-    // `Watches` does its work in steps, and calls `wake` when it has some.
+    // `Watches` does its work in steps, and calls `wake` when it has some. `work` returns true if more remains.
     let isWoken = false
     const work = (): void => {
       isWoken = false
@@ -87,6 +91,7 @@ class WatchingClient {
     this.world = world
   }
 
+  /** Has the current member send a progress notification, or moves to a random running member. */
   poll(members: ReadonlyMap<NodeId, MemberWatches>): void {
     const { world } = this
     const isStaying = this.connection?.isOpen === true && choose(world.random, movesOnceIn) !== 0
@@ -102,7 +107,7 @@ class WatchingClient {
     this.connection = member === undefined ? undefined : this.connect(member)
   }
 
-  /** Delivers all missed events immediately. */
+  /** At the end of a run, reconnects to this store without latency, and checks that all missed events arrive. */
   catchUp(machine: ReplicatedStore): void {
     this.connection?.close()
     if (this.next === 0) return
@@ -113,14 +118,17 @@ class WatchingClient {
     while (member.watches.work());
     connection.sendProgress()
 
-    // The missed events may have been compacted.
+    // A closed connection means that the missed events were compacted, which is allowed.
     if (connection.isOpen && this.next <= member.revision) this.fail(`never receives revision ${this.next}`)
   }
 
   private connect(member: MemberWatches, world: WatchedWorld = this.world): Connection {
     // As in etcd, a key and a range end of one zero byte each select all keys.
-    const all = this.key === undefined
-    const request = { key: encodeUtf8(this.key ?? '\0'), rangeEnd: all ? Uint8Array.of(0) : new Uint8Array(0) }
+    const watchesAllKeys = this.key === undefined
+    const request = {
+      key: encodeUtf8(this.key ?? '\0'),
+      rangeEnd: watchesAllKeys ? Uint8Array.of(0) : new Uint8Array(0),
+    }
     return new Connection(member, { ...request, from: this.next }, this.latency, world, (response) =>
       this.receive(response),
     )
@@ -174,6 +182,7 @@ class Connection implements WatchReader {
   private readonly latency: Milliseconds
   private readonly world: WatchedWorld
   private readonly receive: (response: Response) => void
+  /** Undefined if the request could match nothing, so that no watch was added. */
   private readonly watch: Watch | undefined
   /** A queue keeps the responses in order, even if rounding swaps the times of two simultaneous arrivals. */
   private readonly inFlight: Response[] = []
@@ -198,25 +207,29 @@ class Connection implements WatchReader {
     return !this.isClosed && !this.member.isOver
   }
 
+  /** Whether `Watches` may hand over more events. */
   get isReady(): boolean {
     return this.inFlight.length < inFlightMax
   }
 
+  /** Called by `Watches` with the next events, which cover all revisions up to `through`. */
   take(events: readonly WatchEvent[], through: number): void {
     const changes = new Map<number, Change[]>()
     for (const { kv } of events) {
       const change = changeOf(kv)
-      const same = changes.get(kv.modRevision)
-      if (same === undefined) changes.set(kv.modRevision, [change])
-      else same.push(change)
+      const ofRevision = changes.get(kv.modRevision)
+      if (ofRevision === undefined) changes.set(kv.modRevision, [change])
+      else ofRevision.push(change)
     }
     this.send({ type: 'events', through, changes })
   }
 
+  /** Called by `Watches` if the events that the watch needs next were compacted. */
   compacted(oldest: number): void {
     this.send({ type: 'compacted', oldest })
   }
 
+  /** Sends a progress notification, but only if the watch has been given all events so far. */
   sendProgress(): void {
     const { watch, member } = this
     if (watch === undefined || !this.isReady || !member.watches.isCurrent(watch)) return

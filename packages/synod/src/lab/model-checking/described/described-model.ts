@@ -53,6 +53,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
   constructor(description: AnyDescription, bounds: DescribedBounds, skipped: readonly string[]) {
     const { timeouts, crashes, duplicates } = bounds
     const nodes = nodeNames(bounds.nodes)
+    // The search uses one set of settings, always those of seed 1.
     const settings = description.settings?.(new Draws(1).for('settings'), nodes) ?? null
     const signatures = new VirtualSignatures()
     const inputs = pickInputs(description, bounds.inputs).map((input) => ({
@@ -77,7 +78,9 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
           lateDisk: bounds.lateDisk,
           onLargeChoice: () => omissions.add(`results of choose(n) other than 0 and n - 1, for n above ${choicesMax}`),
         }),
+      // The methods of the environment whose calls are recorded in the history.
       abilities: ['started', 'asked', 'respond'],
+      // The messages in flight have no order.
       network: 'set',
       sync: bounds.lateDisk ? 'event' : 'at once',
       recovers: description.recovers ?? true,
@@ -107,6 +110,7 @@ export class DescribedSpace extends ActorSpace<HostedProtocol, HostEnvironment, 
     const invariant = invariantsOf(this.description).find(({ name }) => name === property)
     const isStep = this.properties.some(({ name, builtIn }) => name === property && builtIn === true)
     const { state: first } = replay(this, start.number, [])
+    // Only a user's invariant that was checked on single states can be misled.
     if (invariant === undefined || isStep || first === undefined) return false
 
     const states = [this.participants(first)]

@@ -26,7 +26,10 @@ export class NotExplorable extends Error {
   override readonly name = 'NotExplorable'
 }
 
-/** A larger choice is usually a random delay, and each of its values would multiply the states. */
+/**
+ * The most alternatives of a `choose` that are all explored. A larger choice is usually a random delay, and each of its
+ * values would multiply the states.
+ */
 export const choicesMax = 8
 
 /** The number of messages that a node may send to itself in one event. */
@@ -36,7 +39,10 @@ interface HostParts {
   /** Creates the user's protocol. */
   readonly make: (env: UserEnvironment) => UserProtocol
   readonly inputCount: number
-  /** If the disk is never late, a node receives its own messages at once, as it does in production. */
+  /**
+   * Whether each disk sync is a separate event. If not, a node receives its own messages at once, as it does in
+   * production.
+   */
   readonly lateDisk: boolean
   /**
    * Called when a `choose` has more than `choicesMax` alternatives, of which only the first and the last are explored.
@@ -56,6 +62,7 @@ export class HostedProtocol implements UserProtocol {
   private responses: (readonly [id: number, result: unknown])[] = []
   /** The messages that the current handler has sent to its own node. */
   private inbox: unknown[] = []
+  /** Whether the current handler has sent any message. */
   private hasSent = false
 
   constructor(env: HostEnvironment, { make, inputCount, lateDisk, onLargeChoice }: HostParts) {
@@ -85,6 +92,7 @@ export class HostedProtocol implements UserProtocol {
       choose: (alternatives) => {
         if (alternatives <= choicesMax) return env.choose(alternatives)
         onLargeChoice()
+        // Either the first or the last alternative.
         return env.choose(2) * (alternatives - 1)
       },
       now: () => {
@@ -121,7 +129,10 @@ export class HostedProtocol implements UserProtocol {
     this.handle('timeout', () => this.protocol.timeout(timer))
   }
 
-  /** An input that is rejected without any effect is not an event, so that another node can still get it. */
+  /**
+   * Gives the node a client's input. One that is rejected without any effect is not reported as an event, so that
+   * another node can still get it.
+   */
   ask(input: Input): void {
     this.handle(input.method, () => {
       const before = JSON.stringify(this.state)
@@ -173,7 +184,10 @@ function otherFields(protocol: object): ReadonlyMap<string, unknown> {
   return fields
 }
 
-/** The model checker copies and compares only plain data. It would take every Set or Map for an empty object. */
+/**
+ * Throws `NotExplorable` unless the value is plain data. The model checker copies and compares only that, and would
+ * take every Set or Map for an empty object.
+ */
 function checkPlain(value: unknown, path: string, ancestors: readonly unknown[] = []): void {
   if (value === null || isInstance(value, Uint8Array)) return
   if (['string', 'number', 'boolean', 'undefined'].includes(typeof value)) return

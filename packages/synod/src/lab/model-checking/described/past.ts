@@ -4,7 +4,9 @@ import type { HistoryEvent } from '../../../history/index.ts'
 import { jsonCommand, jsonOf } from '../../../simulator/index.ts'
 import type { ClientRequest, Input, Json, ParticipantNode } from '../../../simulator/index.ts'
 
-/** What one node has done so far. */
+/**
+ * What one node has done so far: how often it was started (`incarnation`), what it decided, and which inputs it got.
+ */
 type NodePast = Pick<ParticipantNode<unknown>, 'incarnation' | 'decided' | 'inputs'> & {
   /** The IDs of the requests whose clients are waiting at this node. */
   readonly waiting: readonly number[]
@@ -16,7 +18,7 @@ type NodePast = Pick<ParticipantNode<unknown>, 'incarnation' | 'decided' | 'inpu
  */
 export interface Past {
   readonly nodes: Readonly<Record<NodeId, NodePast>>
-  /** The history of `requests`. An event's time is its position. */
+  /** The clients' requests and responses, for the linearizability check. An event's time is its position. */
   readonly events: readonly HistoryEvent[]
 }
 
@@ -29,6 +31,7 @@ export function pastOf(nodes: readonly NodeId[], hasRequests: boolean): HistoryF
   }
 }
 
+/** Returns the history after one more call of a node to its environment. */
 function withOutput(past: Past, { node, call, arguments: callArguments }: Output, hasRequests: boolean): Past {
   const nodePast = present(past.nodes[node], 'every node has a past')
   const { incarnation, decided, waiting } = nodePast
@@ -42,6 +45,7 @@ function withOutput(past: Past, { node, call, arguments: callArguments }: Output
 
   if (call === 'decide') {
     const [index, term, original] = callArguments as [number, number, Command | undefined]
+    // A JSON command is normalized. Any other command, and a no-op, stays as it is.
     const value = original && jsonOf(original)
     const command = value === undefined ? original : jsonCommand(withSortedKeys(value))
     return updated({ decided: [...decided, { index, term, command, incarnation }] })

@@ -4,6 +4,7 @@ import { check } from '../../../history/index.ts'
 import { anomalyText, invariantsOf, type AnyDescription, type ParticipantNode } from '../../../simulator/index.ts'
 import { participantsOf, type ExploredNode, type Past } from './past.ts'
 
+/** `isStep` marks an invariant that compares one node before and after an event. */
 type UserInvariant = Invariant<ParticipantNode<unknown>> & { readonly isStep?: boolean }
 type Property = SystemProperty<unknown, unknown, Past>
 
@@ -23,6 +24,7 @@ export function propertiesOf(
 
   const properties = invariants.filter(({ isStep }) => isStep !== true).map(stateProperty)
   if (requests !== undefined) properties.push(...requestProperties(requests))
+  // Unless the description says itself when a run is complete (`settled`), the protocol is expected to decide.
   if (settled === undefined) properties.push(someDecision)
 
   for (const { name, watch } of situations) {
@@ -72,7 +74,10 @@ function stepProperty(invariant: UserInvariant): StepProperty<unknown> {
   return { name: invariant.name, broken: (before, after) => violationIn(invariant, [alone(before), alone(after)]) }
 }
 
-/** Shows consecutive states to one watcher: at first every running node, and then those that have changed. */
+/**
+ * Shows consecutive states to one watcher: at first every running node, and then those that have changed. Returns the
+ * first violation, or undefined.
+ */
 export function violationIn(
   { name, watch }: UserInvariant,
   states: readonly (readonly ExploredNode[])[],
