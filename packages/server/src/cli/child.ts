@@ -18,8 +18,9 @@ export interface Child {
 }
 
 /**
- * Runs a user's command without a shell, for `synod lock` and `synod watch`. On Windows it may be a `.cmd` file, whose
- * arguments cross-spawn escapes.
+ * Runs a user's command without a shell, for `synod lock` and `synod watch`. The first argument is the program and its
+ * arguments, and `variables` are added to its environment. On Windows the program may be a `.cmd` file, whose arguments
+ * cross-spawn escapes.
  */
 export function runChild([file = '', ...args]: readonly string[], variables: Readonly<Record<string, string>>): Child {
   let child: ChildProcess

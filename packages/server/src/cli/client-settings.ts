@@ -1,6 +1,9 @@
 import { InvalidArgumentError } from 'commander'
 import type { Setting } from '../config/options.ts'
 
+// The flags that the client commands share. Each can also be set by a `SYNOD_*` environment variable, unless it has
+// `environment: false`. `fallback` is the default value.
+
 /** etcdctl's TLS flags. */
 const clientTlsSettings: readonly Setting[] = [
   { flag: '--cacert', argument: 'file', description: 'CA certificate (PEM) that verifies the servers' },
@@ -68,12 +71,13 @@ export const clientSettings: readonly Setting[] = [
 /** The settings for the second cluster of a command that connects to two. */
 export const destinationSettings: readonly Setting[] = [...clientTlsSettings, ...userSettings].map(forDestination)
 
+/** Derives the flag for the destination cluster, such as `--dest-user` from `--user`. */
 function forDestination(setting: Setting): Setting {
   return {
     ...setting,
     flag: setting.flag.replace('--', '--dest-'),
     description: `Like ${setting.flag}, for the destination`,
-    // A password can be kept out of the process list.
+    // Only the password gets an environment variable, so that it can be kept out of the process list.
     environment: setting.flag === '--password',
   }
 }

@@ -8,8 +8,14 @@ import { runHere } from '../../test/fixtures/processes.ts'
 
 // Goal: a command that one member certainly did not execute is retried at the next. Method: run commands against two
 // endpoints, of which the first cannot serve.
+//
+// Exit code 1 is a "definite" failure: the write was not applied. An unknown outcome would say so, and exit with 3.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `OneNode` gives a server with
+// the real API, but with a fake replica in place of a cluster: a test sets the fields of `replica` to simulate
+// failures.
 
-async function start(): Promise<OneNode> {
+async function startNode(): Promise<OneNode> {
   const node = await new OneNode().start()
   onTestFinished(() => node.stop())
   return node
@@ -35,8 +41,8 @@ const unavailableMembers: { what: string; makeUnavailable: (node: OneNode) => vo
 test.each(unavailableMembers)(
   '$what is skipped, and as the only endpoint gives a definite failure',
   async ({ makeUnavailable, message }) => {
-    const first = await start()
-    const second = await start()
+    const first = await startNode()
+    const second = await startNode()
     makeUnavailable(first)
     const both = ['--endpoints', `${first.url},${second.url}`]
 
@@ -51,7 +57,7 @@ test.each(unavailableMembers)(
 )
 
 test('an empty entry in --endpoints is reported', async () => {
-  const { url } = await start()
+  const { url } = await startNode()
 
   for (const endpoints of [',', `${url},`])
     expect(await runHere(['status', '--endpoints', endpoints])).toMatchObject({
@@ -76,9 +82,9 @@ async function frozenServer(onConnection: (socket: Socket) => void = () => {}): 
 }
 
 test('a frozen member that accepts connections is skipped, and gives a definite failure', async () => {
-  const dead = await frozenServer()
-  const node = await start()
-  const both = ['--endpoints', `${dead},${node.url}`]
+  const frozen = await frozenServer()
+  const node = await startNode()
+  const both = ['--endpoints', `${frozen},${node.url}`]
 
   for (const command of [
     ['put', 'a', '1'],
@@ -90,7 +96,7 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
   ])
     expect(await runHere([...command, ...both]), command.join(' ')).toMatchObject({ code: 0, stderr: '' })
 
-  const alone = await runHere(['put', 'a', '1', '--endpoints', dead, '--command-timeout', '300ms'])
+  const alone = await runHere(['put', 'a', '1', '--endpoints', frozen, '--command-timeout', '300ms'])
   expect(alone).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('is unresponsive, so the request was not sent'),
@@ -99,7 +105,8 @@ test('a frozen member that accepts connections is skipped, and gives a definite 
 })
 
 test('a slow member is still used if no other one is ready sooner', async () => {
-  const node = await start()
+  const node = await startNode()
+  // This server forwards to the node, but only after 1.5 s.
   const slow = await frozenServer((socket) => {
     setTimeout(() => socket.pipe(connect(node.port, '127.0.0.1')).pipe(socket), 1500)
   })
@@ -109,6 +116,7 @@ test('a slow member is still used if no other one is ready sooner', async () => 
   const put = await runHere(['put', 'a', '1', '--endpoints', endpoints])
 
   expect(put).toMatchObject({ code: 0, stderr: '' })
+  // An empty store has revision 1, so the write was applied exactly once.
   expect(node.etcd.member.store.revision).toBe(2)
 })
 
@@ -140,7 +148,7 @@ test.each(['doctor', 'status'])("%s says that it has rejected the member's certi
 
 test('mixing plaintext and TLS gives an explanation and a definite failure', async () => {
   const secure = await startSecure()
-  const node = await start()
+  const node = await startNode()
   const mismatches = [
     { flags: ['--endpoints', secure], message: 'This port requires TLS: use https://, and pass its CA with --cacert' },
     {

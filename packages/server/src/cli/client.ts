@@ -20,9 +20,11 @@ export interface ClientOptions extends ClientTlsOptions, UserOptions {
 }
 
 /**
- * A client for the cluster that a command's flags name. Commands get one through `withClient`. All its calls share the
- * command timeout. After a change it sets `reader.waitsForWrite`, so that a failure to print the result is not reported
- * as "not applied".
+ * A client for the cluster that a command's flags name. Commands get one through `withClient`.
+ *
+ * The two overrides only record that the cluster has applied a change. `reader` stands for whoever reads this process's
+ * standard output. Once `reader.waitsForWrite` is set, a failure to print the result no longer exits with the code
+ * that means "not applied".
  */
 export class Client extends Cluster {
   constructor(options: ClientOptions) {
@@ -32,14 +34,15 @@ export class Client extends Cluster {
 
     // Certificates imply TLS.
     const endpoints = parseAddresses(options.endpoints, endpointsName, tls === undefined ? 'http' : 'https')
-    const plain = endpoints.find(({ secure }) => !secure)
-    if (tls !== undefined && plain !== undefined) {
+    const plaintextEndpoint = endpoints.find(({ secure }) => !secure)
+    if (tls !== undefined && plaintextEndpoint !== undefined) {
       throw new UsageError(
-        `${endpointsName}: ${plain.url} is plaintext, and certificates are given: use https://, or omit the certificates`,
+        `${endpointsName}: ${plaintextEndpoint.url} is plaintext, and certificates are given: use https://, or omit the certificates`,
       )
     }
 
     super({ endpoints, tls, user, timeout: parseTime(options.commandTimeout) })
+    // From now on, all calls together must finish within the command timeout.
     this.startClock()
   }
 
@@ -72,6 +75,7 @@ export function credentialsOf({ user, password }: UserOptions): Credentials | un
   // SYNOD_PASSWORD may be set for other commands, so a password without a user is not an error.
   if (user === undefined) return undefined
 
+  // `--user` may be `name:password`. If the password is given separately, a colon is part of the name instead.
   const colon = password === undefined ? user.indexOf(':') : -1
   const name = colon < 0 ? user : user.slice(0, colon)
   const given = password ?? (colon < 0 ? undefined : user.slice(colon + 1))

@@ -6,6 +6,8 @@ import { runHere, temporaryFolder } from '../../test/fixtures/processes.ts'
 import { canUse } from '../../../../scripts/programs.ts'
 
 // Goal: Tab completes commands, flags and values. Method: run the scripts in each installed shell.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 /** For each shell, a program that prints the completions for its arguments, one per line. */
 const programs = {
@@ -24,7 +26,9 @@ describe.each(['bash', 'zsh', 'fish'] as const)('%s', (shell) => {
     using folder = temporaryFolder()
     const script = join(folder.path, 'script')
     writeFileSync(script, (await runHere(['completion', shell])).stdout)
+    // Returns what the shell offers for the last of these words. An empty word means that Tab follows a space.
     const complete = (...words: readonly string[]): string[] => {
+      // With -c, bash and zsh take the first argument as $0.
       const name = shell === 'fish' ? [] : [shell]
       const args = [...flags[shell], '-c', programs[shell], ...name, script, 'synod', ...words]
       const { stdout, stderr } = spawnSync(shell, args, { encoding: 'utf8' })

@@ -4,6 +4,7 @@ import { takesValue } from '../config/options.ts'
 // The scripts that `synod completion` prints. Each script lists all commands and flags, so that pressing Tab starts no
 // process. It follows the words typed so far to a `Place` in the tree of commands, and offers what may come there.
 
+/** Something that the shell may offer: a subcommand, a fixed argument or a flag. */
 interface Word {
   readonly word: string
   readonly description: string
@@ -18,6 +19,7 @@ interface Flag extends Word {
 interface Place {
   /** The subcommands that lead here, each after a space, such as ` lease grant`. Empty for the root. */
   readonly path: string
+  /** The subcommands and fixed arguments. */
   readonly words: readonly Word[]
   readonly flags: readonly Flag[]
 }
@@ -43,7 +45,7 @@ function flagOf(option: Option): Flag {
   return { word: long ?? '', description, values: takesValue(option) ? argChoices : undefined }
 }
 
-/** The paths of all commands, as bash and zsh patterns. */
+/** The paths of all commands except the root, which is the first place, as one `case` pattern for bash and zsh. */
 function pathsOf(places: readonly Place[]): string {
   return places
     .slice(1)
@@ -51,7 +53,7 @@ function pathsOf(places: readonly Place[]): string {
     .join('|')
 }
 
-/** One line for each flag with a fixed set of values. */
+/** One line of the script for each flag with a fixed set of values. `line` gets the command's path plus the flag. */
 function choicesOf(places: readonly Place[], line: (place: string, values: string) => string): string {
   const lines = places.flatMap(({ path, flags }) =>
     flags.flatMap(({ word, values = [] }) => (values.length === 0 ? [] : [line(`${path} ${word}`, values.join(' '))])),
@@ -63,6 +65,9 @@ function choicesOf(places: readonly Place[], line: (place: string, values: strin
 function freeValueFlagsOf({ flags }: Place): string {
   return flags.flatMap(({ word, values }) => (values?.length === 0 ? [word] : [])).join(' ')
 }
+
+// In the scripts below, `at` is the path of the command typed so far, and `valued` lists its flags that take an
+// arbitrary value. After such a flag, the shell offers file names.
 
 function bash(places: readonly Place[]): string {
   const list = (words: readonly Word[]): string => words.map(({ word }) => word).join(' ')
@@ -122,6 +127,7 @@ compdef _synod synod
 
 function fish(places: readonly Place[]): string {
   const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", String.raw`\'`)}'`
+  // In fish, -r means that the flag requires a value, and -x -a that the value must be one of a list.
   const valueOptions = (values: Flag['values']): string => {
     if (values === undefined) return ''
     return values.length === 0 ? ' -r' : ` -x -a ${quoted(values.join(' '))}`

@@ -26,23 +26,30 @@ const headStartMs = 1000
  */
 export class LocalClient extends Client {
   private readonly credentials: Credentials | undefined
+  /** Each member's login, by its URL. */
   private readonly logins = new Map<string, Promise<Metadata>>()
 
   constructor(options: ClientOptions) {
+    // Hide the user from the base class, which would log in through the log.
     const { user: _user, ...anonymous } = options
     super(anonymous)
     this.credentials = credentialsOf(options)
+    // Apply the command timeout to each call, instead of to all calls together.
     this.stopClock()
   }
 
-  /** Returns the metadata that identifies the user to this member. Rejects with a `GrpcError`. */
+  /**
+   * Returns the metadata that identifies the user to this member. It is empty without a user, or if authentication is
+   * disabled. Rejects with a `GrpcError`.
+   */
   async logIn(endpoint: Endpoint): Promise<Metadata> {
     const { credentials } = this
     if (credentials === undefined) return {}
 
     try {
       const call = rpc('/etcdserverpb.Auth/Authenticate', credentials)
-      const { token } = await super.askOne(endpoint, ...call, undefined, acceptStale)
+      const defaultTimeout = undefined
+      const { token } = await super.askOne(endpoint, ...call, defaultTimeout, acceptStale)
       return { token }
     } catch (error) {
       if (error instanceof GrpcError && error.message === errors.authOff.message) return {}
@@ -81,7 +88,7 @@ export class LocalClient extends Client {
       return true
     } catch (error) {
       const { trailers, message } = grpcErrorOnly(error)
-      // A failed TLS handshake also shows that a server is there.
+      // A gRPC status comes only from a server, and a failed TLS handshake also shows that one is there.
       return trailers.has('grpc-status') || /TLS|SSL|certificate/.test(message)
     }
   }
@@ -117,7 +124,7 @@ export function grpcErrorOnly(error: unknown): GrpcError {
   throw error
 }
 
-/** False if all attempts have failed, or if none has succeeded within the head start. */
+/** Resolves with true once an attempt succeeds, and with false if all fail or `headStartMs` passes first. */
 async function succeedsSoon(attempts: readonly Promise<unknown>[]): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = startTimeout(() => resolve(false), headStartMs)

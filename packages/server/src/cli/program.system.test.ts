@@ -7,6 +7,9 @@ import type { Ended } from '../../test/fixtures/processes.ts'
 
 // Goal: commands do what the help says, and errors are explained. Method: the command itself, in separate processes,
 // with their own ports and folders.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `run` does so in a process of
+// its own. `synod` starts a process, and `said` waits until its output matches.
 
 function words(command: string): string[] {
   return command.split(' ').filter((word) => word !== '')
@@ -210,7 +213,7 @@ describe('usage errors are explained, and nothing is executed', () => {
   })
 })
 
-/** One durable member on ports of the system's choice. */
+/** Starts one durable member, on ports that the system chooses. */
 async function startOne(directory: string, ...flags: string[]): Promise<{ server: Running; url: string }> {
   const server = synod([
     'start',
@@ -257,6 +260,7 @@ describe('one member', () => {
     async () => {
       using folder = temporaryFolder()
       const { url } = await startOne(folder.path)
+      // Every write to /dev/full fails, as on a full disk.
       const toFullDisk = async (...args: string[]): Promise<Ended> => {
         const command = [process.execPath, main, ...args]
         return new Running('sh', ['-c', '"$@" > /dev/full', 'sh', ...command]).ended()
@@ -266,6 +270,7 @@ describe('one member', () => {
 
       const stderr = expect.stringMatching(/^synod: standard output cannot be written: ENOSPC[^\n]*\n$/) as string
       expect(help).toMatchObject({ code: 1, stderr })
+      // The put was applied, so it must not exit with 1, which means "not applied". 3 means "unknown".
       expect(put).toMatchObject({ code: 3, stderr })
       expect((await runHere(['get', 'a', '--endpoints', url])).stdout).toContain('1')
     },
@@ -274,6 +279,7 @@ describe('one member', () => {
   test('status lists a member without a known client URL, and fails', async () => {
     using folder = temporaryFolder()
     const port = await freePorts(3)
+    // Member b is never started.
     const initial = `a=http://127.0.0.1:${port},b=http://127.0.0.1:${port + 1}`
     const flags = ['--data-dir', folder.path, '--name', 'a', '--initial-cluster', initial]
     const server = synod(['start', ...flags, '--listen-client-urls', `http://127.0.0.1:${port + 2}`])
@@ -316,6 +322,7 @@ describe('one member', () => {
         const server = synod(['start', '--data-dir', folder.path, ...addresses, `http://127.0.0.1:${port}`])
         await server.said(moment)
         server.signal('SIGTERM')
+        // The code is null if the signal came before the process had a handler for it.
         expect([0, null]).toContain((await server.ended()).code)
       }),
     )
@@ -405,6 +412,7 @@ describe('cluster dev', () => {
     const cluster = await startCluster(folder.path, port)
     expect((await runHere(['put', 'a', '1', '--endpoints', endpoints])).stdout).toBe('OK\n')
 
+    // Kill a follower: in the table, the leader's line has a word after the process ID.
     const [, pid] = await cluster.said(/pid (\d+) *\n/)
     process.kill(Number(pid), 'SIGKILL')
     await cluster.said(/was killed by SIGKILL: the others continue/)
@@ -424,6 +432,7 @@ describe('cluster dev', () => {
     again.signal('SIGINT')
     await sleep(500)
     expect(again.child.exitCode).toBeNull()
+    // A later signal does count, and ends the supervisor at once.
     again.signal('SIGINT')
     expect((await again.ended()).code).toBe(1)
     while (!(await isFree(port))) await sleep(20)

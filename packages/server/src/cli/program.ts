@@ -35,8 +35,9 @@ import { addLab, addRegisteredProtocols } from '../study/program.ts'
 type Environment = Readonly<Record<string, string | undefined>>
 
 /**
- * The `synod` command line, as called by main.ts. Runs the command in `given` and returns the exit code. A failure that
- * the user can fix is printed as one message on standard error, without a stack trace.
+ * The `synod` command line, as called by main.ts. Runs the command in `given`, which has the form of `process.argv`
+ * (so index 2 is the command's name), and returns the exit code. A failure that the user can fix is printed as one
+ * message on standard error, without a stack trace.
  *
  * Each group of commands has a `*-program.ts` file that declares its flags and help. The code that runs a command is
  * imported only when it is needed, which keeps the start fast. A command reports its exit code through `done`.
@@ -145,7 +146,8 @@ export function createProgram(argv: readonly string[], environment: Environment,
   const program = emptyProgram(environment)
   program.commandsGroup('Run a server:')
   addStart(program, environment, done)
-  // It reads the ETCD_* variables, so the completer has none to warn about.
+  // `synod etcd` applies the ETCD_* variables itself. Its completer gets an empty environment, so as not to warn that
+  // they are ignored.
   addEtcd(program, environment, settingsCompleter({}), done)
   addDevCluster(program, environment, done)
   addKubernetes(program, done)
@@ -164,6 +166,7 @@ export function createProgram(argv: readonly string[], environment: Environment,
     settingsCompleter(environment),
     async (options, asked) => {
       const { doctor } = await import('./doctor/command.ts')
+      // With --etcd, the settings are read as by `synod etcd`.
       done(await doctor(options, asked, settingsCompleter({})))
     },
   )
@@ -189,8 +192,8 @@ export function createProgram(argv: readonly string[], environment: Environment,
 }
 
 /**
- * Checks etcd's and etcdctl's variables for client commands, and for `restore`, which has a member's settings but no
- * log.
+ * Warns of etcd's and etcdctl's environment variables, which Synod does not read, or rejects them. Client commands are
+ * checked here, and so is `restore`: it has a member's settings, but no log in which a member would report them.
  */
 function checkForeignVariables(command: Command, environment: Environment): void {
   const isClientCommand = command.options.some(({ long }) => long === '--endpoints')

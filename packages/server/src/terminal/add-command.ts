@@ -5,7 +5,10 @@ import type { Setting } from '../config/options.ts'
 /** Receives the exit code of a finished command. */
 export type Done = (exitCode: number) => void
 
-/** Adds a subcommand whose failures use Synod's exit codes instead of commander's. */
+/**
+ * Adds a subcommand with these flags. `exitOverride` makes commander throw instead of exiting, so that a failure gets
+ * Synod's exit code.
+ */
 export function addCommand(parent: Command, name: string, description: string, settings: readonly Setting[]): Command {
   return addSettings(parent.command(name), settings).description(description).exitOverride()
 }

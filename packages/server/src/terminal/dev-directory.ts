@@ -14,9 +14,12 @@ export interface DevShape {
   readonly basePort: number
   /** The members' URLs begin with `https://`. */
   readonly tls: boolean
-  /** Missing in files from earlier releases. */
+  /** Missing in files from releases that did not record it. Any engine is then accepted. */
   readonly engine?: string
-  /** A member that signed extra requests, with numbers that it cannot continue from after a restart. */
+  /**
+   * A Byzantine member that has equivocated (`--adversary`). It signed extra requests, with numbers that it cannot
+   * continue from, so the cluster cannot be restarted.
+   */
   readonly equivocator?: string
 }
 
@@ -24,11 +27,15 @@ export interface DevShape {
 const version = 1
 const fileName = 'cluster.json'
 
-/** Creates the directory and records its cluster's options. Throws a `CommandError` that names the flag. */
+/**
+ * Creates the directory and records its cluster's shape, or checks the shape of the cluster that is already there.
+ * Throws a `CommandError` that names the flag.
+ */
 export function claimDirectory(directory: string, shape: DevShape): void {
   guarded(directory, () => {
     const file = join(directory, fileName)
-    // Synod members below the directory are expected: the default is also the parent of `synod start`'s.
+    // Refuse another program's data. Synod members below the directory are expected, because `synod start` puts its
+    // default data directory inside this command's default one.
     const found = existsSync(file) ? undefined : findForeignData(directory)
     if (found !== undefined && found.kind !== 'synod') throw foreignDataError(directory, found, {})
 
@@ -68,6 +75,7 @@ export function openLog(directory: string, name: string): number {
   return guarded(directory, () => openSync(join(directory, name), 'a', 0o600))
 }
 
+/** Returns undefined if the file is missing or unusable. */
 function readShape(file: string): DevShape | undefined {
   try {
     const value: unknown = JSON.parse(readFileSync(file, 'utf8'))

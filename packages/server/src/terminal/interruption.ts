@@ -1,8 +1,12 @@
 import { exitCodes } from '../base/exit.ts'
 import { onStopSignals } from './stop-signals.ts'
 
-/** Handles Ctrl-C. The first one stops the current work cleanly, and the second one exits the process. */
+/**
+ * Handles Ctrl-C and the other stop signals, from its creation until `release`. The first signal calls the function
+ * given to `endBy`, which should stop the current work cleanly. The second one exits the process.
+ */
 export class Interruption {
+  /** Whether a stop signal has arrived. */
   happened = false
   private end: () => void = () => undefined
   /** Restores the default handling of signals. */

@@ -1,8 +1,11 @@
 import { printable } from 'synod/internal/core'
 
+// Formats keys and values, which may be any bytes, for the terminal.
+
+/** Throws on invalid UTF-8, and keeps a byte-order mark as part of the text. */
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** Decodes bytes if they are UTF-8. */
+/** Decodes the bytes as UTF-8. Returns undefined if they are not valid UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {
   try {
     return strict.decode(bytes)

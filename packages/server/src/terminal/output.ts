@@ -6,11 +6,14 @@ import { asText } from './key-text.ts'
 // What commands print. Text may come from a cluster or a file, so control characters are escaped before they reach the
 // terminal.
 
-/** Tells main.ts what to do if standard output is closed by its reader, or cannot be written. */
+/**
+ * Tells main.ts what to do if standard output cannot be written, or is closed by the program that reads it, as in
+ * `synod get … | head`. Commands set these fields.
+ */
 export const reader = {
   /** If true, the command exits when its output is closed. */
   needed: true,
-  /** The command has changed the cluster, and its output reports that. */
+  /** The command has changed the cluster. A failure to print must then not get the exit code for "not applied". */
   waitsForWrite: false,
 }
 
@@ -21,7 +24,7 @@ export function printJson(value: object): void {
 
 /** Prints bytes as they are, each part followed by a new line. */
 export function printBytes(...parts: readonly Uint8Array[]): void {
-  const newLine = Uint8Array.of(10)
+  const newLine = Buffer.from('\n')
   process.stdout.write(Buffer.concat(parts.flatMap((part) => [part, newLine])))
 }
 
@@ -62,7 +65,7 @@ export function keyValueJson(kv: KeyValue): object {
   }
 }
 
-/** Bytes for JSON: as text, or in base64 under another name if they are not UTF-8. */
+/** One JSON field for these bytes: `{ key: text }`, or `{ keyBase64: … }` if they are not UTF-8. */
 export function named(name: string, bytes: Uint8Array): object {
   const text = asText(bytes)
   return text === undefined ? { [`${name}Base64`]: Buffer.from(bytes).toString('base64') } : { [name]: text }

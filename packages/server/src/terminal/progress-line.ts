@@ -1,8 +1,9 @@
 /** Milliseconds between progress updates: on a terminal, and when standard error is redirected. */
-const terminalMs = 250
-const lineMs = 10_000
+const terminalIntervalMs = 250
+const redirectedIntervalMs = 10_000
 /** For a terminal that does not report its width. */
 const usualColumns = 80
+/** Moves to the start of the line, and erases it. */
 const clearLine = '\r\u001B[K'
 
 /**
@@ -13,10 +14,11 @@ export class ProgressLine {
   private readonly isTerminal: boolean
   private text: () => string
 
+  /** Starts reporting. `text` is called at each update. */
   constructor(text: () => string) {
     this.text = text
     this.isTerminal = process.stderr.isTTY
-    this.timer = setInterval(() => this.show(), this.isTerminal ? terminalMs : lineMs)
+    this.timer = setInterval(() => this.show(), this.isTerminal ? terminalIntervalMs : redirectedIntervalMs)
   }
 
   /** Replaces the function that produces the progress text. */

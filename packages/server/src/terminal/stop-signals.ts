@@ -9,14 +9,20 @@ interface ServerProcess {
   readonly hasTerminal?: boolean
 }
 
-/** Detects `nohup` by the missing terminal. `nohup` also makes a process ignore SIGHUP, but Node.js undoes that. */
+/**
+ * Whether the process has a terminal. Under `nohup` it has none, which is the only way to detect that: `nohup` also
+ * makes a process ignore SIGHUP, but Node.js undoes that.
+ */
 function isOnTerminal(): boolean {
   // On macOS, `nohup` leaves standard input at the terminal.
   const descriptors = process.platform === 'darwin' ? [1, 2] : [0, 1, 2]
   return descriptors.some((descriptor) => isatty(descriptor))
 }
 
-/** Returns the signals that stop a server. If SIGHUP is not among them, this also keeps it from ending the process. */
+/**
+ * Returns the signals that stop a server. SIGHUP does so only on a terminal, and only if the server does not reload at
+ * it. Otherwise this also installs an empty handler, because SIGHUP would end the process by default.
+ */
 export function serverStopSignals({
   reloading = false,
   hasTerminal = isOnTerminal(),

@@ -27,21 +27,22 @@ export async function audit(directories: readonly string[], options: AuditOption
   const journals = await Promise.all(directories.map(readJournal))
   const [first] = journals
   if (first === undefined) throw new UsageError('specify at least one data directory')
-  const other = journals.find(({ cluster }) => cluster !== first.cluster)
-  if (other !== undefined) {
+
+  const ofOtherCluster = journals.find(({ cluster }) => cluster !== first.cluster)
+  if (ofOtherCluster !== undefined) {
     throw new UsageError(
-      `${other.directory} belongs to cluster ${other.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
+      `${ofOtherCluster.directory} belongs to cluster ${ofOtherCluster.cluster}, but ${first.directory} to ${first.cluster}: audit each cluster separately`,
     )
   }
 
   const signersFile = options.signersFile ?? signersBeside(directories)
   const verdict = verdictOn(journals, first.cluster, keysIn(signersFile))
   const { liars } = verdict
-  const gap = gapIn(verdict, signersFile)
+  const incompleteReason = whyIncomplete(verdict, signersFile)
 
   // A proof holds even if the audit is incomplete, but a clean result does not.
-  if (gap !== undefined && liars.length === 0) throw new UsageError(gap)
-  if (gap !== undefined) printError(`Other members may also be faulty: ${gap}`)
+  if (incompleteReason !== undefined && liars.length === 0) throw new UsageError(incompleteReason)
+  if (incompleteReason !== undefined) printError(`Other members may also be faulty: ${incompleteReason}`)
   for (const { directory } of journals.filter(({ isDamaged }) => isDamaged))
     printError(`Other members may also be faulty: the journal of ${directory} has records that cannot be read`)
 
@@ -50,7 +51,10 @@ export async function audit(directories: readonly string[], options: AuditOption
   return liars.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-/** `synod cluster dev` keeps the keys beside the directories of its members. */
+/**
+ * Finds the signers file, which lists the members' public keys, when `--signers-file` is not given. `synod cluster dev`
+ * keeps it in a `certificates` directory beside the data directories of its members.
+ */
 function signersBeside(directories: readonly string[]): string {
   const found = directories
     .map((directory) => resolve(directory))
@@ -73,8 +77,11 @@ function keysIn(signersFile: string): Keys {
   return { names: keys.map(([name]) => name), verify: verifier.verify.bind(verifier) }
 }
 
-/** Describes what the audit could not check, if anything. */
-function gapIn({ withKey, withoutKey }: Verdict, signersFile: string): string | undefined {
+/**
+ * Says why the audit may have missed a faulty member: the journals hold no votes, or a member that voted has no key in
+ * the signers file. Returns undefined if every such member was checked.
+ */
+function whyIncomplete({ withKey, withoutKey }: Verdict, signersFile: string): string | undefined {
   if (withoutKey.length === 0)
     return withKey.length === 0 ? 'these journals hold no votes: specify the directories of other members' : undefined
   if (withKey.length === 0)
@@ -118,24 +125,28 @@ async function readJournal(directory: string): Promise<Journal & { readonly isDa
     )
   }
 
-  const names = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
+  const segmentNames = readdirSync(directory).filter((name) => /^journal-\d+$/.test(name))
   const scan = await new Promise<Scan<Durable> | Error>((done) =>
-    scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, names, done),
+    scanJournal({ disk, codec: pbftCodec, checksum: nativeChecksum }, segmentNames, done),
   )
   if (isError(scan)) throw new UsageError(`${directory}: ${scan.message}`)
 
-  // Replaying membership changes requires reading the members' consent from the requests.
+  // Replay the records with PBFT's own `fold`, as a restarting member does. A membership change takes effect only with
+  // the members' consent, so the replay needs `consentIn` to read that from the requests.
   const state = initialState([])
   const options = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
+  // The voters, by configuration number.
   const groups = new Map<number, Group>()
   const records: Durable[] = []
   for (const item of scan.items) {
-    // Records after a gap do not continue the state, but they are still evidence.
+    // A hole is a part of the journal that cannot be read, and `lose` tells the replay that records are missing. The
+    // records after it do not continue the state, but they are still evidence.
     if (item.type === 'hole') lose(state)
     for (const record of recordsIn(item)) {
       records.push(record)
       fold({ state, env: { digest: nativeDigest }, options }, record)
-      if (state.membership.voters.length > 0) groups.set(state.configuration, { replicas: state.replicas })
+      const knowsVoters = state.membership.voters.length > 0
+      if (knowsVoters) groups.set(state.configuration, { replicas: state.replicas })
     }
   }
 

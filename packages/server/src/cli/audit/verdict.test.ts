@@ -3,9 +3,12 @@ import { verdictOn } from './verdict.ts'
 import type { Journal, Verdict } from './verdict.ts'
 
 // Goal: a vote's signer is identified by the key that verifies it, and votes without a known key are reported. Method:
-// journals with one decision each. A signature ends with its key's name.
+// journals with one decision each. Keys are named by letters, and members have numeric IDs. A fake signature is the
+// name of its key, padded to a signature's size.
 
-/** `votes` maps the ID that the journal claims to the name of the key that signed. */
+/**
+ * A journal with one decision for `digest`. `votes` maps each voter's ID, as the journal claims it, to the key used.
+ */
 function journalOf(digest: string, votes: Readonly<Record<string, string>>): Journal {
   const commits = Object.entries(votes).map(([signer, key]) => ({ signer, signature: Buffer.from(key.padStart(33)) }))
   const certificate = { view: 0, sequence: 1, digest, commits }
@@ -21,7 +24,7 @@ function auditWithKeys(keyNames: string, ...journals: readonly Journal[]): Verdi
   })
 }
 
-// Two conflicting decisions for one sequence number. The members with the keys a and b have signed both.
+// Two conflicting decisions, x and y, for one sequence number. The members with the keys a and b have signed both.
 const decidedX = journalOf('x', { 1: 'a', 2: 'b', 3: 'c' })
 const decidedY = journalOf('y', { 1: 'a', 2: 'b', 4: 'd' })
 
@@ -36,6 +39,7 @@ test('faulty members are named by their keys', () => {
 })
 
 test("a faulty member that puts its ID on an honest member's vote neither escapes nor frames that member", () => {
+  // The journal claims that member 1 signed with key c, and member 3 with key a.
   const withSwappedIds = journalOf('z', { 1: 'c', 3: 'a' })
 
   const { liars } = auditWithKeys('abcd', withSwappedIds, decidedX, decidedY)

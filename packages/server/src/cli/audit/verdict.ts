@@ -23,14 +23,17 @@ export interface Keys {
   readonly verify: Verify
 }
 
+/** A member that has signed two contradictory messages, with its name in the signers file. */
 export interface FaultyMember extends Contradiction {
   readonly name: string
 }
 
 export interface Verdict {
+  /** The members that are proven to be faulty. */
   readonly liars: readonly FaultyMember[]
-  /** The members whose votes verify under one of the keys. `withoutKey` has the other members that voted. */
+  /** The members that voted, and whose signatures verify under one of the keys. */
   readonly withKey: readonly NodeId[]
+  /** The other members that voted. The audit could not check them. */
   readonly withoutKey: readonly NodeId[]
 }
 
@@ -47,9 +50,11 @@ export function verdictOn(journals: readonly Journal[], cluster: string, keys: K
   }
 
   // Audit once per key, accepting only that key's signatures. Any contradiction is then that member's.
-  const all = journals.flatMap(({ records }) => records)
+  const allRecords = journals.flatMap(({ records }) => records)
   const liars = keys.names.toSorted().flatMap((name): FaultyMember[] => {
-    const [found] = auditOf(all, (_, statement, signature) => keys.verify(name, statement, signature)).contradictions
+    const [found] = auditOf(allRecords, (_, statement, signature) =>
+      keys.verify(name, statement, signature),
+    ).contradictions
     return found === undefined ? [] : [{ ...found, name }]
   })
 

@@ -6,11 +6,17 @@ import { scenarios } from '../../../test/conformance/transcript.ts'
 
 // Goal: `user`, `role` and `auth` work as in etcdctl. Method: run etcdctl's recorded commands with `synod`, and compare
 // the output.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `run` does so in a process of
+// its own. `OneNode` gives a server with the real API, but with a fake replica in place of a cluster. A low
+// `bcryptCost` makes logins fast.
 
 test('users, roles and authentication are managed, and used, as with etcdctl', async () => {
   const node = await new OneNode({ bcryptCost: 4 }).start()
   onTestFinished(() => node.stop())
 
+  // Each line of the transcript has etcdctl's arguments, exit code and output. Keep those about users, roles and
+  // logins.
   const [scenario] = scenarios('cli')
   const lines = (scenario?.lines ?? []).filter(({ args = [] }) => /^(user|role|auth|--user=.*)$/.test(args[0] ?? ''))
   const managementLines = lines.filter(({ args = [] }) => !args.includes('health') && !args.includes('status'))
@@ -21,6 +27,7 @@ test('users, roles and authentication are managed, and used, as with etcdctl', a
     const flags = args.filter((arg) => arg.startsWith('--'))
     const words = args.filter((arg) => !arg.startsWith('--'))
     const ended = await runHere([...words, ...flags, '--endpoints', node.url])
+    // The arguments are included so that a failure names its command.
     expect([args, ended.stdout, ended.code === 0]).toEqual([args, stdout, code === 0])
   }
 })
@@ -32,6 +39,7 @@ test('user add --no-password asks for no password, also beside the login option 
   for (const words of ['user add app --no-password', 'user add root:pw', 'user grant-role root root', 'auth enable'])
     expect(await synod(words)).toMatchObject({ code: 0 })
 
+  // `web:` has an empty password.
   expect(await synod('user add web:')).toMatchObject({ code: 2, stderr: expect.stringContaining('password is empty') })
 
   const added = await synod('user add web --user root --password pw --no-password')

@@ -1,5 +1,8 @@
 // The `synod auth`, `synod user` and `synod role` commands, which auth-program.ts declares. Each exported function runs
 // one command through etcd's Auth service, prints what etcdctl prints, and returns the exit code.
+//
+// A yes/no option has the type `boolean | string`, because it may be given a value, as in `--prefix=true`. `isYes`
+// reads both forms.
 
 import { printable } from 'synod/internal/core'
 import { permissionTypes, rootName } from 'synod/internal/store'
@@ -26,6 +29,7 @@ async function change(options: ClientOptions, call: Rpc<unknown>, confirmation: 
   return exitCodes.ok
 }
 
+/** Sends a request that changes nothing, and returns the response. */
 async function ask<Response>(options: ClientOptions, call: Rpc<Response>): Promise<Response> {
   return withClient(options, async (client) => client.ask(...call))
 }
@@ -101,8 +105,8 @@ export async function userList(options: ClientOptions): Promise<number> {
   return printNames('users', users, options)
 }
 
-function printNames(what: string, names: readonly string[], options: ClientOptions): number {
-  if (options.json === true) printJson({ [what]: names })
+function printNames(jsonField: string, names: readonly string[], options: ClientOptions): number {
+  if (options.json === true) printJson({ [jsonField]: names })
   else for (const name of names) printLine(printable(name))
   return exitCodes.ok
 }
@@ -168,6 +172,7 @@ function roleText(name: string, permissions: readonly Permission[]): string {
   return [`Role ${printable(name)}`, 'KV Read:', ...rangesExcept(write), 'KV Write:', ...rangesExcept(read)].join('\n')
 }
 
+/** Formats a single key, or a half-open range such as `[a, b)`. A zero byte as start or end means "no limit". */
 function rangeText({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string {
   const from = Buffer.from(key).toString()
   const to = Buffer.from(rangeEnd).toString()
@@ -183,6 +188,7 @@ export interface RangeOptions extends ClientOptions {
   readonly fromKey?: boolean | string
 }
 
+/** Converts the command's arguments to a key range of etcd's API. An empty `rangeEnd` selects the single key. */
 function rangeOf(
   key: string,
   rangeEnd: string | undefined,
@@ -221,7 +227,8 @@ export async function roleRevokePermission(
   options: RangeOptions,
 ): Promise<number> {
   const range = rangeOf(key, rangeEnd, options)
-  const what = range.rangeEnd.length === 0 ? `key ${key}` : `range ${rangeText(range).replace(/ \(prefix .*/s, '')}`
+  const withoutPrefixNote = rangeText(range).replace(/ \(prefix .*/s, '')
+  const what = range.rangeEnd.length === 0 ? `key ${key}` : `range ${withoutPrefixNote}`
   const confirmation = `Permission of ${what} is revoked from role ${role}`
   return change(options, rpc('/etcdserverpb.Auth/RoleRevokePermission', { role, ...range }), confirmation)
 }

@@ -46,6 +46,7 @@ Example:
 
 function addUserCommands(program: Command, done: Done): void {
   const user = program.command('user').description('Manage users.').exitOverride()
+  // `example` is what follows the subcommand's name in the help's example, including the space before it.
   const subcommand = (name: string, description: string, example: string, settings: readonly Setting[] = []): Command =>
     addCommand(user, name, description, [...settings, ...clientSettings]).addHelpText(
       'after',
@@ -112,6 +113,7 @@ const rangeSettings: readonly Setting[] = [
 
 function addRoleCommands(program: Command, done: Done): void {
   const role = program.command('role').description('Manage roles and their permissions.').exitOverride()
+  // `example` is what follows the subcommand's name in the help's example, including the space before it.
   const subcommand = (name: string, description: string, example: string, settings: readonly Setting[] = []): Command =>
     addCommand(role, name, description, [...settings, ...clientSettings]).addHelpText(
       'after',

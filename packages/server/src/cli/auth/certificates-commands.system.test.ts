@@ -9,6 +9,8 @@ import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
 
 // Goal: the command creates the requested files, overwrites nothing, and keeps keys private. Method: run it, parse the
 // results with Node.js (OpenSSL), and use them in handshakes.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 interface Folder {
   readonly path: string
@@ -20,7 +22,7 @@ interface Folder {
 }
 
 /** A temporary certificate directory, with functions that run `certificates create` in it and inspect its files. */
-function folder(): Folder {
+function certificateFolder(): Folder {
   const temporary = temporaryFolder()
   onTestFinished(() => temporary[Symbol.dispose]())
   const path = `${temporary.path}/certificates`
@@ -32,11 +34,12 @@ function folder(): Folder {
   }
 }
 
+// Member a has one address. Member b has a host name and an IPv6 address.
 const members = ['--members', 'a=10.0.0.1,b=b.example,b=fd00::2']
 
 describe('certificates create', () => {
   test('creates a CA, and the files for each member with its name', async () => {
-    const { create, read } = folder()
+    const { create, read } = certificateFolder()
 
     const { code, stdout } = await create(...members)
 
@@ -61,6 +64,7 @@ describe('certificates create', () => {
       expect(certificate.publicKey.asymmetricKeyDetails).toMatchObject({ namedCurve: 'prime256v1' })
     }
 
+    // The object identifiers of the extended key usages.
     const serverAuth = '1.3.6.1.5.5.7.3.1'
     const clientAuth = '1.3.6.1.5.5.7.3.2'
     expect(peer.keyUsage).toEqual([serverAuth, clientAuth])
@@ -73,7 +77,7 @@ describe('certificates create', () => {
   })
 
   test('makes keys and directories accessible only to their owner', async () => {
-    const { create, mode, path } = folder()
+    const { create, mode, path } = certificateFolder()
     await create(...members)
 
     expect(['', 'members', 'members/a', 'clients/client'].map(mode)).toEqual(['700', '700', '700', '700'])
@@ -87,7 +91,7 @@ describe('certificates create', () => {
   })
 
   test('adds a member and a client with the same CA, and overwrites nothing', async () => {
-    const { create, read } = folder()
+    const { create, read } = certificateFolder()
     await create(...members)
     const caFingerprint = read('ca.crt').fingerprint256
     const peerFingerprint = read('members/a/peer.crt').fingerprint256
@@ -111,7 +115,7 @@ describe('certificates create', () => {
   })
 
   test('renews all certificates or the named ones, and keeps their hosts and names', async () => {
-    const { create, read } = folder()
+    const { create, read } = certificateFolder()
     await create(...members, '--days', '10')
     const files = ['members/a/peer.crt', 'members/b/server.crt', 'clients/client/client.crt']
     const before = files.map((file) => read(file))
@@ -121,16 +125,18 @@ describe('certificates create', () => {
     for (const [i, renewed] of after.entries()) {
       expect(renewed.serialNumber).not.toBe(before[i]?.serialNumber)
       expect(new Set(renewed.subjectAltName?.split(', '))).toEqual(new Set(before[i]?.subjectAltName?.split(', ')))
+      // The renewed certificates have the default validity of a year, not the original ten days.
       expect(Date.parse(renewed.validTo) - Date.now()).toBeGreaterThan(360 * 86_400_000)
     }
 
+    // Renewing only member a leaves member b alone.
     await create('--renew', '--members', 'a=10.9.9.9')
     expect(namesHost(read('members/a/peer.crt'), '10.9.9.9')).toBe(true)
     expect(read('members/b/server.crt').serialNumber).toBe(after[1]?.serialNumber)
   })
 
   test("shortens certificates to the CA's validity, and says so", async () => {
-    const { create, read } = folder()
+    const { create, read } = certificateFolder()
 
     const { stdout } = await create(...members, '--authority-days', '30')
 
@@ -147,13 +153,13 @@ describe('certificates create', () => {
     ['nothing to renew', ['--renew'], /has no CA \(ca.crt\)/],
   ]
   test.each(invalidArguments)('%s is refused', async (_, args, message) => {
-    const { stderr, code } = await folder().create(...args)
+    const { stderr, code } = await certificateFolder().create(...args)
     expect(stderr).toMatch(message)
     expect(code).not.toBe(0)
   })
 
   test('a CA with a missing or wrong key, or from another tool, signs nothing', async () => {
-    const { create, path } = folder()
+    const { create, path } = certificateFolder()
     await create(...members)
 
     renameSync(`${path}/ca.key`, `${path}/elsewhere`)
@@ -168,7 +174,7 @@ describe('certificates create', () => {
 })
 
 test('certificates show prints subject and validity, and fails for an invalid certificate', async () => {
-  const { create, path } = folder()
+  const { create, path } = certificateFolder()
   await create(...members)
 
   const files = [`${path}/ca.crt`, `${path}/members/b/peer.crt`]
@@ -176,6 +182,7 @@ test('certificates show prints subject and validity, and fails for an invalid ce
   expect(code).toBe(0)
   expect(stdout).toMatch(/members\/b\/peer.crt +peer +b +Synod authority .*member b, b.example, fd00::2 .* 364$/m)
 
+  // Valid from three days ago until yesterday.
   const expired = writePair(path, 'old', new TestAuthority().issue({ from: -3, to: -1 }))
   const json = await runHere(['certificates', 'show', '--json', expired.cert])
   expect(json.code).toBe(1)
@@ -204,6 +211,7 @@ test('any member name can be read back from its certificate, and a host name is 
     { numRuns: 30, examples: [['n'.repeat(200)]] },
   )
 
+  // Host names that imitate a member's URI must not be read as one.
   const { x509 } = authority.parsed({ hosts: ['URI:synod:member:a', 'a, URI:synod:member:b'] })
   expect(memberNamesIn(x509)).toEqual([])
   expect(memberUri("it's")).toBe('synod:member:it%27s')

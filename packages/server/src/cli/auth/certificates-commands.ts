@@ -16,11 +16,17 @@ import { checkName } from '../../config/initial-members.ts'
 import { printJson, printLine, table } from '../../terminal/output.ts'
 import { continuedLines, invocation, isForCmd, quoted } from '../../base/shell.ts'
 
+/** etcd's standard ports. */
+const clientPort = 2379
+const peerPort = 2380
+
 export interface CreateOptions {
   readonly directory: string
   readonly members?: string
   readonly client?: string
+  /** For how long the certificates of members and clients are valid. */
   readonly days: number
+  /** For how long a new certificate authority (CA) is valid. */
   readonly authorityDays: number
   readonly renew?: boolean
   readonly json?: boolean
@@ -53,10 +59,10 @@ export async function createCommand(options: CreateOptions): Promise<number> {
 }
 
 function printCreatedFiles({ folder, newAuthority, members, clients, to, shortened }: CreatedCertificates): void {
-  const key = join(folder.path, 'ca.key')
+  const caKeyFile = join(folder.path, 'ca.key')
   if (newAuthority) {
     printLine(
-      `Created a certificate authority (CA): ${folder.authorityFile}. Anyone with its key, ${key}, can join and read the cluster.`,
+      `Created a certificate authority (CA): ${folder.authorityFile}. Anyone with its key, ${caKeyFile}, can join and read the cluster.`,
     )
     printLine('Do not keep that key on a member. You need it only to create or renew certificates.\n')
   } else {
@@ -71,14 +77,16 @@ function printCreatedFiles({ folder, newAuthority, members, clients, to, shorten
   const clientRows = clients.map((name) => [`  ${folder.place('clients', name)}/`, `client ${name}`, ''])
   printLine(table([...memberRows, ...clientRows]))
 
+  // `shortened` means that the certificates are valid for fewer days than requested, so as not to outlive their CA.
   const why = shortened ? ', when the CA expires' : ''
   printLine(
-    `\nValid until ${to.toISOString().slice(0, 10)}${why}. To renew: ${invocation()} certificates create --directory ${quoted(folder.path)} --renew`,
+    `\nValid until ${day(to.toISOString())}${why}. To renew: ${invocation()} certificates create --directory ${quoted(folder.path)} --renew`,
   )
   if (folder.isOpen)
     printLine(`${folder.path} is accessible to other users on this machine. Run: chmod 700 ${quoted(folder.path)}`)
 }
 
+/** Prints how to use the new certificates. `commands` has each member's start command, by member name. */
 function printNextSteps(
   { folder, newAuthority, members, clients }: CreatedCertificates,
   commands: ReadonlyMap<string, string>,
@@ -90,20 +98,21 @@ function printNextSteps(
   }
 
   if (members.size > 0) {
+    // If the CA existed before, its cluster probably does too.
     if (!newAuthority) {
       printLine(
         '\nTo join a running cluster, add each member. This prints a start command to run in a copy of the member’s directory:\n',
       )
       for (const [name, [host = '']] of members)
-        printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${urlHost(host)}:2380 …`)
+        printLine(`  ${invocation()} member add ${quoted(name)} --peer-urls https://${urlHost(host)}:${peerPort} …`)
     }
 
     const copy = newAuthority ? 'Copy' : 'To form a new cluster of only these members, copy'
     printLine(
       `\n${copy} each member’s directory to its machine, and start it there with these flags (adjust the paths if they differ):`,
     )
-    const comment = isForCmd() ? 'rem' : '#'
-    for (const [name, command] of commands) printLine(`\n  ${comment} ${name}\n  ${command}`)
+    const commentMarker = isForCmd() ? 'rem' : '#'
+    for (const [name, command] of commands) printLine(`\n  ${commentMarker} ${name}\n  ${command}`)
 
     const memberFolder = folder.place('members', 'NAME')
     printLine(
@@ -127,16 +136,19 @@ function printNextSteps(
 /** The command that starts each member, by name. Members on the same host get different ports. */
 function startCommands({ folder, members }: CreatedCertificates): ReadonlyMap<string, string> {
   const membersOnHost = new Map<string, number>()
-  const placed = Array.from(members, ([name, [host = '']]) => {
-    const earlier = membersOnHost.get(host) ?? 0
-    membersOnHost.set(host, earlier + 1)
+  const memberUrls = Array.from(members, ([name, [host = '']]) => {
+    const earlierOnHost = membersOnHost.get(host) ?? 0
+    membersOnHost.set(host, earlierOnHost + 1)
+
+    // Each member takes two adjacent ports.
+    const portOffset = 2 * earlierOnHost
     const origin = `https://${urlHost(host)}`
-    return { name, client: `${origin}:${2379 + 2 * earlier}`, peer: `${origin}:${2380 + 2 * earlier}` }
+    return { name, client: `${origin}:${clientPort + portOffset}`, peer: `${origin}:${peerPort + portOffset}` }
   })
 
-  const initialCluster = placed.map(({ name, peer }) => `${name}=${peer}`).join(',')
+  const initialCluster = memberUrls.map(({ name, peer }) => `${name}=${peer}`).join(',')
   return new Map(
-    placed.map(({ name, client }) => [
+    memberUrls.map(({ name, client }) => [
       name,
       continuedLines([
         `${invocation()} start`,
@@ -159,7 +171,7 @@ export async function showCommand(
   files: readonly string[],
   { json = false }: { readonly json?: boolean },
 ): Promise<number> {
-  const found = files.flatMap((path) => {
+  const summaries = files.flatMap((path) => {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true)
       throw new CommandError(`${path} is a directory: name the files, as in ${join(path, '*.crt')}`)
     const all = certificatesAt(path)
@@ -167,9 +179,9 @@ export async function showCommand(
     return all.map((certificate) => summaryOf(path, certificate))
   })
 
-  if (json) printJson({ certificates: found })
+  if (json) printJson({ certificates: summaries })
   else {
-    const rows = found.map((summary) => [
+    const rows = summaries.map((summary) => [
       summary.file,
       summary.kind,
       summary.subject,
@@ -182,7 +194,7 @@ export async function showCommand(
     printLine(table([['FILE', 'KIND', 'SUBJECT', 'ISSUER', 'NAMES', 'FROM', 'TO', 'DAYS LEFT'], ...rows]))
   }
 
-  return found.every(({ valid }) => valid) ? exitCodes.ok : exitCodes.failed
+  return summaries.every(({ valid }) => valid) ? exitCodes.ok : exitCodes.failed
 }
 
 function certificatesAt(path: string): X509Certificate[] {
@@ -195,7 +207,7 @@ function certificatesAt(path: string): X509Certificate[] {
 }
 
 function day(iso: string): string {
-  return iso.slice(0, 10)
+  return iso.slice(0, 'YYYY-MM-DD'.length)
 }
 
 function summaryOf(file: string, certificate: X509Certificate) {
@@ -222,7 +234,7 @@ function summaryOf(file: string, certificate: X509Certificate) {
 function kindOf(certificate: X509Certificate): 'authority' | 'peer' | 'server' | 'client' | 'any' {
   if (certificate.ca) return 'authority'
 
-  // Only a peer's certificate is for both a server and a client.
+  // The purposes are "server" and "client". Only a peer's certificate has both, and one without any is unrestricted.
   const [purpose, secondPurpose] = purposesOf(certificate) ?? []
   if (secondPurpose !== undefined) return 'peer'
   return purpose ?? 'any'

@@ -3,9 +3,10 @@ import type { CreateOptions } from './certificates-commands.ts'
 import { addSettings, integerIn } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
-/** Ten years and one year: replacing a CA needs care, while a timer can renew certificates. */
-const authorityDays = 3650
-const days = 365
+// A CA lasts ten years, because replacing it needs care. Other certificates last one year, because a scheduled job can
+// renew them.
+const defaultAuthorityDays = 3650
+const defaultDays = 365
 const daysMax = 36_500
 
 const createSettings: readonly Setting[] = [
@@ -31,7 +32,7 @@ const createSettings: readonly Setting[] = [
   {
     flag: '--days',
     argument: 'count',
-    fallback: days,
+    fallback: defaultDays,
     parse: integerIn(1, daysMax),
     description: 'Days for which the certificates are valid',
     environment: false,
@@ -39,7 +40,7 @@ const createSettings: readonly Setting[] = [
   {
     flag: '--authority-days',
     argument: 'count',
-    fallback: authorityDays,
+    fallback: defaultAuthorityDays,
     parse: integerIn(1, daysMax),
     description: 'Days for which a new CA is valid',
     environment: false,

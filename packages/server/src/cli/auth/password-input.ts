@@ -1,3 +1,5 @@
+// Reads passwords for the command line: from a hidden prompt on a terminal, or else from a line of standard input.
+
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { exitCodes, UsageError } from '../../base/exit.ts'
@@ -48,7 +50,8 @@ export async function readPasswordLine(input: AsyncIterable<Buffer>): Promise<st
   }
 
   const end = bytes.includes('\n') ? bytes.indexOf('\n') : bytes.length
-  // UTF-16 without a byte-order mark can be valid UTF-8. Its only zero byte may be the one that follows the newline.
+  // Reject UTF-16, which without a byte-order mark can also be valid UTF-8. Its newline is the bytes 0A 00, and that
+  // may be its only zero byte, so look at the line, the newline and one more byte.
   if (bytes.subarray(0, end + 2).includes(0))
     throw new UsageError('the password on standard input is not UTF-8: it has a zero byte, as UTF-16 does')
 

@@ -20,6 +20,7 @@ function member(id: bigint, name: string, peerUrls: readonly string[], clientUrl
 
 /** The configuration that results from the printed command for a member with this name and peer URL. */
 function configFromCommand(name: string, peerUrl: string, members: readonly Member[], engine = 'raft'): ServerConfig {
+  // The member list already includes the new member, which has no name until it starts.
   const all = [...members, member(9n, '', [peerUrl])]
   const { command, clientUrl } = addedMemberCommand(name, parseAddress(peerUrl, ''), all, engine)
 
@@ -78,12 +79,13 @@ describe('the command that starts a member', () => {
     expect(config.warnings).toEqual([])
   })
 
+  // Each row has the new member's peer URL, the client ports of the members at 10.0.0.1 and 10.0.0.2, and the result.
   test.each([
-    ['http://10.0.0.4:2380', [4001, 4001], 4001],
-    ['http://10.0.0.4:2380', [4001, 4002], 2379],
-    ['http://10.0.0.4:4001', [4001, 4001], 4002],
-    ['http://10.0.0.1:2390', [2379, 2379], 2391],
-    ['http://10.0.0.1:65535', [2379, 2379], 1024],
+    ['http://10.0.0.4:2380', [4001, 4001], 4001], // The port that all others have.
+    ['http://10.0.0.4:2380', [4001, 4002], 2379], // The default, because the others disagree.
+    ['http://10.0.0.4:4001', [4001, 4001], 4002], // The next port, because its own peer port is in the way.
+    ['http://10.0.0.1:2390', [2379, 2379], 2391], // On a shared host, the port after its peer port.
+    ['http://10.0.0.1:65535', [2379, 2379], 1024], // There is no port after that one, so the search wraps around.
   ])('at %s, beside client ports %j, serves clients on port %i', (peerUrl, ports, port) => {
     const members = ports.map((clientPort, i) =>
       member(BigInt(i + 1), `m${i + 1}`, [`http://10.0.0.${i + 1}:2380`], [`http://10.0.0.${i + 1}:${clientPort}`]),
@@ -129,6 +131,7 @@ describe('the command that starts a member', () => {
 test('the lines for a configuration file configure the same member as the command', () => {
   const peerUrl = 'http://[fd00::4]:2380'
   const members = [member(1n, 'm1', ['http://[fd00::1]:2380'], ['http://[fd00::1]:2379'])]
+  // YAML would read the name 007 as a number unless it is quoted.
   const { configLines } = addedMemberCommand('007', parseAddress(peerUrl, ''), members, 'raft')
   using folder = temporaryFolder()
   const file = `${folder.path}/synod.yaml`

@@ -11,7 +11,7 @@ const portMax = 65_535
 const firstUnprivilegedPort = 1024
 const defaultClientPort = 2379
 
-/** Certificate paths are relative to the directory in which the member is started. */
+/** An empty directory name makes the certificate paths relative to the directory in which the member is started. */
 const startDirectory = ''
 
 /** How to start an added member, and where clients will reach it. */
@@ -24,15 +24,16 @@ export interface AddedMemberCommand {
 
 /**
  * Builds the start command that `synod member add` prints. It works unchanged even if all `members` are on one machine.
- * `peer` is the new member's peer address; it learns the membership from any running member. `engine` is empty if the
- * cluster is not Synod. `keys` is the directory with the signing keys.
+ *
+ * `name` and `peer` are the new member's name and peer address. `engine` is empty if the cluster runs etcd.
+ * `keysDirectory` holds the signing keys, and is given only for an engine that signs its messages.
  */
 export function addedMemberCommand(
   name: string,
   peer: Address,
   members: readonly Member[],
   engine: string,
-  keys?: string,
+  keysDirectory?: string,
 ): AddedMemberCommand {
   const clientUrl = clientUrlBeside(peer, members)
   const initialCluster = [...seedPeers(name, peer, members), `${name}=${peer.url}`].join(',')
@@ -40,7 +41,7 @@ export function addedMemberCommand(
   const flags = [`--name=${name}`, '--initial-cluster-state=existing']
   if (engine !== '' && engine !== defaultEngine) flags.push(`--engine=${engine}`)
   flags.push(`--initial-cluster=${initialCluster}`, `--initial-advertise-peer-urls=${peer.url}`)
-  if (keys !== undefined) flags.push(...signingFlags(keys).map(asArgument))
+  if (keysDirectory !== undefined) flags.push(...signingFlags(keysDirectory).map(asArgument))
   flags.push(`--listen-client-urls=${clientUrl}`)
   if (clientUrl.startsWith('https:')) flags.push(...clientPortFlags(startDirectory).map(asArgument))
   if (peer.secure) flags.push(...peerPortFlags(startDirectory).map(asArgument))
@@ -57,8 +58,8 @@ export function addedMemberCommand(
 }
 
 /**
- * Lists the seed peers, with one address each. A member without a unique name is listed by its ID, because names must
- * not repeat.
+ * Lists the existing members as `name=url` entries for `--initial-cluster`. The new member learns the membership from
+ * any of them. Names must not repeat, so a member whose name is missing or taken is listed by its ID.
  */
 function seedPeers(name: string, peer: Address, members: readonly Member[]): string[] {
   const names = new Set([name])
@@ -72,6 +73,7 @@ function seedPeers(name: string, peer: Address, members: readonly Member[]): str
   })
 }
 
+/** Returns undefined if the URL has no host and port, or has a wildcard host such as 0.0.0.0. */
 function reachableAddress(url: string): Address | undefined {
   if (addressIn(url) === undefined) return undefined
   const address = parseAddress(url, 'member list')
@@ -86,13 +88,15 @@ function clientUrlBeside(peer: Address, members: readonly Member[]): string {
   const urls = members.flatMap(({ peerUrls, clientUrls }) => [...peerUrls, ...clientUrls])
   const isOnPeersHost = (other: Address): boolean => other.host === peer.host || (isLoopback(other) && isLoopback(peer))
   const addresses = urls.flatMap((url) => reachableAddress(url) ?? [])
-  const isShared = addresses.some((other) => other.url !== peer.url && isOnPeersHost(other))
+  const isHostShared = addresses.some((other) => other.url !== peer.url && isOnPeersHost(other))
 
+  // If the other members disagree on the client port, fall back to the default.
   const clientPorts = new Set(members.flatMap(({ clientUrls: [url = ''] }) => addressIn(url)?.port ?? []))
   const [commonPort = defaultClientPort] = clientPorts.size === 1 ? clientPorts : []
-  const portsOnHost = isShared ? urls.map((url) => addressIn(url)?.port) : []
+
+  const portsOnHost = isHostShared ? urls.map((url) => addressIn(url)?.port) : []
   const taken = new Set([peer.port, ...portsOnHost])
-  let port = isShared ? peer.port : commonPort
+  let port = isHostShared ? peer.port : commonPort
   while (taken.has(port)) port = port === portMax ? firstUnprivilegedPort : port + 1
 
   // Use the scheme of the other members' client URLs, or else the peer scheme.

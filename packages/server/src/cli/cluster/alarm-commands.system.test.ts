@@ -4,6 +4,9 @@ import { OneNode } from '../../../test/fixtures/one-node.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
 // Goal: an operator can list and clear alarms. Method: run the commands against a node with two alarms.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `OneNode` gives a server with
+// the real API, but with a fake replica in place of a cluster.
 
 test('alarms are listed and disarmed as with etcdctl', async () => {
   const node = await new OneNode().start()

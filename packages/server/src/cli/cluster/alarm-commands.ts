@@ -1,3 +1,5 @@
+// `synod alarm list` and `synod alarm disarm`. An alarm (NOSPACE or CORRUPT) blocks writes until it is cleared.
+
 import { alarmName, alarmText } from '../../proto/alarm-text.ts'
 import { rpc } from '../../proto/codec.ts'
 import type { Decoded } from '../../proto/message-types.ts'
@@ -8,6 +10,7 @@ import { exitCodes } from '../../base/exit.ts'
 import { hexadecimal } from '../../base/identity.ts'
 import { printJson, printLine } from '../../terminal/output.ts'
 
+/** One alarm, and the ID of the member that raised it. */
 type AlarmMember = Decoded<'AlarmMember'>
 
 const path = '/etcdserverpb.Maintenance/Alarm'

@@ -6,9 +6,12 @@ import { capacityText } from './capacity.ts'
 
 // Goal: the capacity that `start` and `doctor` report is correct. Method: machines on which each limit is reached
 // first, and a member that is filled with the reported number of keys.
+//
+// `OneNode` gives a server with the real API, but with a fake replica in place of a cluster.
 
 const gibibyte = 2 ** 30
 
+// Each row has the quota, the store's share of the heap and the machine's memory in GiB, and the expected text.
 test.each([
   [2, 2, 24, /^capacity for 2\.0 GiB .* 8,388,608 small keys .* the quota/],
   [
@@ -35,6 +38,7 @@ test('if memory lowered the default quota, memory is reported as the limit', () 
 test('a member is full at the reported number of keys, and not before', async () => {
   const node = await new OneNode({ quotaBackendBytes: 1_000_000 }).start()
   onTestFinished(async () => node.stop())
+  // With so little heap, the member is full after a few keys.
   const config = Object.assign(node.config, { storeHeapBytes: 10_000 })
   const { member, space } = node.etcd
   const { store } = member
@@ -46,5 +50,6 @@ test('a member is full at the reported number of keys, and not before', async ()
   const memory = { heapBytes: Infinity, machineBytes: gibibyte }
   const expected = ` ${store.tree.count} small keys`
   expect(capacityText(config, memory)).toContain(expected)
+  // With enough heap, a quota of exactly the store's size must give the same number.
   expect(capacityText({ quotaBytes: store.sizeBytes, storeHeapBytes: gibibyte }, memory)).toContain(expected)
 })

@@ -4,34 +4,38 @@ import type { ServerConfig } from '../../config/server-config.ts'
 import { size } from '../../base/size.ts'
 
 /** The size of a small key with its value. */
-const smallBytes = 128
+const smallKeyBytes = 128
 
 /** Describes a member's capacity on this machine, and which limit it reaches first. Used at startup and by `doctor`. */
 export function capacityText(
   { quotaBytes, storeHeapBytes }: Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'>,
   memory: Memory,
 ): string {
-  const memoryBytes = quotaMax(memory)
-  const dataBytes = Math.min(quotaBytes, memoryBytes)
-  const { inData, inHeap } = keysThatFit(smallBytes, dataBytes, storeHeapBytes)
+  // The data is limited by the quota, and by a third of the machine's memory.
+  const largestQuotaInMemory = quotaMax(memory)
+  const dataBytes = Math.min(quotaBytes, largestQuotaInMemory)
+
+  // The number of keys is limited by the data size, by the Node.js heap, and by a fixed maximum.
+  const { inData, inHeap } = keysThatFit(smallKeyBytes, dataBytes, storeHeapBytes)
   const keys = Math.min(inData, inHeap, keysMax)
 
   const limitText = (): string => {
     if (keys === keysMax) return 'the maximum number of keys'
     if (keys < inData) return `the Node.js heap, of which the store may use ${size(storeHeapBytes)}`
-    const third = `a third of the ${size(memory.machineBytes)} of memory on this machine`
-    if (quotaBytes > memoryBytes) return `${third}, but writes are rejected only at the quota of ${size(quotaBytes)}`
-    if (quotaBytes === memoryBytes) return third
+    const memoryLimitText = `a third of the ${size(memory.machineBytes)} of memory on this machine`
+    if (quotaBytes > largestQuotaInMemory)
+      return `${memoryLimitText}, but writes are rejected only at the quota of ${size(quotaBytes)}`
+    if (quotaBytes === largestQuotaInMemory) return memoryLimitText
     return 'the quota (--quota-backend-bytes)'
   }
 
   return (
     `capacity for ${size(dataBytes)} of data including history, and for ${withCommas(keys)} small keys in all ` +
-    `(${smallBytes} bytes with the value): the limit is ${limitText()}`
+    `(${smallKeyBytes} bytes with the value): the limit is ${limitText()}`
   )
 }
 
-/** `Intl` would add megabytes of locale data to every member's memory. */
+/** Separates the thousands with commas. `Intl` would add megabytes of locale data to every member's memory. */
 function withCommas(count: number): string {
   return String(count).replaceAll(/\B(?=(?:\d{3})+$)/g, ',')
 }

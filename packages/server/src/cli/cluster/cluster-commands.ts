@@ -28,6 +28,10 @@ import { size } from '../../base/size.ts'
 import { askTarget, targetsOf, whyNoAddress } from './targets.ts'
 import type { Target, TargetOptions } from './targets.ts'
 
+// The `synod status` command. In a member's status response, 0 or '' means "none" or "not reported": `leader` is 0 if
+// the member knows no leader, `windowHigh` is 0 unless the engine is PBFT, and etcd leaves Synod's own fields empty.
+// `phis` has the member's suspicion (φ) of each peer, which grows while that peer is silent.
+
 /** An endpoint's status or failure, with the name of its member if that is known. */
 interface Report extends MemberStatus {
   readonly name: string | undefined
@@ -67,6 +71,7 @@ async function askMemberList(
   targets: readonly Target[],
   reports: readonly Report[],
 ): Promise<readonly Member[]> {
+  // With `--cluster`, the targets already come from the member list.
   const known = targets.flatMap(({ member }) => member ?? [])
   if (known.length > 0) return known
 
@@ -103,6 +108,7 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
     term: response.raftTerm,
     index: response.raftIndex,
     applied: response.raftAppliedIndex,
+    // The range of sequence numbers that PBFT may currently order.
     ...(response.windowHigh === 0 ? {} : { window: { first: response.windowLow + 1, last: response.windowHigh } }),
     revision: response.header.revision,
     size: response.dbSize,
@@ -110,7 +116,7 @@ function reportJson({ url: endpoint, name, response, error, refuses = false }: R
     // etcd does not report it.
     synod: response.synodVersion === '' ? null : response.synodVersion,
     phi: Object.fromEntries(response.phis.map(({ id, phi }) => [hexadecimal(id), phi])),
-    // Neither etcd nor earlier releases report these.
+    // etcd does not report these, and neither do Synod releases from before member conditions were added.
     tolerance: response.conditions.length === 0 ? null : response.tolerance,
     conditions: Object.fromEntries(response.conditions.map(({ id, condition }) => [hexadecimal(id), condition])),
     errors: response.errors,
@@ -133,7 +139,7 @@ const failureTexts = {
   silent: 'does not respond',
 } as const
 
-/** How to describe a member that has reported no status. */
+/** Classifies why a member has reported no status. The table shows the key, and the notes show its `failureTexts`. */
 function failureOf(
   { url = '', error = '', refuses }: Report,
   reports: readonly Report[],
@@ -159,10 +165,10 @@ function titleOf({ name, response }: Report): string {
 }
 
 function roleOf({ header, leader, isLearner, engine }: StatusResponse): string {
-  const { leader: leads, follower: follows } = reportedFaultModel(engine).terms
-  if (leader === header.memberId) return leads
-  if (leader === 0n) return `no ${leads}`
-  return isLearner ? 'learner' : follows
+  const { leader: leaderWord, follower: followerWord } = reportedFaultModel(engine).terms
+  if (leader === header.memberId) return leaderWord
+  if (leader === 0n) return `no ${leaderWord}`
+  return isLearner ? 'learner' : followerWord
 }
 
 /** The lines below the table: versions and problems. */
@@ -202,6 +208,7 @@ function quorumNote(reports: readonly Report[], members: readonly Member[]): str
 
   const { isLost, running, repairing, voters, needed } = quorumOf(reports, members)
   if (repairing > 0 && voters - repairing < needed) {
+    // Even if all other voters were running, they would be too few to repair these.
     const advice = stalledRepairAdvice(faultModelIn(reports))
     return [`no quorum, because ${repairing} of ${voters} voters cannot vote until repaired: ${advice}`]
   }
@@ -222,6 +229,7 @@ function toleranceNote(reports: readonly Report[], members: readonly Member[]): 
   const { tolerance, unknown, reasons } = health
   const why = reasons.length === 0 ? '' : `: ${reasons.join('; ')}`
 
+  // `tolerance` is the number of further failures that the cluster survives. It is negative once there are too many.
   if (tolerance < 0) return [`no quorum can store writes${why}`]
   if (tolerance === 0) {
     const { voters, needed } = quorumOf(reports, members)
@@ -252,7 +260,10 @@ function viewNotes(reports: readonly Report[], members: readonly Member[]): stri
   return groupLines(namesByView)
 }
 
-/** The members that do not respond, and those that most of the others cannot hear. A single report may be false. */
+/**
+ * Names the members that do not respond, and those that most of the others cannot hear. One member's word is not
+ * enough, because it may be Byzantine.
+ */
 function absentMembers(reports: readonly Report[], members: readonly Member[]): string[] {
   const silent = reports.filter(
     (report) => report.response === undefined && failureOf(report, reports, members) === 'silent',
@@ -261,8 +272,8 @@ function absentMembers(reports: readonly Report[], members: readonly Member[]): 
     const others = reports.flatMap(({ response }) =>
       response === undefined || response.header.memberId === id ? [] : response,
     )
-    const deaf = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= phiOfTheDead))
-    return deaf.length > others.length / 2
+    const notHearing = others.filter(({ phis }) => phis.some((peer) => peer.id === id && peer.phi >= phiOfTheDead))
+    return notHearing.length > others.length / 2
   })
 
   const names = new Set([
@@ -291,14 +302,14 @@ function groupLines(namesByText: ReadonlyMap<string, readonly string[]>): string
   return [...namesByText].map(([text, names]) => `${names.join(', ')}: ${text}`)
 }
 
-/** Notes a peer that the member `by` considers dead. `phi` is its failure detector's level of suspicion. */
-function silentPeerNote(by: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
+/** Returns a note if the member `reporter` considers this peer dead, and nothing otherwise. */
+function silentPeerNote(reporter: string, { id, phi }: Decoded<'synod.PeerPhi'>, members: readonly Member[]): string[] {
   if (phi < phiOfTheDead) return []
 
   const member = members.find((candidate) => candidate.id === id)
   // A member publishes its name when it first joins.
   if (member?.name === '')
-    return [`${by} hears nothing from ${hexadecimal(id)}, which has never published its name: was it started?`]
+    return [`${reporter} hears nothing from ${hexadecimal(id)}, which has never published its name: was it started?`]
   const measured = phi < 100 ? phi.toFixed(1) : 'above 100'
-  return [`${by} hears nothing from ${member?.name ?? hexadecimal(id)}: it is probably down (phi ${measured})`]
+  return [`${reporter} hears nothing from ${member?.name ?? hexadecimal(id)}: it is probably down (phi ${measured})`]
 }

@@ -140,19 +140,19 @@ function addMemberCommands(program: Command, done: Done): void {
       .addHelpText('after', `\nExample:\n  synod member ${name} ${example}`)
 
   subcommand('promote', 'Promote a learner that has caught up to a voter.', 'm4').action(
-    async (named: string, options: ClientOptions) =>
-      done(await (await import('./member-commands.ts')).memberPromote(named, options)),
+    async (idOrName: string, options: ClientOptions) =>
+      done(await (await import('./member-commands.ts')).memberPromote(idOrName, options)),
   )
   subcommand('remove', 'Remove a member. If it is running, its process exits.', '8e9e05c52164694d').action(
-    async (named: string, options: ClientOptions) =>
-      done(await (await import('./member-commands.ts')).memberRemove(named, options)),
+    async (idOrName: string, options: ClientOptions) =>
+      done(await (await import('./member-commands.ts')).memberRemove(idOrName, options)),
   )
 
   addCommand(member, 'update', 'Change the peer URLs of a member.', [peerUrls, ...clientSettings])
     .argument('<member>', 'Member ID or name')
     .addHelpText('after', '\nExample:\n  synod member update m2 --peer-urls http://10.0.0.22:2380')
-    .action(async (named: string, options: MemberUpdateOptions) =>
-      done(await (await import('./member-commands.ts')).memberUpdate(named, options)),
+    .action(async (idOrName: string, options: MemberUpdateOptions) =>
+      done(await (await import('./member-commands.ts')).memberUpdate(idOrName, options)),
     )
 }
 

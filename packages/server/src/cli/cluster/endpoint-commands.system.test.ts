@@ -6,6 +6,10 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: an operator sees which members are healthy, and whether their data is equal. Method: run the commands against
 // nodes of different clusters, whose data differs.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster: a test sets the fields of `replica` to simulate
+// failures. A low `bcryptCost` makes logins fast.
 
 const unusedUrl = 'http://127.0.0.1:1'
 
@@ -20,6 +24,7 @@ test('health: a member without a majority, one with an alarm and one that is dow
   const client = new EtcdClient(alarmed.port)
   await client.call('Maintenance/Alarm', { action: 'ACTIVATE', memberID: '5', alarm: 'NOSPACE' })
   client.close()
+  // This member fails every operation, as one without a majority does.
   alone.replica.failure = noLeader
   const endpoints = [healthy.url, alarmed.url, alone.url, unusedUrl].join(',')
 
@@ -106,6 +111,7 @@ test('a member that advertises only a Unix socket does not make a command fail w
 
 test('status uses the terms view and primary with PBFT, and lists missing members', async () => {
   const { url, etcd, replica } = await startedNode()
+  // Only the reported name of the engine matters here.
   Object.assign(etcd.config, { engine: 'pbft' })
   const status = async (endpoints: string): Promise<string> =>
     (await runHere(['status', '--endpoints', endpoints])).stdout

@@ -20,8 +20,9 @@ type HashKvResponse = Decoded<'HashKVResponse'>
 
 interface Health {
   readonly endpoint: string
+  /** How long the member took to respond. 0 if it failed to. */
   readonly ms: number
-  /** Why it is not healthy. */
+  /** Why the member is not healthy. Undefined if it is. */
   readonly error: string | undefined
 }
 
@@ -36,13 +37,14 @@ export async function endpointHealth(options: TargetOptions): Promise<number> {
     const endpoints = all.map(({ endpoint, ms, error }) => ({
       endpoint,
       health: error === undefined,
-      took: took(ms),
+      took: durationText(ms),
       error,
     }))
     printJson({ endpoints })
   } else {
     for (const { endpoint, ms, error } of all) {
-      if (error === undefined) printLine(`${endpoint} is healthy: successfully committed proposal: took = ${took(ms)}`)
+      if (error === undefined)
+        printLine(`${endpoint} is healthy: successfully committed proposal: took = ${durationText(ms)}`)
       else printLine(`${endpoint} is unhealthy: ${error}`)
     }
   }
@@ -50,12 +52,13 @@ export async function endpointHealth(options: TargetOptions): Promise<number> {
   return all.every(({ error }) => error === undefined) ? exitCodes.ok : exitCodes.failed
 }
 
-function took(ms: number): string {
+function durationText(ms: number): string {
   return `${ms.toFixed(3)}ms`
 }
 
 async function healthOf(client: Client, target: Target): Promise<Health> {
   const endpoint = titleOf(target)
+  // Any key will do: a linearizable read succeeds only if the member can reach a quorum.
   const request = range(new TextEncoder().encode('health'))
   const read = await askTarget(
     client,
@@ -64,6 +67,8 @@ async function healthOf(client: Client, target: Target): Promise<Health> {
     (out) => writeRange(out, request),
     readRangeResponse,
   )
+
+  // The wording is etcdctl's. A read that is denied for lack of permission does not make the member unhealthy.
   const failed = (error: string): Health => ({ endpoint, ms: 0, error: `failed to commit proposal: ${error}` })
   if ('error' in read && !read.error.includes(errors.permissionDenied.message)) return failed(read.error)
 
@@ -78,6 +83,7 @@ async function healthOf(client: Client, target: Target): Promise<Health> {
 
   const active = 'error' in alarms ? [] : alarms.answer.alarms.map(({ alarm }) => alarmName(alarm))
   if (active.length > 0) return { endpoint, ms, error: `Active Alarm(s): ${active.join(', ')}` }
+
   // A member whose disk hangs still serves reads.
   const problem = 'error' in status ? undefined : ownProblem(status.answer)
   return { endpoint, ms, error: problem === undefined ? undefined : printable(problem) }
@@ -113,7 +119,7 @@ export async function endpointHashKv(options: HashKvOptions): Promise<number> {
   return exitCodes.ok
 }
 
-/** The newest revision that all members have. */
+/** The newest revision that all responding members have. If none responds, returns 0, which means "current". */
 async function commonRevision(client: Client, targets: readonly Target[]): Promise<number> {
   const call = rpc('/etcdserverpb.Maintenance/Status')
   const statuses = await Promise.all(targets.map(async (target) => askTarget(client, target, ...call)))
@@ -126,18 +132,19 @@ type HashReport = { readonly endpoint: string } & ({ readonly error: string } | 
 function hashReport(endpoint: string, result: EndpointResult<HashKvResponse> | undefined): HashReport {
   if (result === undefined || 'error' in result) return { endpoint, error: result?.error ?? '' }
 
+  // A member that has never compacted reports a `compactRevision` of -1, which is shown as 0.
   const { hash, hashRevision, compactRevision } = result.answer
   return { endpoint, hash, hashRevision, compactRevision: Math.max(0, compactRevision) }
 }
 
-/** Hashes are comparable only between members with the same compaction revision. */
+/** Whether members with the same compaction revision have the same hash. Other hashes cannot be compared. */
 function hashesAgree(results: readonly EndpointResult<HashKvResponse>[]): boolean {
   const hashByCompaction = new Map<number, number>()
   for (const result of results) {
     if ('error' in result) continue
 
     const { hash } = result.answer
-    // Before the first compaction, it is -1, or 0 with earlier releases.
+    // Before the first compaction, some Synod releases report -1 and others 0. Treat the two as equal.
     const compactRevision = Math.max(0, result.answer.compactRevision)
     const expected = hashByCompaction.get(compactRevision) ?? hash
     if (hash !== expected) return false

@@ -1,4 +1,4 @@
-import { serve } from 'synod/internal/grpc'
+import { Code, serve } from 'synod/internal/grpc'
 import type { Unary } from 'synod/internal/grpc'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Member as Replica } from 'synod/internal/member'
@@ -13,6 +13,10 @@ import { RealCluster } from '../../../test/fixtures/real-cluster.ts'
 
 // Goal: the commands' output is enough to add, promote, move and remove members. Method: run the commands against
 // member processes, which exit when they are removed.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches. `OneNode` gives a server with the real API, but with a fake replica in place
+// of a cluster.
 
 /** Runs a command that `synod` printed, as a shell reads it. */
 function runPrinted(command: string, ...more: readonly string[]): Running {
@@ -25,6 +29,7 @@ function runPrinted(command: string, ...more: readonly string[]): Running {
 test('a member is added with the printed command, promoted, made leader, and exits with 0 when it is removed', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(5)
+  // m1 serves clients at url(0) and peers at url(1). m2 gets the peer URL url(3).
   const url = (i: number): string => `http://127.0.0.1:${port + i}`
   const first = synod([
     'start',
@@ -112,6 +117,7 @@ function printedCommand({ stdout }: Ended): string {
 test('the start command is printed before the member votes, even with --strict-add', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(4)
+  // The first member takes url(0) and url(1). The new one has the peer URL url(2), and so serves clients at url(3).
   const url = (i: number): string => `http://127.0.0.1:${port + i}`
   const first = synod([
     'start',
@@ -190,7 +196,7 @@ describe('unknown outcomes', () => {
     }
     const add = (call: Unary): void => {
       isAddRequested = true
-      call.fail(14, 'etcdserver: request timed out', { 'synod-outcome': 'unknown' })
+      call.fail(Code.unavailable, 'etcdserver: request timed out', { 'synod-outcome': 'unknown' })
     }
     const status = (call: Unary): void => {
       const out = new ProtoWriter().reset()
@@ -219,6 +225,7 @@ describe('unknown outcomes', () => {
     const cluster = await new RealCluster().start(3)
     onTestFinished(() => cluster.stop())
     const leader = await cluster.leader()
+    // Stop the member after the leader. Members are numbered from 1.
     const dead = cluster.member((leader % 3) + 1)
     await dead.stop()
     const endpoints = ['--endpoints', cluster.member(leader).url]

@@ -34,6 +34,7 @@ export async function askKnownMembers(client: Client): Promise<MembersResponse> 
   return client.ask(...rpc('/etcdserverpb.Cluster/MemberList'))
 }
 
+/** Returns the name of the cluster's consensus engine, or an empty string if the cluster runs etcd. */
 async function askEngine(client: Client): Promise<string> {
   const { engine } = await client.ask(...rpc('/etcdserverpb.Maintenance/Status'))
   return engine
@@ -46,8 +47,11 @@ export interface MemberListOptions extends ClientOptions {
 /** An operator needs this list most when there is no quorum, so it falls back to what one member knows. */
 async function askMembersOrKnown(client: LocalClient): Promise<MembersResponse> {
   const call = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
+  const defaultTimeout = undefined
   try {
-    return await client.firstResponse(async (endpoint) => client.askOne(endpoint, ...call, undefined, requireLeader))
+    return await client.firstResponse(async (endpoint) =>
+      client.askOne(endpoint, ...call, defaultTimeout, requireLeader),
+    )
   } catch (error) {
     if (!(error instanceof Rejected) || error.code !== Code.unavailable) throw error
   }
@@ -88,6 +92,7 @@ export interface MemberAddOptions extends ClientOptions {
   readonly signersFile?: string
 }
 
+/** Ends the error message for a membership change whose outcome is unknown. */
 const changeUnknown = 'the change may have been made, or may still be. Check `synod member list` before you retry.'
 
 /** Adds a member that is not running yet, and prints the command to start it. Does not wait until it votes. */
@@ -102,8 +107,8 @@ export async function memberAdd(name: string, options: MemberAddOptions): Promis
   if (member === undefined || peer === undefined)
     throw new CommandError('the response does not say which member was added: check `synod member list`')
 
-  const keys = options.signersFile === undefined ? undefined : dirname(options.signersFile)
-  const { command, clientUrl, configLines } = addedMemberCommand(name, peer, members, engine, keys)
+  const keysDirectory = options.signersFile === undefined ? undefined : dirname(options.signersFile)
+  const { command, clientUrl, configLines } = addedMemberCommand(name, peer, members, engine, keysDirectory)
   if (options.json === true) {
     printJson({ clusterId: hexadecimal(header.clusterId), member: { ...memberJson(member), name }, start: command })
     return exitCodes.ok
@@ -138,18 +143,20 @@ async function addMember(
   const peerUrls = addresses.map(({ url }) => url)
   const request = { peerUrls, isLearner: options.learner === true }
 
-  let before: readonly Member[] = []
+  let membersBefore: readonly Member[] = []
   let engine = ''
   try {
     const added = await withClient(options, async (client) => {
-      before = (await askMembers(client)).members
-      if (before.some((member) => member.name === name))
+      membersBefore = (await askMembers(client)).members
+      if (membersBefore.some((member) => member.name === name))
         throw new CommandError(`a member named ${name} already exists: choose another name`)
 
       engine = await askEngine(client)
       const signer = reportedFaultModel(engine).isByzantine ? { 'synod-signer': publicKeyOf(name, options) } : {}
       const call = rpc('/etcdserverpb.Cluster/MemberAdd', request)
-      return changeMembers(client, { engine, members: before }, ...call, {
+      return changeMembers(client, { engine, members: membersBefore }, ...call, {
+        // Get the response as soon as the change commits. The new member cannot vote until the user has run the start
+        // command, which is printed only after this response.
         metadata: { 'synod-answer': 'decided', ...signer },
         unknown: changeUnknown,
       })
@@ -157,7 +164,7 @@ async function addMember(
     return { engine, added }
   } catch (error) {
     if (!(error instanceof CommandError) || error.exitCode !== exitCodes.unknown) throw error
-    const added = await findAdded(peerUrls, before, options)
+    const added = await findAdded(peerUrls, membersBefore, options)
     if (added === undefined) throw error
     return { engine, added }
   }
@@ -174,13 +181,16 @@ function publicKeyOf(name: string, { signersFile }: MemberAddOptions): string {
   )
 }
 
-/** After an unknown outcome, looks for the new member in the member list. */
+/**
+ * After an unknown outcome, looks for the new member in the member list. Returns undefined if it is not listed, or if
+ * the list cannot be read.
+ */
 async function findAdded(
   peerUrls: readonly string[],
-  before: readonly Member[],
+  membersBefore: readonly Member[],
   options: ClientOptions,
 ): Promise<MemberAddResponse | undefined> {
-  const known = new Set(before.map(({ id }) => id))
+  const known = new Set(membersBefore.map(({ id }) => id))
   try {
     const { header, members } = await withClient({ ...options, commandTimeout: '2s' }, askMembers)
     const member = members.find(
@@ -212,9 +222,9 @@ export async function memberUpdate(member: string, options: MemberUpdateOptions)
   return changeMember(member, options, 'MemberUpdate', confirmation, peerUrls)
 }
 
-/** Changes the member with the ID or name `named`. `confirmation` completes a sentence that begins with the member. */
+/** Removes, promotes or updates a member. `confirmation` completes a sentence that begins with the member. */
 async function changeMember(
-  named: string,
+  idOrName: string,
   options: ClientOptions,
   method: 'MemberRemove' | 'MemberPromote' | 'MemberUpdate',
   confirmation: string,
@@ -222,10 +232,11 @@ async function changeMember(
 ): Promise<number> {
   const { member, members } = await withClient(options, async (client) => {
     const { members: before } = await askMembers(client)
-    const found = memberNamed(named, before)
+    const found = memberNamed(idOrName, before)
     const request = { id: found.id, peerUrls }
     const call = rpc(`/etcdserverpb.Cluster/${method}`, request)
-    // Each member changes its own addresses, with any engine.
+    // An update needs no consent from a PBFT quorum, because each member changes its own addresses. With an empty
+    // engine name, `changeMembers` sends one ordinary request.
     const engine = method === 'MemberUpdate' ? '' : await askEngine(client)
     const response = await changeMembers(client, { engine, members: before }, ...call, { unknown: changeUnknown })
     return { member: found, ...response }
@@ -240,7 +251,7 @@ function title({ id, name }: Member): string {
   return name === '' ? hexadecimal(id) : `${hexadecimal(id)} (${printable(name)})`
 }
 
-/** Finds a member by its ID or its unique name. */
+/** Finds a member by its unique name, or else by its hexadecimal ID. */
 function memberNamed(text: string, members: readonly Member[]): Member {
   const id = /^(0x)?[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text.replace(/^0x/i, '')}`) : undefined
   const byId = members.find((member) => member.id === id)
@@ -337,8 +348,8 @@ async function changeMembers<Answer>(
   } catch (error) {
     const failures: readonly unknown[] = isInstance(error, AggregateError) ? error.errors : [error]
     // An unknown outcome takes precedence over rejections from other members.
-    const worst = failures.find((failure) => !(failure instanceof Rejected))
-    if (worst !== undefined) throw worst
+    const notRejected = failures.find((failure) => !(failure instanceof Rejected))
+    if (notRejected !== undefined) throw notRejected
     throw new CommandError(failures.map((failure) => messageOf(failure)).join('\n'))
   }
 }

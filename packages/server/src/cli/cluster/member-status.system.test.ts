@@ -7,6 +7,10 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the commands that an operator needs during an outage work without a quorum, and describe it correctly. Method:
 // the last survivor of three members, with authentication on.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster: a test sets the fields of `replica` to simulate
+// failures. A low `bcryptCost` makes logins fast.
 
 /** Starts a member whose two peers are unreachable, and returns a function that runs a command against it. */
 async function survivor(): Promise<(words: string) => Promise<Ended>> {
@@ -50,6 +54,8 @@ test('status and doctor say when repairs leave too few voters', async () => {
   }
 })
 
+// Each row has the role and the condition of a second member, the tolerance that the node reports, and the expected
+// text.
 test.each([
   ['voters', 'healthy', 1, 'tolerates 1 failure\n'],
   ['voters', 'healthy', 0, 'tolerates no failures: it has only 2 voters\n'],
@@ -114,6 +120,7 @@ describe.each(['status', 'doctor'])('%s', (command) => {
     ['a change to the permissions', ['--user', 'root:pw']],
   ])('says to start the others if a member needs a quorum after %s %j', async (cause, login) => {
     const { replica, etcd, url } = await startedNode()
+    // The member has users, and may have missed a change to them. It cannot check permissions until it has caught up.
     etcd.member.store.apply({ type: 'users', change: { type: 'roleAdd', name: 'root' } })
     replica.failure = noLeader
     replica.leader = undefined

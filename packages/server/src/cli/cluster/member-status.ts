@@ -28,7 +28,10 @@ export interface MemberStatus {
   readonly refuses?: boolean
 }
 
-/** A member reports its suspicion of each peer as φ. From this value, the peer counts as dead (see monitoring.md). */
+/**
+ * A member reports its suspicion of each peer as a number φ (`phis` in its status), which grows while the peer is
+ * silent. At this value or above, the peer counts as dead. See docs/operate/monitoring.md.
+ */
 export const phiOfTheDead = 8
 
 export const lostQuorumAdvice: string =
@@ -36,6 +39,7 @@ export const lostQuorumAdvice: string =
   'from a surviving directory with `synod snapshot save FILE --data-dir DIR` or `synod start --force-new-cluster` ' +
   '(docs/operate/disaster-recovery.md)'
 
+/** What to do if too many voters need a repair. A member that has lost records cannot vote until peers resend them. */
 export function stalledRepairAdvice({ isByzantine }: { readonly isByzantine: boolean }): string {
   const cause =
     'a repair needs a quorum of the other voters, so start any that are down. If all are running and this persists, ' +
@@ -58,6 +62,7 @@ export const waitingAdvice: string =
   'keep it running, and start the other members: it reports its status once it has caught up with a quorum. If all are ' +
   'running and this persists, see docs/operate/troubleshooting.md'
 
+/** Asks one member for its status. A separate health check tells a member that refuses from one that is down. */
 export async function askStatus(client: LocalClient, endpoint: Endpoint): Promise<MemberStatus> {
   const { url } = endpoint
   const [response, isRunning] = await Promise.all([
@@ -86,14 +91,18 @@ export function isHeardByPeers(id: bigint, statuses: readonly MemberStatus[]): b
   )
 }
 
-/** Why a member considers itself unhealthy. Earlier releases report this too. */
+/** Why a member considers itself unhealthy, if it does. Releases that report no conditions still report this. */
 export function ownProblem({ errors }: StatusResponse): string | undefined {
   return errors.find((error) => error === repairingError || error.startsWith(cannotApplyError))
 }
 
 export interface ReportedHealth {
+  /** How many more voters may fail before writes stop. Negative if writes have stopped. */
   readonly tolerance: number
-  /** The voters of an earlier release that returned no status. The tolerance assumes that they are healthy. */
+  /**
+   * The voters whose condition is unknown, because their release predates conditions and they returned no status. The
+   * tolerance assumes that they are healthy.
+   */
   readonly unknown: readonly string[]
   /** A sentence for each voter that is not healthy. Learners do not affect the tolerance. */
   readonly reasons: readonly string[]
@@ -101,20 +110,21 @@ export interface ReportedHealth {
 
 /**
  * The cluster's health, as the member with the median tolerance sees it: a single member may be cut off, or Byzantine.
- * Returns undefined for etcd and earlier releases, which do not report it.
+ * Each member reports a "condition" for every member, such as `healthy`. Returns undefined if none does, as with etcd
+ * and with Synod releases that predate conditions.
  */
 export function reportedHealth(
   statuses: readonly MemberStatus[],
   members: readonly Member[],
 ): ReportedHealth | undefined {
   const views = statuses.flatMap(({ response }) => response ?? []).filter((report) => report.conditions.length > 0)
-  const view = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
-  if (view === undefined) return undefined
+  const medianView = views.toSorted((a, b) => a.tolerance - b.tolerance)[Math.floor(views.length / 2)]
+  if (medianView === undefined) return undefined
 
-  let { tolerance } = view
+  let { tolerance } = medianView
   const unknown: string[] = []
   const reasons: string[] = []
-  for (const { id, condition } of view.conditions) {
+  for (const { id, condition } of medianView.conditions) {
     const isLearner = members.some((member) => member.id === id && member.isLearner)
     if (condition === 'healthy' || isLearner) continue
 
@@ -123,7 +133,8 @@ export function reportedHealth(
     if (condition !== 'unknown') reasons.push(`${title} ${conditionText(condition)}`)
     else if (selfReport === undefined) unknown.push(title)
     else if (ownProblem(selfReport) !== undefined) {
-      // An earlier release reports its problem only to clients. It may still vote, so this does not prove an outage.
+      // This member's release predates conditions, so it tells only clients of its problem, and its peers have not
+      // counted it. It may still vote, so the tolerance does not go below 0, which would claim an outage.
       if (tolerance > 0) tolerance--
       reasons.push(`${title} is not ready`)
     }
@@ -149,7 +160,7 @@ function conditionText(condition: string): string {
   return isCondition(condition) ? conditions[condition].text : `has the condition ${printable(condition)}`
 }
 
-/** A later release may report others. */
+/** Whether this release knows the condition. A later release may report new ones. */
 function isCondition(text: string): text is Condition {
   return Object.hasOwn(conditions, text)
 }
@@ -161,6 +172,7 @@ export interface QuorumState {
   readonly running: number
   /** Running voters that have no vote until their peers have repaired them. */
   readonly repairing: number
+  /** The size of a quorum. */
   readonly needed: number
   /** Too few voters are known to be running, and no member's report suggests otherwise. */
   readonly isLost: boolean
@@ -180,7 +192,8 @@ export function quorumOf(statuses: readonly MemberStatus[], members: readonly Me
   const repairing = voters.filter(isRepairing).length
 
   const needed = reportedFaultModel(reports[0]?.engine).quorum(voters.length)
-  // An elected leader steps down when it has no quorum, so having one suggests a quorum. A PBFT primary does not.
+  // An elected leader steps down when it has no quorum, so having one suggests a quorum. A PBFT primary stays in place
+  // without a quorum, so it proves nothing.
   const hasLeader = reports.some(({ leader, engine }) => leader !== 0n && !reportedFaultModel(engine).isByzantine)
 
   return {

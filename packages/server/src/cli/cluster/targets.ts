@@ -18,6 +18,7 @@ export interface TargetOptions extends ClientOptions {
 export interface Target {
   /** Undefined if the member has never started, never reached a quorum, or serves only Unix sockets. */
   readonly address: Endpoint | undefined
+  /** The entry in the member list. Undefined for an endpoint that the user has named. */
   readonly member: Member | undefined
 }
 
@@ -30,7 +31,7 @@ export async function targetsOf(client: Client, options: TargetOptions): Promise
   return inOrder.map((member) => ({ address: networkAddressIn(member.clientUrls), member }))
 }
 
-/** Why a target has no address. */
+/** Why a target has no address. If its member has a client URL nonetheless, that must be a Unix socket. */
 export function whyNoAddress(member: Member | undefined): string {
   const [socket] = member?.clientUrls ?? []
   if (socket === undefined) return 'it has not published a client URL'

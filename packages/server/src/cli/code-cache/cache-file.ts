@@ -17,9 +17,12 @@ const lengthBytes = 4
 export type CompiledCode = ReadonlyMap<number, Buffer>
 
 /** After this time, the file of another installation or Node.js version is removed. */
-const keptMs = 7 * 86_400_000
+const retentionMs = 7 * 86_400_000
 
-/** The cache file for the bundle in `folder` under this Node.js and its flags, or undefined if there must be none. */
+/**
+ * The path of the cache file for the bundle in `folder`. Its name depends on the Node.js version and on V8's flags,
+ * because the bytecode does. Returns undefined if the cache is disabled, or if there is no cache or home directory.
+ */
 export function cacheFileFor(folder: string, environment: NodeJS.ProcessEnv): string | undefined {
   const { NODE_DISABLE_COMPILE_CACHE: disabled = '', XDG_CACHE_HOME: caches = '', HOME: home = '' } = environment
   const base = [caches, join(home, '.cache')].find((path) => isAbsolute(path))
@@ -57,11 +60,14 @@ function readPrivateFile(path: string): Buffer {
   }
 }
 
-function checkPrivate(path: string, found: Stats): void {
-  if (found.uid !== process.geteuid?.() || isOpenToOthers(found)) throw new Error(`other users have access to ${path}`)
+function checkPrivate(path: string, stats: Stats): void {
+  if (stats.uid !== process.geteuid?.() || isOpenToOthers(stats)) throw new Error(`other users have access to ${path}`)
 }
 
-/** Replaces the file. Calls `collect` before it returns, unless the directory is unusable. */
+/**
+ * Replaces the file with the code that `collect` returns. `collect` is called synchronously, before the first `await`,
+ * because the caller may change V8's flags right after this call. It is not called if the directory is unusable.
+ */
 export async function writeCacheFile(path: string, collect: () => CompiledCode): Promise<void> {
   const directory = dirname(path)
   createOwnDirectory(directory)
@@ -79,16 +85,20 @@ export async function writeCacheFile(path: string, collect: () => CompiledCode):
   // Remove the cache files that have not been written for a week.
   for (const name of await promises.readdir(directory)) {
     const file = join(directory, name)
-    if (/^code-[\da-f-]+$/.test(name) && (await promises.stat(file)).mtimeMs < Date.now() - keptMs)
+    if (/^code-[\da-f-]+$/.test(name) && (await promises.stat(file)).mtimeMs < Date.now() - retentionMs)
       await promises.rm(file, { force: true })
   }
 }
 
-/** Under sudo, the home directory may be that of another user, who could not use a `.cache` that belongs to root. */
+/**
+ * Creates the directory, but only inside one that belongs to this user. Under sudo, the home directory may be that of
+ * another user, who could not use a `.cache` that belongs to root.
+ */
 function createOwnDirectory(path: string): void {
   if (statSync(path, { throwIfNoEntry: false }) !== undefined) return
 
   const parent = dirname(path)
+  // `~/.cache` may not exist yet. The owner of the home directory then decides.
   const { uid } = statSync(parent, { throwIfNoEntry: false }) ?? statSync(dirname(parent))
   if (uid !== process.geteuid?.()) throw new Error(`${parent} belongs to another user`)
   mkdirSync(path, { recursive: true, mode: 0o700 })

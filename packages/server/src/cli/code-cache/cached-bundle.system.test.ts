@@ -29,6 +29,7 @@ function installation(cache = 'cache'): { folder: string; file: string; start: (
   return { folder, file, start }
 }
 
+// The three outcomes of a start. In each, the bundle must have run and returned its value.
 const saved = { result: 1, message: 'saved the code cache' }
 const cached = { result: 1, message: 'started from the code cache' }
 const unsaved = { result: 1, message: 'cannot update the code cache' }
@@ -47,6 +48,7 @@ test('a damaged cache is replaced', async () => {
   await start()
   const bytes = readFileSync(file)
   const truncated = bytes.subarray(0, 100)
+  // Eight bytes in the middle of the cached code.
   const overwritten = Buffer.from(bytes).fill(0xff, 100, 108)
 
   for (const damaged of ['', truncated, overwritten]) {
@@ -67,12 +69,12 @@ test('a FIFO in place of the cache is replaced', async () => {
 // Other tests would not notice, because most start members with Node's own loader, which has both.
 test("a member's files use neither import() nor require.resolve, which cached code lacks", () => {
   const folder = dirname(main)
-  const users = readdirSync(folder)
+  const filesThatUseThem = readdirSync(folder)
     .filter((name) => name.endsWith('.cjs'))
     .filter((name) => /[ (\t]import\([^)]|\brequire\.resolve\(/.test(readFileSync(join(folder, name), 'latin1')))
 
   // These two belong to commands that do not use the cache.
-  expect(users).toEqual([expect.stringMatching(/^cluster-dev-/), expect.stringMatching(/^protocol-file-/)])
+  expect(filesThatUseThem).toEqual([expect.stringMatching(/^cluster-dev-/), expect.stringMatching(/^protocol-file-/)])
 })
 
 test('a cache that other users could have written is not run', async () => {

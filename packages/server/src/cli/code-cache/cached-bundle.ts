@@ -19,7 +19,9 @@ export class CachedBundle {
   private readonly cacheFile: string
   private readonly require: NodeJS.Require
   private readonly modules = new Map<string, { exports: unknown }>()
+  /** The scripts compiled so far, by the checksum of their source. */
   private readonly scripts = new Map<number, Script>()
+  /** The bytecode that was read from the cache file. */
   private code: CompiledCode = new Map()
   /** Why the cache must be written again, if it must. */
   private missReason: string | undefined
@@ -35,7 +37,7 @@ export class CachedBundle {
     }
   }
 
-  /** Takes the place of `require`. */
+  /** Takes the place of `require` in the bundle's files. Names of other modules are passed on to Node.js. */
   readonly load = (name: string): unknown => {
     if (!name.startsWith('./')) return this.require(name)
 
@@ -43,6 +45,7 @@ export class CachedBundle {
     const known = this.modules.get(name) ?? this.require.cache[join(this.folder, name)]
     if (known !== undefined) return known.exports
 
+    // Run the file as Node.js runs a CommonJS module. It is registered first, in case it is required in a cycle.
     const filename = join(this.folder, name)
     const run = this.compile(filename).runInThisContext() as (...values: unknown[]) => void
     const module = { exports: {} }
@@ -63,6 +66,7 @@ export class CachedBundle {
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source.toString()}\n})`
     const script = new Script(wrapped, { filename, cachedData: this.code.get(key) })
 
+    // `cachedDataRejected` is undefined if the cache had no code, and true if V8 refused the code.
     if (script.cachedDataRejected !== false) this.missReason ??= `it had no code for ${filename}`
     this.scripts.set(key, script)
     return script
@@ -70,13 +74,15 @@ export class CachedBundle {
 
   /**
    * Saves the code that has run so far, unless the cache had every file. V8's flags must be as they were at startup,
-   * and may change as soon as this returns. A failure only makes the next start slower.
+   * but the caller may change them without awaiting the result. A failure only makes the next start slower.
    */
   async save(log: Pick<Logger, 'debug'>): Promise<void> {
     const { cacheFile: file, missReason: reason } = this
     const scripts = [...this.scripts]
+    // Free the memory: the cache is saved only once.
     this.scripts.clear()
     this.code = new Map()
+
     if (reason === undefined) return log.debug('started from the code cache', { file })
 
     try {

@@ -6,7 +6,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../../../test/fixtures/ports.ts'
 import { temporaryFolder } from '../../../test/fixtures/processes.ts'
 
-/** Runs a member through the launcher, and returns its log line about the cache. */
+// Goal: the installed command saves V8's bytecode at its first start, and uses it at the next. Method: start a member
+// twice with the same cache directory, and read its debug log.
+
+/** Runs a member through the launcher until it logs a line about the cache. Kills it, and returns that line. */
 async function start(folder: string, port: number): Promise<string | undefined> {
   const args = [
     join(import.meta.dirname, '../../../bin/synod.js'),

@@ -7,7 +7,8 @@ import { CachedBundle } from './cached-bundle.ts'
 
 const folder = import.meta.dirname
 const isNode = process.versions['bun'] === undefined && process.versions['deno'] === undefined
-// Only Node's own loader applies source maps.
+// Without Unix file modes, the cache file cannot be checked to be private. And only Node's own loader applies source
+// maps.
 const canCache = isNode && hasFileModes() && !process.sourceMapsEnabled
 const file = canCache ? cacheFileFor(folder, process.env) : undefined
 if (file !== undefined) CachedBundle.running = new CachedBundle(folder, file)

@@ -7,9 +7,14 @@ import { freePorts, isFree } from '../../../test/fixtures/ports.ts'
 import { main, run, Running, runHere, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import type { RunOptions } from '../../../test/fixtures/processes.ts'
 
-// Goal: the supervisor's output about its members is true, whatever else uses their ports, and if they are restarted by
-// hand. Method: the command itself, with members that are killed, restarted and replaced.
+// Goal: the supervisor (the process of `synod cluster dev`) reports the truth about its members, whatever else uses
+// their ports, and even if they are restarted by hand. Method: run the command, and kill, restart and replace members.
+// Each member takes two ports, for clients and peers.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `run` does so in a process of
+// its own. `synod` starts a process, and `said` waits until its output matches.
 
+/** The last line that the supervisor prints once the cluster serves. */
 const ready = /Ctrl-C stops the cluster/
 
 async function startCluster(
@@ -28,6 +33,7 @@ async function startCluster(
   return cluster
 }
 
+/** The process IDs of m1, m2 and so on, from the table that the supervisor prints. */
 function pids(cluster: Running): number[] {
   return [...cluster.stdout.matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid))
 }
@@ -221,6 +227,7 @@ test('with PBFT a second start finds its primary, names the engine, and refuses 
   using folder = temporaryFolder()
   const path = `${folder.path}/dev`
   const port = await freePorts(8)
+  // Small journal segments of 8 MiB.
   const shape = ['--nodes', '4', '--journal-segment-bytes', '8388608']
   const refusal = async (...flags: string[]): Promise<string> =>
     (await runHere(['cluster', 'dev', '--base-port', String(port), '--data-dir', path, ...shape, ...flags])).stderr
@@ -249,6 +256,7 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   const ask = async (...args: string[]): ReturnType<typeof runHere> => runHere([...args, '--endpoints', endpoints])
 
   expect((await ask('put', 'k', 'v', '--agree')).code).toBe(0)
+  // The lease 1234 does not exist, so all members reject this write.
   expect((await ask('put', 'k', 'w', '--agree', '--lease', '1234')).code).toBe(1)
   const [lease = ''] = /[\da-f]{8,}/.exec((await ask('lease', 'grant', '600')).stdout) ?? []
   expect((await ask('lease', 'keep-alive', '--once', lease)).stdout).toContain('600')
@@ -280,9 +288,9 @@ test('with PBFT, the exported endpoints serve --agree and status, and the audit 
   expect(await runHere(['audit', `${path}/m2`])).toMatchObject(refused('add --signers-file FILE'))
 })
 
-// Goal: the cluster serves despite a Byzantine member, and the journals convict only that member. Method: it
-// equivocates only as the primary, and the ports determine the order of primaries, so leadership is transferred until
-// there is proof.
+// Goal: the cluster serves despite a Byzantine member, and the journals convict only that member. Method: the adversary
+// equivocates (signs contradictory messages) only while it is the primary. The order of primaries depends on the ports,
+// so the test transfers leadership until there is proof.
 test('an adversary is announced, the others keep serving puts, and an audit identifies it', async () => {
   using folder = temporaryFolder()
   const port = await freePorts(8)
@@ -291,19 +299,19 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   expect(cluster.stdout.match(/UNSAFE.*/g)).toEqual(['UNSAFE: m2 is Byzantine (equivocate)'])
 
   const honest = [1, 3, 4]
-  const directories = honest.map((number) => `${folder.path}/m${number}`)
-  const ask = async (number: number, ...args: string[]): ReturnType<typeof runHere> =>
-    runHere([...args, '--command-timeout', '60s', '--endpoints', `127.0.0.1:${port + 2 * (number - 1)}`])
+  const directories = honest.map((memberNumber) => `${folder.path}/m${memberNumber}`)
+  const ask = async (memberNumber: number, ...args: string[]): ReturnType<typeof runHere> =>
+    runHere([...args, '--command-timeout', '60s', '--endpoints', `127.0.0.1:${port + 2 * (memberNumber - 1)}`])
   // A member may give up on a put that waits for a view change: then its outcome is unknown, and it is sent again.
-  const put = async (number: number, value: string): Promise<void> => {
-    let ended = await ask(number, 'put', `by/m${number}`, value)
-    while (ended.code === exitCodes.unknown) ended = await ask(number, 'put', `by/m${number}`, value)
+  const put = async (memberNumber: number, value: string): Promise<void> => {
+    let ended = await ask(memberNumber, 'put', `by/m${memberNumber}`, value)
+    while (ended.code === exitCodes.unknown) ended = await ask(memberNumber, 'put', `by/m${memberNumber}`, value)
     expect(ended).toMatchObject({ code: 0 })
   }
 
   // Write and move the primary until the adversary has had its turn and left proof.
   for (;;) {
-    for (const number of honest) await put(number, 'before')
+    for (const memberNumber of honest) await put(memberNumber, 'before')
     if ((await runHere(['audit', ...directories])).stdout.includes('has signed both')) break
     const [, primary] = /primary (m\d)/.exec((await ask(1, 'status')).stdout) ?? []
     // Leadership can move only to the next primary in order.
@@ -312,9 +320,11 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   }
 
   // The honest members still serve, and agree.
-  for (const number of honest) await put(number, 'after')
-  for (const number of honest)
-    expect((await ask(number, 'get', 'by/', '--prefix')).stdout).toBe('by/m1\nafter\nby/m3\nafter\nby/m4\nafter\n')
+  for (const memberNumber of honest) await put(memberNumber, 'after')
+  for (const memberNumber of honest)
+    expect((await ask(memberNumber, 'get', 'by/', '--prefix')).stdout).toBe(
+      'by/m1\nafter\nby/m3\nafter\nby/m4\nafter\n',
+    )
 
   const { stdout: members } = await ask(1, 'member', 'list')
   cluster.signal('SIGINT')
@@ -332,6 +342,7 @@ test('an adversary is announced, the others keep serving puts, and an audit iden
   expect(json).toMatchObject({ code: 1, stderr: '' })
   const signature: unknown = expect.stringMatching(/^[\w+/]{128}$/)
   // Match by peer URL: a Byzantine first primary never gets to publish its name.
+  // m2's peer port is the fourth of the cluster's ports.
   const [, id] = new RegExp(`([\\da-f]{8,}).*:${port + 3}\\b`).exec(members) ?? []
   const signed = [first, second].map((message) => ({ message, signature }))
   expect(JSON.parse(json.stdout)).toMatchObject({ liars: [{ member: 'm2', id: id?.padStart(16, '0'), signed }] })

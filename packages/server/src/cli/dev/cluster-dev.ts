@@ -23,20 +23,21 @@ import { exportCommand, invocation, isForCmd, quoted } from '../../base/shell.ts
 import { onStopSignals, serverStopSignals } from '../../terminal/stop-signals.ts'
 import { reader, table } from '../../terminal/output.ts'
 
-/** A member's errors for a client port and for a peer port. */
+/** Matches the errors that a member logs if its client port or its peer port is taken. */
 const portInUse = /(?:port \d+ on \S+|the address) is in use/
 
 export interface DevOptions {
   readonly nodes: number
   readonly engine: EngineName
   readonly dataDir: string
+  /** m1's client port. Its peer port is the next one, and each further member takes the next two. */
   readonly basePort: number
   readonly tls?: boolean | string
   /** Comma-separated entries such as `m2=equivocate`. */
   readonly adversary?: string
   /** Warnings about etcd settings that have no effect in Synod. */
   readonly ignored?: readonly string[]
-  /** Errors about etcd's environment variables. */
+  /** Errors for `ETCD_*` environment variables that would be unsafe to ignore. */
   readonly unread?: readonly string[]
   /** The settings that all members share, under their camelCase names. */
   readonly [shared: string]: string | number | boolean | readonly string[] | undefined
@@ -56,8 +57,8 @@ const stopTimeoutMs = 10_000
 export async function clusterDev(options: DevOptions, environment: Environment): Promise<number> {
   checkDataDir(options.dataDir)
   rejectPerMemberVariables(environment)
-  const [unread] = options.unread ?? []
-  if (unread !== undefined) throw new UsageError(unread)
+  const [variableError] = options.unread ?? []
+  if (variableError !== undefined) throw new UsageError(variableError)
 
   const { nodes, basePort, engine } = options
   const { initialMembers, isByzantine } = faultModels[engine]
@@ -67,14 +68,18 @@ export async function clusterDev(options: DevOptions, environment: Environment):
     throw new UsageError('--engine pbft needs at least four members to tolerate one Byzantine fault: add --nodes 4')
   const adversaries = adversariesIn(options)
 
+  // The directory records these options, so that a later run can check that it describes the same cluster.
   const shape = { nodes, basePort, tls, engine }
   claimDirectory(dataDir, shape)
-  const certificates = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
-  const signing = isByzantine ? certificates : undefined
 
-  const cluster = new DevCluster(options, tls ? certificates : undefined, signing, adversaries)
+  const certificates = tls || isByzantine ? await devCertificates(dataDir, nodes) : undefined
+  const tlsCertificates = tls ? certificates : undefined
+  const signingKeys = isByzantine ? certificates : undefined
+
+  const cluster = new DevCluster(options, tlsCertificates, signingKeys, adversaries)
   try {
-    // Record an equivocating member in the directory, because its cluster cannot be restarted.
+    // An equivocating member signs contradictory messages. Once the cluster is ready, record that member in the
+    // directory, because such a cluster cannot be restarted.
     const [equivocator] = [...adversaries].find(([, attack]) => attack === 'equivocate') ?? []
     return await cluster.run(() => {
       if (equivocator !== undefined) writeShape(dataDir, { ...shape, equivocator })
@@ -92,8 +97,8 @@ function adversariesIn({ adversary, nodes, engine }: DevOptions): ReadonlyMap<st
     throw new UsageError('--adversary needs --engine pbft: the other engines do not tolerate Byzantine faults')
 
   for (const part of adversary.split(',')) {
-    const [name = '', text] = part.trim().split(/=(.*)/s)
-    const attack = attacks.find((known) => known === text)
+    const [name = '', attackName] = part.trim().split(/=(.*)/s)
+    const attack = attacks.find((known) => known === attackName)
     const isMember = /^m[1-9]\d?$/.test(name) && Number(name.slice(1)) <= nodes
     if (attack !== undefined && !isMember)
       throw new UsageError(`--adversary ${JSON.stringify(part)}: the members are m1 to m${nodes}`)
@@ -146,7 +151,7 @@ class DevCluster {
   private readonly stop: Resolvers<number> = withResolvers()
   private stopping = false
   /** Whether the cluster has become ready and its summary has been printed. */
-  private summarized = false
+  private isSummaryPrinted = false
   private readonly removeSignalHandlers: () => void
   /** The file descriptor of cluster.log. */
   private readonly log: number
@@ -221,6 +226,7 @@ class DevCluster {
   }
 
   private stopAtOnce(): void {
+    // In the loop, `process` is a member's. After it, it is this one.
     for (const { process } of this.members) process.kill()
     process.exit(exitCodes.failed)
   }
@@ -247,31 +253,31 @@ class DevCluster {
 
   /** Members cannot reach each other while they start or stop, so warnings from then go only to their logs. */
   private onProblem(name: string, line: string, level: number): void {
-    const settled = this.summarized && !this.stopping
-    if (settled || level >= severity.error) this.print(`${styleText('bold', name)} ${line}`)
+    const isRunningNormally = this.isSummaryPrinted && !this.stopping
+    if (isRunningNormally || level >= severity.error) this.print(`${styleText('bold', name)} ${line}`)
 
     // The member names one of its own flags, which the user has not given.
     if (level >= severity.error && portInUse.test(line))
       this.print('To use other ports, run: synod cluster dev --base-port PORT --data-dir NEW_DIRECTORY')
   }
 
-  /** Explains why a member's process has exited, and what the user can do. */
+  /** Explains why a member's process has exited, and what the user can do. `how` is such as "exited with code 1". */
   private async onExit(name: string, how: string, flags: readonly string[]): Promise<void> {
     if (this.stopping) return
 
-    const ended = this.members.find(({ process }) => process.name === name)?.process
-    if (ended?.gone === 'removed') {
+    const exited = this.members.find(({ process }) => process.name === name)?.process
+    if (exited?.gone === 'removed') {
       this.members = this.members.filter(({ process }) => process.name !== name)
       this.print(`${styleText('bold', name)} was removed from the cluster and has exited`)
-      this.stopIfAlone(await this.askAll())
+      this.stopIfNoMemberIsLeft(await this.askAll())
       return
     }
-    if (ended?.gone === 'lost-disk') {
+    if (exited?.gone === 'lost-disk') {
       this.printLostDisk(name)
-      this.stopIfAlone(await this.askAll())
+      this.stopIfNoMemberIsLeft(await this.askAll())
       return
     }
-    if (ended?.ready !== true) {
+    if (exited?.ready !== true) {
       this.print(
         `${styleText('red', `${name} ${how} before it was ready`)}; its log is ${join(this.options.dataDir, `${name}.log`)}`,
       )
@@ -295,7 +301,7 @@ class DevCluster {
 
     this.print(`${styleText('red', `${name} ${how}`)}: ${consequence}. It is not restarted automatically. To start it:`)
     this.print(`  ${invocation()} start ${flags.map(quoted).join(' ')}`)
-    this.stopIfAlone(reports)
+    this.stopIfNoMemberIsLeft(reports)
   }
 
   /**
@@ -326,29 +332,32 @@ class DevCluster {
     let previousLeader: bigint | undefined
     while (!this.stopping) {
       const reports = await this.askAll()
-      this.stopIfAlone(reports)
+      this.stopIfNoMemberIsLeft(reports)
       const leader = leaderOf(reports)
       const name = leader === undefined ? undefined : this.nameOf(leader)
 
-      const allReady = this.expected.every(({ process }) => process.ready)
+      const allReady = this.awaitedMembers.every(({ process }) => process.ready)
       const allServe = reports.every((report) => isServedBy(report, leader))
-      if (!this.summarized && allReady && allServe && name !== undefined) {
-        this.summarized = true
+      if (!this.isSummaryPrinted && allReady && allServe && name !== undefined) {
+        this.isSummaryPrinted = true
         onReady()
         this.summarize(name)
-      } else if (this.summarized && leader !== previousLeader && !this.stopping) {
-        const { role } = this
+      } else if (this.isSummaryPrinted && leader !== previousLeader && !this.stopping) {
+        const { leaderWord } = this
         this.print(
-          name === undefined ? styleText('yellow', `no ${role}`) : `${styleText('green', name)} is the ${role}`,
+          name === undefined
+            ? styleText('yellow', `no ${leaderWord}`)
+            : `${styleText('green', name)} is the ${leaderWord}`,
         )
       }
       previousLeader = leader
-      await sleep(this.summarized ? 1000 : 100)
+      const pollIntervalMs = this.isSummaryPrinted ? 1000 : 100
+      await sleep(pollIntervalMs)
     }
   }
 
   /** The engine's word for its leader. */
-  private get role(): string {
+  private get leaderWord(): string {
     return faultModels[this.options.engine].terms.leader
   }
 
@@ -357,21 +366,25 @@ class DevCluster {
     return this.members.find(({ id }) => id === member)?.process.name ?? `member ${hexadecimal(member)}`
   }
 
-  /** A member that has lost its disk counts until it is removed, but is waited for only until it has exited. */
-  private get expected(): readonly DevMember[] {
+  /**
+   * The members that should respond. One that has lost its disk stays in `members`, since it still counts toward the
+   * quorum's size, but it is left out here once its process has exited.
+   */
+  private get awaitedMembers(): readonly DevMember[] {
     return this.members.filter(({ process }) => process.gone === undefined || process.running)
   }
 
   private endpoints(): string {
-    return this.expected.map(({ client }) => `127.0.0.1:${client.port}`).join(',')
+    return this.awaitedMembers.map(({ client }) => `127.0.0.1:${client.port}`).join(',')
   }
 
+  /** Asks each member for its status. An entry is undefined if that member does not respond. */
   private async askAll(): Promise<readonly (MemberReport | undefined)[]> {
-    return Promise.all(this.expected.map(async (member) => this.ask(member)))
+    return Promise.all(this.awaitedMembers.map(async (member) => this.ask(member)))
   }
 
   /** Stops when no member is left, neither a child process nor one that the user restarted. */
-  private stopIfAlone(reports: readonly (MemberReport | undefined)[]): void {
+  private stopIfNoMemberIsLeft(reports: readonly (MemberReport | undefined)[]): void {
     const anyResponds = reports.some((report) => report !== undefined)
     if (!anyResponds && !this.members.some(({ process }) => process.running)) this.stop.resolve(exitCodes.failed)
   }
@@ -383,17 +396,17 @@ class DevCluster {
   }
 
   private summarize(leader: string): void {
-    const rows = this.expected.map(({ process, id, client }) => [
+    const rows = this.awaitedMembers.map(({ process, id, client }) => [
       `  ${process.name}`,
       client.url,
       hexadecimal(id),
       `pid ${process.pid ?? '?'}`,
-      process.name === leader ? this.role : '',
+      process.name === leader ? this.leaderWord : '',
     ])
     const endpoints = this.endpoints()
     this.print(`\n${table(rows)}\n`)
 
-    const [firstMember] = this.expected
+    const [firstMember] = this.awaitedMembers
     if (firstMember !== undefined && this.options['console'] !== 'off')
       this.print(`Web console: ${firstMember.client.url}/console/\n`)
     this.print('Try, in another terminal:')
@@ -407,7 +420,7 @@ class DevCluster {
     this.print(`  ${invocation()} status --endpoints ${endpoints}`)
 
     const etcdctlEndpoints = tls
-      ? `${this.expected.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
+      ? `${this.awaitedMembers.map(({ client }) => client.url).join(',')}${this.certificates?.clientFlags}`
       : endpoints
     // Only etcdctl before 3.4 needs the variable, and cmd.exe cannot set one for a single command.
     const etcdctl = isForCmd() ? 'etcdctl' : 'ETCDCTL_API=3 etcdctl'
@@ -428,11 +441,12 @@ class DevCluster {
   }
 }
 
+/** Whether the member follows `leader`, or serves clients without naming a leader. */
 function isServedBy(report: MemberReport | undefined, leader: bigint | undefined): boolean {
   return report !== undefined && (report.leader === leader || report.serves)
 }
 
-/** The leader named by the member with the highest term. */
+/** The leader named by the member with the highest term. Undefined if all name none, which they report as ID 0. */
 function leaderOf(reports: readonly (MemberReport | undefined)[]): bigint | undefined {
   let best: MemberReport | undefined
   for (const report of reports) {

@@ -5,10 +5,11 @@ import { exportCommand, quoted } from '../../base/shell.ts'
 
 /** The certificates of a `cluster dev` cluster. */
 export interface DevCertificates {
-  /** For TLS. */
+  /** The TLS flags with which this member is started. */
   flagsOf(member: string): string[]
-  /** For an engine whose members sign their messages. */
+  /** The member's flags for its signing keys, with an engine whose members sign their messages. */
   signingFlagsOf(member: string): string[]
+  /** The paths of the client's TLS files, by the name of their flag. */
   readonly client: Readonly<Record<'cacert' | 'cert' | 'key', string>>
   /** Flags to append to a client command. Begins with a space. */
   readonly clientFlags: string
@@ -27,6 +28,7 @@ export async function devCertificates(dataDir: string, nodes: number): Promise<D
     createCertificates({ directory, members, clients: [], days: 365, authorityDays: 3650, renew: false })
   }
 
+  // A new certificate authority also issues one client certificate, named "client".
   const clientFolder = join(directory, 'clients', 'client')
   const client = {
     cacert: join(clientFolder, 'ca.crt'),

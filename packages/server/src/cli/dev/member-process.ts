@@ -16,7 +16,7 @@ export interface MemberWatcher {
   exited(how: string): void
 }
 
-/** Levels of the log. */
+/** The numeric levels in a member's JSON log. */
 export const severity = { warning: 40, error: 50 } as const
 
 /** One member of `synod cluster dev`, in its own process. Its log goes to a file, and problems also to the watcher. */
@@ -35,7 +35,10 @@ export class MemberProcess {
   private hasEnded = false
   private isLogFailing = false
 
-  /** `log`: the descriptor of an open file, which is closed when the process has ended. */
+  /**
+   * `log` is the descriptor of an open file, which is closed when the process has ended. `command` is the subcommand of
+   * `synod` to run.
+   */
   constructor(
     name: string,
     flags: readonly string[],
@@ -65,6 +68,7 @@ export class MemberProcess {
 
   start(): void {
     // Run the same program as this process. The member gets all its settings as flags, and none from the environment.
+    // The single executable contains the program. Node.js needs its own flags and the script's path.
     const program = isExecutable() ? [] : [...process.execArgv, process.argv[1] ?? '']
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(SYNOD|ETCD)_/.test(name)))
 
@@ -81,13 +85,14 @@ export class MemberProcess {
 
     if (child.stderr !== null) {
       createInterface({ input: child.stderr }).on('line', (line) => {
-        this.record(line)
+        this.appendToLog(line)
         const parsed = parseLogLine(line)
         const level = parsed?.level ?? severity.error
         if (level >= severity.warning) this.watcher.problem(readableLine(line) ?? printable(line), level)
       })
     }
 
+    // `synod start` reports its state over the IPC channel.
     child.on('message', (message) => {
       if (message === 'serving') this.ready = true
       if (message === 'removed' || message === 'lost-disk') this.gone = message
@@ -101,8 +106,8 @@ export class MemberProcess {
     })
   }
 
-  /** A full disk must not end this process, because all members would stop with it. */
-  private record(line: string): void {
+  /** Appends to the log file. A full disk must not end this process, because all members would stop with it. */
+  private appendToLog(line: string): void {
     try {
       writeSync(this.log, `${line}\n`)
       this.isLogFailing = false
@@ -112,7 +117,7 @@ export class MemberProcess {
     }
   }
 
-  /** Asks the member to stop gracefully. */
+  /** Asks the member to stop gracefully. If it is not running, `ended` resolves now, so that nobody waits for it. */
   terminate(): void {
     if (this.running) this.child?.kill('SIGTERM')
     else this.end.resolve()

@@ -14,7 +14,7 @@ export interface MemberReport {
   readonly term: number
   /** 0 if the member names no leader. */
   readonly leader: bigint
-  /** The member may serve clients although it names no leader. */
+  /** True if the member serves clients even where `leader` is 0. If false, only `leader` tells whether it does. */
   readonly serves: boolean
 }
 
@@ -36,7 +36,8 @@ export async function reportOf(address: Address, tls: Tls): Promise<MemberReport
     if (!(error instanceof GrpcError)) throw error
     if (!needsLogin.test(error.message)) return undefined
 
-    // With authentication enabled, the status needs a user, but the metrics do not.
+    // With authentication enabled, the status needs a user, but the metrics do not. If they fail too, the member counts
+    // as down.
     return await fetchMetrics(address, tls).then(reportFromMetrics, () => undefined)
   } finally {
     client.close()
@@ -60,6 +61,7 @@ function reportFromMetrics(metrics: string): MemberReport | undefined {
   if (hexId === undefined || term === undefined) return undefined
 
   const id = BigInt(`0x${hexId}`)
+  // The metrics say whether this member leads, but not who else does.
   const leader = /^etcd_server_is_leader 1$/m.test(metrics) ? id : 0n
   return { id, term: Number(term), leader, serves: /^etcd_server_has_leader 1$/m.test(metrics) }
 }

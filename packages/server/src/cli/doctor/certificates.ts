@@ -48,14 +48,24 @@ export function checkKey(flag: string, file: string): Finding {
   return warning(check, found, `chmod 600 ${quoted(file)}, and renew the certificate if others may have read the key`)
 }
 
-/** A member starts with a revoked certificate, but peers with the same revocation list refuse it. */
+/**
+ * Reports a peer certificate that is on the member's own revocation list. The member would start with it, but peers
+ * with the same list would refuse it. `peers` is undefined if the peer port has no TLS.
+ */
 export function checkPeerRevocation(peers: TlsSettings | undefined): Finding[] {
   if (peers?.revocations === undefined) return []
 
   const advice = `replace the certificate, or correct ${peers.revocations.flag} ${peers.revocations.path}`
-  const pairs = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
-  return pairs.flatMap((settings) => {
-    const { certificate, intermediates, authorities, revoked } = readMaterial(settings, [], () => undefined)
+  // The member may have a separate certificate and key for its outgoing connections.
+  const settingsToCheck = peers.outgoing === undefined ? [peers] : [peers, { ...peers, ...peers.outgoing }]
+  const noRequiredPurposes = [] as const
+  const noFurtherCheck = (): undefined => undefined
+  return settingsToCheck.flatMap((settings) => {
+    const { certificate, intermediates, authorities, revoked } = readMaterial(
+      settings,
+      noRequiredPurposes,
+      noFurtherCheck,
+    )
     const reason = revocationProblem(certificate, [...intermediates, ...authorities], revoked)
     const check = `certificate ${settings.certificate.flag}`
     return reason === undefined ? [] : problem(check, `peers would refuse this member, because ${reason}`, advice)

@@ -31,6 +31,9 @@ import { ok, problem, unknown, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkPlacement } from './placement.ts'
 
+// In a member's status response, 0 or '' means "none" or "not reported": `leader` is 0 if the member knows no leader,
+// and `engine` is empty if the member is etcd.
+
 /**
  * Lag thresholds, in entries. The first is about a few round trips' worth under load. At the second, etcd starts to
  * reject writes.
@@ -38,13 +41,17 @@ import { checkPlacement } from './placement.ts'
 const lagWarning = 1000
 const lagProblem = 5000
 /**
- * The φ at which a peer is reported: about 600 ms of silence with the default heartbeat interval. Shorter silences are
- * normal on a busy machine, and still below the election timeout.
+ * φ is a member's suspicion of a peer, which grows while the peer is silent. At this value the peer is reported: after
+ * about 600 ms with the default heartbeat interval. Shorter silences are normal on a busy machine, and still below the
+ * election timeout.
  */
 const silentPhi = 100
 
-/** A single shorter stall is common on a shared machine. */
+/** A disk sync that took this long gets a warning. A single shorter stall is common on a shared machine. */
 const slowSyncWarningMs = 500
+
+/** The share of the quota from which a member's data size gets a warning. */
+const quotaWarningShare = 0.8
 
 const unhealthyAdvice =
   'fix the unhealthy members, and keep the others running (docs/operate/monitoring.md#member-conditions-and-fault-tolerance)'
@@ -52,6 +59,7 @@ const unhealthyAdvice =
 /** One member's response, or the reason why there is none. */
 export interface Answer extends MemberStatus {
   readonly url: string
+  /** How long the request took. */
   readonly ms: number
 }
 
@@ -111,7 +119,8 @@ async function knownMembers(client: Client): Promise<readonly Member[] | undefin
 function findingsWithoutMembers(answer: Answer): Finding[] {
   const { url, response } = answer
   const reported = response === undefined ? [] : checkReportedErrors({ url, response }, [])
-  return [checkReachability(answer, false, []), ...reported]
+  const isHeard = false
+  return [checkReachability(answer, isHeard, []), ...reported]
 }
 
 /** `isHeard` says whether other members report that they hear from this one. */
@@ -203,6 +212,7 @@ function checkClusterIds(responders: readonly Responder[]): Finding {
   return problem(
     'cluster',
     `the endpoints belong to different clusters: ${views.join('; ')}`,
+    // A cluster ID depends on the initial members and token, and also on the data that was restored or imported.
     others.every((other) => hasSameMembers(first, other))
       ? 'their --initial-cluster and token agree, but they were not restored or imported from the same data. After a disaster recovery, stop the old members. Otherwise stop all members, move their data directories away, and import the same, newest data on each (docs/operate/migrate-from-etcd.md)'
       : 'specify the endpoints of one cluster. After a disaster recovery, stop the old members; in a new cluster, use the same --initial-cluster and token everywhere',
@@ -210,6 +220,7 @@ function checkClusterIds(responders: readonly Responder[]): Finding {
 }
 
 function checkLeader(responders: readonly Responder[], members: readonly Member[]): Finding {
+  // A PBFT member that alone asks for a view change names no leader, but is still served. It does not disagree.
   const leaders = new Set(responders.flatMap(({ response }) => (isServedAlone(response) ? [] : response.leader)))
   if (leaders.size > 1) {
     const views = responders
@@ -259,9 +270,9 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
   const { voters, running, repairing, needed, isLost } = quorumOf(answers, members)
   const faultModel = reportedFaultModel(answers.find(({ response }) => response !== undefined)?.response?.engine)
   const { tolerance = Infinity, reasons = [] } = reportedHealth(answers, members) ?? {}
-  // How many more voters may fail. etcd and earlier releases send no health reports, so only their own status shows a
-  // repair.
-  const spare = Math.min(tolerance, running - repairing - needed)
+  // How many more voters may fail. etcd and older Synod releases report no tolerance, so also count it from the voters
+  // that are running and not under repair.
+  const spareVoters = Math.min(tolerance, running - repairing - needed)
 
   const why = reasons.length === 0 ? '' : ` (${reasons.join('; ')})`
   const damaged = repairing === 0 ? '' : ` (${repairing} cannot vote until repaired)`
@@ -272,12 +283,12 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
     const seen = `only ${running} of ${voters} voters are reachable from here, but there is a leader, which needs ${needed}`
     return warning('quorum', seen, 'run this again, from a machine that can reach all members')
   }
-  if (spare < 0) {
+  if (spareVoters < 0) {
     const advice = repairing > 0 ? stalledRepairAdvice(faultModel) : unhealthyAdvice
     return problem('quorum', `${found}: writes fail, because too few can store them${why}`, advice)
   }
 
-  const margin = `${spare} more ${spare === 1 ? 'failure' : 'failures'} can be tolerated${why}`
+  const margin = `${spareVoters} more ${spareVoters === 1 ? 'failure' : 'failures'} can be tolerated${why}`
   if (voters === 1) {
     return warning(
       'quorum',
@@ -290,7 +301,7 @@ function checkQuorum(answers: readonly Answer[], members: readonly Member[]): Fi
     return warning('quorum', `${found}: ${margin}`, `start the missing members${faultModel.isByzantine ? '' : replace}`)
   }
   if (repairing > 0) return warning('quorum', `${found}: ${margin}`, 'stop no member until the repair is complete')
-  if (spare < voters - needed) return warning('quorum', `${found}: ${margin}`, unhealthyAdvice)
+  if (spareVoters < voters - needed) return warning('quorum', `${found}: ${margin}`, unhealthyAdvice)
   if (voters % 2 === 0 && !faultModel.isByzantine) {
     const odd = `${voters} voters tolerate no more failures than ${voters - 1}`
     return warning('quorum', `${found}: ${margin}; ${odd}`, 'add or remove one voter')
@@ -343,7 +354,7 @@ function checkQuota({ url, response }: Responder): Finding {
   const advice =
     'compact the history (synod compaction REVISION), delete unneeded keys, or raise --quota-backend-bytes on all members'
   if (share >= 1) return problem(check, `${found}: writes are rejected`, advice)
-  return share >= 0.8 ? warning(check, found, advice) : ok(check, found)
+  return share >= quotaWarningShare ? warning(check, found, advice) : ok(check, found)
 }
 
 function checkSyncTimes({ name, url, response }: Responder): Finding[] {
@@ -356,6 +367,7 @@ function checkSyncTimes({ name, url, response }: Responder): Finding[] {
 }
 
 function checkBackups({ name, url, response }: Responder): Finding[] {
+  // The member has no backup schedule.
   if (response.backups === '') return []
 
   const check = `backups ${url}`

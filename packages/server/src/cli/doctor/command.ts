@@ -17,7 +17,7 @@ export interface DoctorOptions extends StartOptions, ClientOptions {
   readonly etcd?: string
 }
 
-/** What to check, from flags, environment and file. */
+/** Which groups of checks the user has asked for. */
 export interface Asked {
   readonly machine: boolean
   readonly cluster: boolean
@@ -28,29 +28,30 @@ const certificateOptions = /^(?:cacert|cert|(?:peer)?(?:cert|trustedCa)File)$/i
 const keyOptions = /^(?:key|keyFile|peerKeyFile)$/
 
 /**
- * `synod doctor`: runs all requested checks without changing anything. Exits with 1 if there is a problem. `complete`
- * reads the configuration file that etcd's settings name.
+ * `synod doctor`: runs all requested checks without changing anything. Exits with 1 if there is a problem.
+ * `readConfigFile` is needed only with `--etcd`: it completes a command's options from its `--config-file`.
  */
 export async function doctor(
   options: DoctorOptions,
   asked: Asked,
-  complete: (command: Command) => Promise<void>,
+  readConfigFile: (command: Command) => Promise<void>,
 ): Promise<number> {
   // With --etcd, the member's settings come from etcd's deployment. They are undefined if they cannot be resolved.
   const etcd = options.etcd === undefined ? undefined : { ...readEtcdDeployment(options.etcd), file: options.etcd }
   const findings: Finding[] = []
-  let member: StartOptions | undefined = options
+  let memberOptions: StartOptions | undefined = options
   if (etcd !== undefined) {
-    const checked = await checkEtcdSettings(etcd.file, etcd, complete)
+    const checked = await checkEtcdSettings(etcd.file, etcd, readConfigFile)
     findings.push(...checked.findings)
-    member = checked.options
+    memberOptions = checked.options
   }
 
-  if (member !== undefined && (asked.machine || etcd !== undefined))
-    findings.push(...(await checkMachine(member, etcd)))
+  if (memberOptions !== undefined && (asked.machine || etcd !== undefined))
+    findings.push(...(await checkMachine(memberOptions, etcd)))
 
+  // Check every certificate and key that the member's or the client's settings name.
   const { cacert, cert, key } = options
-  const files = { ...member, cacert, cert, key }
+  const files = { ...memberOptions, cacert, cert, key }
   const additional = (options.certificates?.split(',') ?? []).map((file) => ['--certificates', file.trim()] as const)
   for (const [flag, file] of [...filesOf(files, certificateOptions), ...additional])
     findings.push(...checkCertificates(flag, file, Date.now()))

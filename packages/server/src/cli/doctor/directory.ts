@@ -53,10 +53,10 @@ function runningOwner(path: string): number | undefined {
   if (pid === undefined || !isAlive(pid)) return undefined
 
   try {
-    const files = `/proc/${pid}/fd`
-    const open = readdirSync(files).map((descriptor) => linkTarget(join(files, descriptor)))
+    const descriptors = `/proc/${pid}/fd`
+    const openFiles = readdirSync(descriptors).map((descriptor) => linkTarget(join(descriptors, descriptor)))
     // After a crash, the process ID may have been reused.
-    return open.some((file) => file.startsWith(`${path}/`)) ? pid : undefined
+    return openFiles.some((file) => file.startsWith(`${path}/`)) ? pid : undefined
   } catch {
     // The process belongs to another user, or this is not Linux. Assume that the directory is in use, because reading
     // it while a member writes could give wrong results.
@@ -135,12 +135,17 @@ export async function checkContents(directory: DataDirectory, engine: string): P
     protocol === engine
       ? ok('identity', found)
       : problem('identity', `${found}, not ${engine}`, `start it with --engine=${protocol}`)
+  // Warn if etcd has also left files in this directory.
   const etcdRun = findEtcdRun(directory.path)
-  const leftovers = etcdRun === undefined ? [] : [warning('data', etcdRun.found, etcdRun.advice)]
-  return [identityFinding, ...leftovers, ...(await checkStoredData(directory, protocol))]
+  const etcdWarnings = etcdRun === undefined ? [] : [warning('data', etcdRun.found, etcdRun.advice)]
+  return [identityFinding, ...etcdWarnings, ...(await checkStoredData(directory, protocol))]
 }
 
-/** A member first writes `openings` after `identity`, so a directory that has only the former has lost a file. */
+/**
+ * Judges a directory without the file `identity`. A member writes the file `openings`, which counts its starts, only
+ * after `identity`. So if `openings` exists, `identity` was lost, unless the marker file `new-cluster` shows that the
+ * directory is in the middle of a `--force-new-cluster`.
+ */
 function withoutIdentity(path: string): Finding {
   if (!pathExists(join(path, 'openings')) || pathExists(join(path, 'new-cluster')))
     return ok('identity', 'the directory holds no member data yet')

@@ -7,13 +7,16 @@ import { size } from '../../base/size.ts'
 import { ok, problem, warning } from './finding.ts'
 import type { Finding } from './finding.ts'
 
+// The measurement ends after this many records, or after this time.
 const recordBytes = 256
-const records = 250
-const measureMs = 2000
+const recordsMax = 250
+const measureMsMax = 2000
+
 /** From etcd's guidance (its FAQ, and its metrics): a slower disk does not suit a busy cluster. */
 const guidanceMs = 10
 /** Space for two journal segments, plus the part of the journal that is kept after a snapshot. */
 const journalBytes = 512 * 1024 * 1024
+/** With less free space than this, the disk counts as full. */
 const freeBytesMin = 128 * 1024 * 1024
 
 /** The duration of syncs on one disk, in milliseconds. */
@@ -32,12 +35,12 @@ export function measureSyncs(directory: string): SyncTimes {
   const descriptor = openSync(path, 'wx', 0o600)
   const times: number[] = []
   try {
-    writeSync(descriptor, new Uint8Array(recordBytes * records))
+    writeSync(descriptor, new Uint8Array(recordBytes * recordsMax))
     fsyncSync(descriptor)
 
     const record = new Uint8Array(recordBytes).fill(1)
-    const until = performance.now() + measureMs
-    for (let i = 0; i < records && performance.now() < until; i++) {
+    const until = performance.now() + measureMsMax
+    for (let i = 0; i < recordsMax && performance.now() < until; i++) {
       const began = performance.now()
       writeSync(descriptor, record, 0, recordBytes, i * recordBytes)
       fdatasyncSync(descriptor)
@@ -82,7 +85,10 @@ export function checkSpace(directory: string, usedBytes: number, quotaBytes: num
   return spaceFinding(bavail * bsize, usedBytes, quotaBytes)
 }
 
-/** While a full snapshot is written, the earlier snapshot files may be twice its size. The journal comes on top. */
+/**
+ * Judges the free space. A member may need three times its quota, plus the journal: a full snapshot is as large as the
+ * quota, and while it is written, the earlier snapshot files may be twice that size.
+ */
 export function spaceFinding(freeBytes: number, usedBytes: number, quotaBytes: number): Finding {
   const needed = 3 * quotaBytes + journalBytes
   const found = `${size(freeBytes)} free, ${size(usedBytes)} used by this member`

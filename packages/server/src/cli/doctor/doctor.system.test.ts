@@ -28,6 +28,9 @@ import type { Finding } from './finding.ts'
 
 // Goal: each problem is reported in one line with advice, and nothing is changed. Method: the command on the test's own
 // directories, ports and members; the checks on given values.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
 /** For localhost names only, made for these tests: valid from 2026-11-30 to 2027-02-28. */
 const certificate = `-----BEGIN CERTIFICATE-----
@@ -83,6 +86,7 @@ describe('this machine', () => {
       ...Object.keys(files).map((name) => `--peer-${name}-file=${join(directory, name)}`),
     ])
 
+    // Whether the test machine's disk passes is not under test.
     const problems = checks.filter(({ check, status }) => status === 'problem' && !check.startsWith('disk'))
     expect(problems).toMatchObject(reasons.map((reason) => ({ found: expect.stringContaining(`because ${reason}`) })))
   })
@@ -171,7 +175,8 @@ describe('this machine', () => {
     ['warning', { p50: 2, p99: 24, count: 400 }],
     ['problem', { p50: 20, p99: 140, count: 60 }],
   ])('a disk is %s by its p99', (status, times) => {
-    expect(syncFinding(times, 100).status).toBe(status)
+    const heartbeatIntervalMs = 100
+    expect(syncFinding(times, heartbeatIntervalMs).status).toBe(status)
   })
 
   test.each([
@@ -179,11 +184,15 @@ describe('this machine', () => {
     ['warning', 4],
     ['problem', 0.1],
   ])('space is %s with %d GiB free of a quota of 2 GiB', (status, free) => {
-    expect(spaceFinding(free * 2 ** 30, 0, 2 ** 31).status).toBe(status)
+    const gibibyte = 2 ** 30
+    const usedBytes = 0
+
+    expect(spaceFinding(free * gibibyte, usedBytes, 2 * gibibyte).status).toBe(status)
   })
 })
 
 describe('certificates', () => {
+  // The last argument of `checkCertificates` is the current time. It is 0 in the tests where that does not matter.
   const file = (text: string): string => {
     const path = join(folder(), 'certificate.pem')
     writeFileSync(path, text)
@@ -308,6 +317,7 @@ describe('a member', () => {
     await node.halt()
     expect(findingFor((await runDoctor([`--data-dir=${directory}`])).checks, 'journal').found).toContain('intact')
 
+    // Overwrite a few bytes in the synced part of the journal.
     const journal = join(directory, readdirSync(directory).find((name) => name.startsWith('journal-')) ?? '')
     const bytes = readFileSync(journal)
     bytes.fill(0xff, 4096, 4120)
@@ -494,6 +504,8 @@ describe("a cluster, based on its members' status", () => {
     const findingsWith = (other: bigint): Finding[] =>
       clusterFindings([respondingMember(1n), respondingMember(2n, {}, other)], members)
 
+    // The first digits of a cluster ID depend on the initial members, and the others on the imported data. The usual ID
+    // here is 7, so 8 differs only in the data, and 1 << 60 in the members.
     expect(findingsWith(8n).slice(0, 2)).toMatchObject([
       {
         found: expect.stringContaining('m2:1: 0000000000000008 at revision 1'),
@@ -525,6 +537,7 @@ describe("a cluster, based on its members' status", () => {
   test('disaster recovery is not advised while a member has a leader, or hears enough peers', () => {
     expect(unhealthyFindings([respondingMember(2n), silent(1n), silent(3n)])).toContain('warning quorum')
 
+    // φ is a member's suspicion of a peer. A value this low means that it hears from the peer.
     const leader = respondingMember(1n)
     const phis = [2n, 3n].map((id) => ({ id, phi: 0.1 }))
     const hearing = { ...leader, response: leader.response && { ...leader.response, phis } }
@@ -544,6 +557,7 @@ describe("a cluster, based on its members' status", () => {
 
   test('a peer that is silent for too long is named', () => {
     const first = respondingMember(1n)
+    // φ is m1's suspicion of m3. From 100, doctor reports the peer as silent.
     const answers = [
       { ...first, response: first.response && { ...first.response, phis: [{ id: 3n, phi: 120 }] } },
       respondingMember(2n),

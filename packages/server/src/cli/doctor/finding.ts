@@ -3,8 +3,10 @@
  * it works less well or less safely than it should, and `unknown` that it cannot be determined from here.
  */
 export interface Finding {
+  /** The name of the check, such as `disk sync`. */
   readonly check: string
   readonly status: 'ok' | 'warning' | 'problem' | 'unknown'
+  /** What the check has observed. */
   readonly found: string
   /** What to do about it. */
   readonly advice?: string

@@ -26,7 +26,7 @@ import { checkPort } from './ports.ts'
 /** The recommended open file limit: enough for the member's clients, peers and files. */
 const descriptorsWanted = 4096
 /** If the two clocks diverge by more than this within a few seconds, the wall clock has jumped rather than drifted. */
-const stepMs = 100
+const clockJumpMs = 100
 
 const nothing = (): void => undefined
 const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
@@ -38,7 +38,7 @@ const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, err
  */
 export async function checkMachine(options: StartOptions, etcd: EtcdDeployment | undefined): Promise<Finding[]> {
   const replacesEtcd = etcd !== undefined
-  const clocks = { wall: Date.now(), monotonic: performance.now() }
+  const clocksAtStart = { wall: Date.now(), monotonic: performance.now() }
 
   let config: ServerConfig
   try {
@@ -54,10 +54,12 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     ...checkPeerRevocation(config.tls.peers),
   ]
 
+  // A member that replaces etcd inherits the memory limit of etcd's unit or container.
   const here = memoryHere()
   const memory = { ...here, machineBytes: Math.min(here.machineBytes, etcd?.memoryBytes ?? Infinity) }
   const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
 
+  // "Foreign" data was written by another program. Only etcd's data is acceptable, and only for an import.
   const foreign = findForeignData(config.directory)
   const isImport = replacesEtcd && foreign?.kind === 'etcd'
   if (isImport)
@@ -95,7 +97,7 @@ export async function checkMachine(options: StartOptions, etcd: EtcdDeployment |
     ok('memory', capacityText({ ...config, quotaBytes }, memory)),
     checkDescriptors(directory.owner),
     ...(await checkPorts(config, directory.owner, replacesEtcd)),
-    checkClock(clocks),
+    checkClock(clocksAtStart),
   ]
 }
 
@@ -127,10 +129,10 @@ function checkDescriptors(memberPid: number | undefined): Finding {
     return unknown(check, 'this system does not report its open file limit')
   }
 
-  const [, , hard] = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits) ?? []
+  const [, , hardLimit] = /^Max open files\s+(\S+)\s+(\S+)/m.exec(limits) ?? []
   // Node.js raises the soft limit to the hard one.
-  const limit = hard === 'unlimited' ? Infinity : Number(hard)
-  const found = `the open file limit is ${hard ?? '?'}`
+  const limit = hardLimit === 'unlimited' ? Infinity : Number(hardLimit)
+  const found = `the open file limit is ${hardLimit ?? '?'}`
   if (limit >= descriptorsWanted) return ok(check, found)
   return warning(
     check,
@@ -145,12 +147,12 @@ function checkDescriptors(memberPid: number | undefined): Finding {
  */
 function checkClock(before: { readonly wall: number; readonly monotonic: number }): Finding {
   const check = 'clock'
-  const step = Date.now() - before.wall - (performance.now() - before.monotonic)
+  const jumpMs = Date.now() - before.wall - (performance.now() - before.monotonic)
   const harm = "the members' logs cannot be correlated, and certificates expire early or late"
-  if (Math.abs(step) > stepMs)
+  if (Math.abs(jumpMs) > clockJumpMs)
     return warning(
       check,
-      `the system clock has just jumped by ${Math.round(step)} ms; ${harm}`,
+      `the system clock has just jumped by ${Math.round(jumpMs)} ms; ${harm}`,
       'check NTP on this machine',
     )
 

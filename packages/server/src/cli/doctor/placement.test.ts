@@ -8,8 +8,17 @@ const members = [1n, 2n, 3n].map((id) => ({ id, name: `m${id}`, isLearner: false
 // Goal: doctor warns of a badly placed leader, and only then. Method: made-up round-trip times between three members.
 // The last finding is the one about the leader.
 
-/** m1 and m2 are 1 ms apart, and m3 is `farMs` from both. `overrides` changes the status of each member. */
-function findings(leader: bigint, overrides: (id: bigint) => Partial<Status> = () => ({}), farMs = 80): string[] {
+interface Scenario {
+  /** The ID of the leader: 1n is m1. */
+  readonly leader: bigint
+  /** Changes the status of each member. */
+  readonly overrides?: (id: bigint) => Partial<Status>
+  /** m1 and m2 are 1 ms apart, and m3 is this far from both. */
+  readonly farMs?: number
+}
+
+/** Runs the check, and returns each finding as one line. */
+function findings({ leader, overrides = () => ({}), farMs = 80 }: Scenario): string[] {
   const statuses = members.map(({ id: memberId }): Status => {
     const peers = members.filter(({ id }) => id !== memberId)
     const roundTrips = peers.map(({ id }) => ({ id, microseconds: 1000 * ([id, memberId].includes(3n) ? farMs : 1) }))
@@ -20,39 +29,43 @@ function findings(leader: bigint, overrides: (id: bigint) => Partial<Status> = (
 }
 
 test('shows the round trips, and warns of a distant leader', () => {
-  expect(findings(3n)).toEqual([
+  expect(findings({ leader: 3n })).toEqual([
     'ok round trips m1: 1.0 ms to m2, 80.0 ms to m3',
     'ok round trips m2: 1.0 ms to m1, 80.0 ms to m3',
     'ok round trips m3: 80.0 ms to m1, 80.0 ms to m2',
     'warning leader placement: the leader m3 reaches a quorum in 80.0 ms, but m1 would need only 1.0 ms',
   ])
 
-  expect(findings(2n).at(-1)).toBe('ok leader placement: the leader m2 reaches a quorum in 1.0 ms')
+  expect(findings({ leader: 2n }).at(-1)).toBe('ok leader placement: the leader m2 reaches a quorum in 1.0 ms')
 })
 
 test('does not warn of a small difference, or of one slow measurement', () => {
-  expect(findings(3n, undefined, 8).at(-1)).toMatch(/^ok leader/)
+  expect(findings({ leader: 3n, farMs: 8 }).at(-1)).toMatch(/^ok leader/)
 
+  // m3 measures 90 ms to both peers, but they measure 1 ms to it.
   const roundTrips = [1n, 2n].map((id) => ({ id, microseconds: 90_000 }))
   const slowAtM3 = (id: bigint): Partial<Status> => (id === 3n ? { roundTrips } : {})
-  expect(findings(3n, slowAtM3, 1).at(-1)).toMatch(/^ok leader/)
+  expect(findings({ leader: 3n, overrides: slowAtM3, farMs: 1 }).at(-1)).toMatch(/^ok leader/)
 })
 
 test('an unhealthy voter is neither a better leader nor part of a quorum', () => {
+  // m1 has the highest priority, and with it m2 would be 1 ms from a quorum. But its disk is full.
   const conditions = [{ id: 1n, condition: 'disk-full' }]
 
   const preferM1 = (id: bigint): Partial<Status> => ({ conditions, leaderPriority: id === 1n ? 1 : 0 })
 
-  expect(findings(3n, preferM1).at(-1)).toMatch(/^ok leader/)
+  expect(findings({ leader: 3n, overrides: preferM1 }).at(-1)).toMatch(/^ok leader/)
 })
 
 test('warns if a healthy voter has a higher priority than the leader', () => {
-  expect(findings(1n, (id) => ({ leaderPriority: id === 2n ? 5 : 0 })).at(-1)).toBe(
+  const preferM2 = (id: bigint): Partial<Status> => ({ leaderPriority: id === 2n ? 5 : 0 })
+
+  expect(findings({ leader: 1n, overrides: preferM2 }).at(-1)).toBe(
     'warning leader placement: m1 leads with priority 0, although m2 has priority 5',
   )
 })
 
 test('gives no advice for PBFT, and shows nothing for servers that report no round trips', () => {
-  expect(findings(3n, () => ({ engine: 'pbft' })).join()).not.toContain('leader placement')
-  expect(findings(3n, () => ({ roundTrips: [] }))).toEqual([])
+  expect(findings({ leader: 3n, overrides: () => ({ engine: 'pbft' }) }).join()).not.toContain('leader placement')
+  expect(findings({ leader: 3n, overrides: () => ({ roundTrips: [] }) })).toEqual([])
 })

@@ -13,6 +13,7 @@ type ListedMember = Pick<Member, 'id' | 'name' | 'isLearner'>
 interface Voter {
   readonly id: bigint
   readonly name: string
+  /** Its `--leader-priority`. */
   readonly priority: number
   /** The round-trip time to its nearest quorum, in milliseconds. Infinite if it is not known. */
   readonly quorumMs: number
@@ -29,28 +30,35 @@ const noiseMs = 10
  */
 export function checkPlacement(statuses: readonly Status[], members: readonly ListedMember[]): Finding[] {
   const byId = new Map(statuses.map((status) => [status.header.memberId, status]))
+  // Round-trip times in milliseconds, or Infinity if not known.
   const measured = (from: ListedMember, to: ListedMember): number =>
     (byId.get(from.id)?.roundTrips.find(({ id }) => id === to.id)?.microseconds ?? Infinity) / 1000
   // Load only ever adds to a measurement, so the lower of the two directions is the better one.
-  const between = (a: ListedMember, b: ListedMember): number => (a === b ? 0 : Math.min(measured(a, b), measured(b, a)))
+  const roundTripMs = (a: ListedMember, b: ListedMember): number =>
+    a === b ? 0 : Math.min(measured(a, b), measured(b, a))
 
-  const roundTrips = members.flatMap((from) => {
-    const peers = members.filter((to) => to !== from && between(from, to) < Infinity)
-    const found = peers.map((to) => `${ms(between(from, to))} to ${nameOf(to)}`).join(', ')
+  const roundTripFindings = members.flatMap((from) => {
+    const peers = members.filter((to) => to !== from && roundTripMs(from, to) < Infinity)
+    const found = peers.map((to) => `${ms(roundTripMs(from, to))} to ${nameOf(to)}`).join(', ')
     return peers.length === 0 ? [] : ok(`round trips ${nameOf(from)}`, found)
   })
 
-  const leading = statuses.find(({ leader, header }) => leader === header.memberId)
-  if (roundTrips.length === 0 || leading === undefined || reportedFaultModel(leading.engine).isByzantine)
-    return roundTrips
+  // Advice on the leader needs measurements and a leader, and is given only for engines that elect one.
+  const leaderStatus = statuses.find(({ leader, header }) => leader === header.memberId)
+  if (
+    roundTripFindings.length === 0 ||
+    leaderStatus === undefined ||
+    reportedFaultModel(leaderStatus.engine).isByzantine
+  )
+    return roundTripFindings
 
   const voters = members.filter(({ isLearner }) => !isLearner)
   const isUnhealthy = (voter: ListedMember): boolean =>
-    leading.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
-  const healthy = voters.filter((voter) => voter.id === leading.leader || !isUnhealthy(voter))
+    leaderStatus.conditions.some(({ id, condition }) => id === voter.id && !['healthy', 'unknown'].includes(condition))
+  const healthy = voters.filter((voter) => voter.id === leaderStatus.leader || !isUnhealthy(voter))
   // A voter has a quorum once a majority, counting itself, has responded.
   const quorumMsOf = (voter: ListedMember): number => {
-    const nearestFirst = healthy.map((to) => between(voter, to)).toSorted((a, b) => a - b)
+    const nearestFirst = healthy.map((to) => roundTripMs(voter, to)).toSorted((a, b) => a - b)
     return nearestFirst[majority(voters.length) - 1] ?? Infinity
   }
   const candidates = healthy.map((voter) => ({
@@ -60,10 +68,11 @@ export function checkPlacement(statuses: readonly Status[], members: readonly Li
     quorumMs: quorumMsOf(voter),
   }))
 
-  const leader = candidates.find(({ id }) => id === leading.leader)
-  return leader === undefined ? roundTrips : [...roundTrips, placementOf(leader, candidates)]
+  const leader = candidates.find(({ id }) => id === leaderStatus.leader)
+  return leader === undefined ? roundTripFindings : [...roundTripFindings, placementOf(leader, candidates)]
 }
 
+/** Compares the leader with the other voters: first by priority, and then by the distance to a quorum. */
 function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
   const preferred = voters.reduce((a, b) => (b.priority > a.priority ? b : a), leader)
   if (preferred !== leader)
@@ -76,6 +85,7 @@ function placementOf(leader: Voter, voters: readonly Voter[]): Finding {
   if (leader.quorumMs === Infinity) return unknown(check, 'the round trips to a healthy quorum are not known')
   const nearest = voters.reduce((a, b) => (b.quorumMs < a.quorumMs ? b : a), leader)
   const found = `the leader ${leader.name} reaches a quorum in ${ms(leader.quorumMs)}`
+  // Moving the leader is worth a warning only if it would more than halve the time.
   if (leader.quorumMs <= 2 * nearest.quorumMs + noiseMs) return ok(check, found)
   return warning(
     check,

@@ -6,7 +6,7 @@ import type { Finding } from './finding.ts'
 
 /**
  * For `synod doctor`: checks whether a member could listen on the address, and if not, who uses it. `memberPid` is the
- * process that uses the data directory, if any.
+ * process that uses the data directory, if any. `replacesEtcd` is set with `--etcd`, when etcd may still hold the port.
  */
 export async function checkPort(
   flag: string,
@@ -15,15 +15,16 @@ export async function checkPort(
   replacesEtcd: boolean,
 ): Promise<Finding> {
   const { host, port, url } = address
+  // An address with a path is a Unix socket.
   if (address.path !== undefined) return ok('socket', `${flag} ${url} is checked only when the member starts`)
 
   const check = `port ${port}`
-  const code = await tryToListen(host, port)
-  if (code === undefined) return ok(check, `${flag} ${url} is free`)
-  if (code !== 'EADDRINUSE') {
+  const errorCode = await tryToListen(host, port)
+  if (errorCode === undefined) return ok(check, `${flag} ${url} is free`)
+  if (errorCode !== 'EADDRINUSE') {
     return problem(
       check,
-      `${flag} ${url} ${whyUnusable[code] ?? `cannot be listened on (${code})`}`,
+      `${flag} ${url} ${whyUnusable[errorCode] ?? `cannot be listened on (${errorCode})`}`,
       'choose another address',
     )
   }
@@ -56,10 +57,10 @@ function ownerOf(port: number): { readonly pid: number; readonly name: string } 
 
   for (const pid of entriesOf('/proc').filter((name) => /^\d+$/.test(name))) {
     for (const descriptor of entriesOf(`/proc/${pid}/fd`)) {
-      const link = attempt(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`)) ?? ''
+      const link = tryToRead(() => readlinkSync(`/proc/${pid}/fd/${descriptor}`)) ?? ''
       const inode = /^socket:\[(\d+)\]$/.exec(link)?.[1]
       if (inode === undefined || !inodes.has(inode)) continue
-      return { pid: Number(pid), name: attempt(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) ?? '?' }
+      return { pid: Number(pid), name: tryToRead(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) ?? '?' }
     }
   }
   return undefined
@@ -68,7 +69,7 @@ function ownerOf(port: number): { readonly pid: number; readonly name: string } 
 /** The inodes of the sockets that listen on this port. In proc(5), they have state 0A and a hexadecimal port. */
 function listeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
-  const text = attempt(() => readFileSync(`/proc/net/${table}`, 'utf8')) ?? ''
+  const text = tryToRead(() => readFileSync(`/proc/net/${table}`, 'utf8')) ?? ''
   return text.split('\n').flatMap((line) => {
     const fields = line.trim().split(/\s+/)
     const localAddress = fields[1]
@@ -80,11 +81,11 @@ function listeningInodes(table: string, port: number): string[] {
 }
 
 function entriesOf(directory: string): string[] {
-  return attempt(() => readdirSync(directory)) ?? []
+  return tryToRead(() => readdirSync(directory)) ?? []
 }
 
-/** Returns undefined if the process has exited or belongs to another user. */
-function attempt<T>(read: () => T): T | undefined {
+/** Reads from /proc. Returns undefined on failure, as when the process has exited or belongs to another user. */
+function tryToRead<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {

@@ -8,7 +8,7 @@ import { addSettings } from '../../config/options.ts'
 import type { Setting } from '../../config/options.ts'
 
 /** The help lists these settings of `synod start`; the command accepts all of them. */
-const shown: ReadonlySet<string> = new Set([
+const shownInHelp: ReadonlySet<string> = new Set([
   '--data-dir',
   '--config-file',
   '--listen-client-urls',
@@ -51,27 +51,31 @@ Examples:
   synod doctor --config-file /etc/synod/synod.yaml --endpoints 10.0.0.1:2379
   synod doctor --endpoints 127.0.0.1:2379,127.0.0.1:2381,127.0.0.1:2383 --json`
 
-/** Adds `synod doctor`, with both member and client settings. `complete` reads the configuration file. */
+/**
+ * Adds `synod doctor`, with both member and client settings. `readConfigFile` completes the options from
+ * `--config-file`, and `run` then runs the checks.
+ */
 export function addDoctor(
   command: Command,
-  complete: (command: Command) => Promise<void>,
+  readConfigFile: (command: Command) => Promise<void>,
   run: (options: DoctorOptions, asked: Asked) => Promise<void>,
 ): void {
   const memberFlags = new Set(startSettings.map(({ flag }) => flag))
   const clientOnly = clientSettings.filter(({ flag }) => !memberFlags.has(flag))
   addSettings(command, [...clientOnly, certificates, etcd, ...startSettings])
   for (const option of command.options) {
-    if (memberFlags.has(option.long ?? '') && !shown.has(option.long ?? '')) option.hideHelp()
+    if (memberFlags.has(option.long ?? '') && !shownInHelp.has(option.long ?? '')) option.hideHelp()
   }
 
   addEtcdFlags(command)
     .addHelpText('after', help)
-    .hook('preAction', complete)
+    .hook('preAction', readConfigFile)
     .action(async (options: DoctorOptions) => run(options, requestedChecks(command)))
 }
 
 /** Decides from the given options whether to check this machine, the cluster or both. */
 function requestedChecks(command: Command): Asked {
+  // Where a flag's value comes from, in commander's words: `cli` for the command line, `default` if it is not given.
   const sourceOf = (flag: string): string => {
     const option = command.options.find(({ long }) => long === flag)
     return (option === undefined ? undefined : command.getOptionValueSource(option.attributeName())) ?? 'default'
@@ -81,8 +85,8 @@ function requestedChecks(command: Command): Asked {
   const cluster = isGiven('--endpoints')
   const machine = !cluster || isGiven('--data-dir') || isGiven('--config-file')
 
-  const ignored = startSettings.find(({ flag }) => sourceOf(flag) === 'cli')
-  if (isGiven('--etcd') && ignored !== undefined)
-    throw new UsageError(`--etcd takes all settings from its file: set ${ignored.flag} there`)
+  const memberFlagGiven = startSettings.find(({ flag }) => sourceOf(flag) === 'cli')
+  if (isGiven('--etcd') && memberFlagGiven !== undefined)
+    throw new UsageError(`--etcd takes all settings from its file: set ${memberFlagGiven.flag} there`)
   return { machine, cluster }
 }

@@ -8,10 +8,10 @@ import { CommandError, messageOf } from '../../base/exit.ts'
 
 const timeoutMs = 5000
 
-// The parts of the responses that are used. Kubernetes omits a zero and an empty map.
-const scale = v.object({ spec: v.object({ replicas: v.optional(v.number(), 0) }) })
-const configMap = v.looseObject({ data: v.optional(v.record(v.string(), v.string()), {}) })
-const pod = v.object({ metadata: v.object({ deletionTimestamp: v.optional(v.string()) }) })
+// The parts of the responses that are used. Kubernetes omits a zero and an empty map, hence the defaults.
+const scaleSchema = v.object({ spec: v.object({ replicas: v.optional(v.number(), 0) }) })
+const configMapSchema = v.looseObject({ data: v.optional(v.record(v.string(), v.string()), {}) })
+const podSchema = v.object({ metadata: v.object({ deletionTimestamp: v.optional(v.string()) }) })
 
 export type ConfigMapData = Readonly<Record<string, string>>
 
@@ -37,14 +37,14 @@ export class ApiServer {
 
   /** The number of pods that the StatefulSet should have. */
   async replicas(statefulSet: string): Promise<number> {
-    const { spec } = await this.call('GET', 'apis/apps/v1', `statefulsets/${statefulSet}/scale`, scale)
+    const { spec } = await this.call('GET', 'apis/apps/v1', `statefulsets/${statefulSet}/scale`, scaleSchema)
     return spec.replicas
   }
 
   /** Whether the pod is terminating or gone. */
   async isDeleted(name: string): Promise<boolean> {
     try {
-      const { metadata } = await this.call('GET', 'api/v1', `pods/${name}`, pod)
+      const { metadata } = await this.call('GET', 'api/v1', `pods/${name}`, podSchema)
       return metadata.deletionTimestamp !== undefined
     } catch (error) {
       if (error instanceof ApiError && error.status === 404) return true
@@ -53,7 +53,7 @@ export class ApiServer {
   }
 
   async configMap(name: string): Promise<ConfigMapData> {
-    const { data } = await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)
+    const { data } = await this.call('GET', 'api/v1', `configmaps/${name}`, configMapSchema)
     return data
   }
 
@@ -62,15 +62,17 @@ export class ApiServer {
    * pod has changed the ConfigMap in between, because the request repeats the resource version that was read.
    */
   async extendConfigMap(name: string, additions: (data: ConfigMapData) => ConfigMapData): Promise<ConfigMapData> {
-    const found = await this.call('GET', 'api/v1', `configmaps/${name}`, configMap)
-    const added = additions(found.data)
-    if (Object.entries(added).every(([key, value]) => found.data[key] === value)) return found.data
+    const current = await this.call('GET', 'api/v1', `configmaps/${name}`, configMapSchema)
+    const added = additions(current.data)
+    // Write nothing if all entries already have these values.
+    if (Object.entries(added).every(([key, value]) => current.data[key] === value)) return current.data
 
-    const changed = { ...found, data: { ...found.data, ...added } }
-    const { data } = await this.call('PUT', 'api/v1', `configmaps/${name}`, configMap, changed)
+    const changed = { ...current, data: { ...current.data, ...added } }
+    const { data } = await this.call('PUT', 'api/v1', `configmaps/${name}`, configMapSchema, changed)
     return data
   }
 
+  /** Sends one request for a resource in this pod's namespace, and checks the response against `schema`. */
   private async call<Result>(
     method: string,
     group: string,

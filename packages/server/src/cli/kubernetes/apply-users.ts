@@ -41,6 +41,7 @@ export async function applyUsers(json: string, options: ClientOptions): Promise<
   return exitCodes.ok
 }
 
+/** Creates the user and the role if they are missing, and grants the role. The user logs in only by certificate. */
 async function addUser(client: Client, name: string, role: string): Promise<void> {
   await createUnlessExists(
     client,
@@ -54,12 +55,12 @@ async function addUser(client: Client, name: string, role: string): Promise<void
 async function createUnlessExists(
   client: Client,
   call: Rpc<unknown>,
-  exists: { readonly message: string },
+  alreadyExistsError: { readonly message: string },
 ): Promise<void> {
   try {
     await client.change(...call)
   } catch (error) {
-    if (!(error instanceof Rejected && error.message.includes(exists.message))) throw error
+    if (!(error instanceof Rejected && error.message.includes(alreadyExistsError.message))) throw error
   }
 }
 

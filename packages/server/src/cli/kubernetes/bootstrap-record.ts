@@ -12,10 +12,10 @@ import type { Pod } from './pod.ts'
 //   starts, so the volumes can never be lost without a trace.
 // - `members` and `token`: the ordinals of the initial members and the cluster's token. They are set once, by the pod
 //   that finds a majority of the replicas registered. The other pods join later, so a pending pod blocks nothing.
-// - `size`: earlier releases made this number of pods initial members, and stored each volume's ID under its pod's
-//   name. It is now 0, which keeps a pod of such a release from creating a cluster.
+// - `size`: used by Synod releases from before `members`. They made the first `size` pods initial members, and stored
+//   each volume's ID under its pod's name. It is now always 0, so that a pod of such a release creates no cluster.
 // - `cluster`: the ID of the cluster once it has had a quorum. No pod may be an initial member from then on.
-// - `replaced`: the IDs of clusters that a restore or a forced cluster has replaced. Their members must not run.
+// - `replaced`: the IDs of clusters that a restore or `--force-new-cluster` has replaced. Their members must not run.
 // - `restore`, `restore-revision` and `restore-bump`: the last `Restore`.
 
 /** A restore that `synod kubernetes restore` has committed. */
@@ -50,23 +50,24 @@ export async function readRecord(pod: Pod): Promise<BootstrapRecord> {
 export async function claimInitialMember(
   pod: Pod,
   replicas: number,
-  volume: string,
+  volumeId: string,
 ): Promise<{ readonly ordinals: readonly number[]; readonly token: string } | undefined> {
   const { name } = pod.options
   const key = `volume-${pod.ordinal}`
   const majority = Math.floor(replicas / 2) + 1
-  const record = await pod.api.extendConfigMap(recordName(pod), (found) => {
-    if ('cluster' in found) return {}
-    if ('token' in found) {
-      // The initial members are already chosen. If an earlier release chose them, they still register by name.
-      const mustRegister = pod.ordinal < Number(found['size']) && !(name in found)
-      return mustRegister ? { [name]: volume } : {}
+  const record = await pod.api.extendConfigMap(recordName(pod), (entries) => {
+    // Return the entries to add. An empty object leaves the record as it is.
+    if ('cluster' in entries) return {}
+    if ('token' in entries) {
+      // The initial members are already chosen. If they were chosen by `size`, they still register by pod name.
+      const mustRegister = pod.ordinal < Number(entries['size']) && !(name in entries)
+      return mustRegister ? { [name]: volumeId } : {}
     }
 
-    const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || `volume-${ordinal}` in found
+    const isRegistered = (ordinal: number): boolean => ordinal === pod.ordinal || `volume-${ordinal}` in entries
     const registered = firstOrdinals(replicas).filter(isRegistered)
-    if (registered.length < majority) return { size: '0', [key]: volume }
-    return { size: '0', [key]: volume, members: registered.join(','), token: randomUUID() }
+    if (registered.length < majority) return { size: '0', [key]: volumeId }
+    return { size: '0', [key]: volumeId, members: registered.join(','), token: randomUUID() }
   })
 
   const { cluster, token, members, size } = record
@@ -87,16 +88,19 @@ export async function claimInitialMember(
   }
 
   const registeredVolume = record[key] ?? record[name]
-  return registeredVolume === volume ? { ordinals, token } : undefined
+  return registeredVolume === volumeId ? { ordinals, token } : undefined
 }
 
-/** Records the cluster in which this pod's member has a quorum. It replaces the clusters that it was forced from. */
+/**
+ * Records the cluster in which this pod's member has a quorum. `forcedFrom` lists the clusters from whose data it was
+ * created with `--force-new-cluster`, and those are recorded as replaced.
+ */
 export async function recordCluster(pod: Pod, cluster: string, forcedFrom: readonly string[]): Promise<void> {
-  await pod.api.extendConfigMap(recordName(pod), (found) => {
-    if (splitList(found['replaced']).includes(cluster)) return {}
-    // An operator may have moved the files of an old cluster back.
+  await pod.api.extendConfigMap(recordName(pod), (entries) => {
+    if (splitList(entries['replaced']).includes(cluster)) return {}
+    // Never record a cluster as replacing itself, as could happen if an operator has moved its old files back.
     const older = forcedFrom.filter((other) => other !== cluster)
-    return older.length === 0 ? { cluster } : { cluster, replaced: withReplaced(found, older) }
+    return older.length === 0 ? { cluster } : { cluster, replaced: withReplaced(entries, older) }
   })
 }
 
@@ -106,9 +110,9 @@ export async function recordRestore(
   { cluster, revision, bump }: Restore,
   others: readonly string[],
 ): Promise<void> {
-  await pod.api.extendConfigMap(recordName(pod), (found) => ({
+  await pod.api.extendConfigMap(recordName(pod), (entries) => ({
     cluster,
-    replaced: withReplaced(found, [...splitList(found['cluster']), ...splitList(found['restore']), ...others]),
+    replaced: withReplaced(entries, [...splitList(entries['cluster']), ...splitList(entries['restore']), ...others]),
     restore: cluster,
     'restore-revision': String(revision),
     'restore-bump': String(bump),

@@ -11,34 +11,41 @@ export type ChartUsers = ReadonlyMap<string, readonly Permission[]>
 /** The chart owns the roles whose names begin with this. */
 export const rolePrefix = 'chart-'
 
-const types = { read: permissionTypes.read, write: permissionTypes.write, readwrite: permissionTypes.readWrite }
+const permissionTypeByName = {
+  read: permissionTypes.read,
+  write: permissionTypes.write,
+  readwrite: permissionTypes.readWrite,
+}
 
 // Turns a JSON object into a Map, because `v.record` would drop keys such as "prototype".
-const entries = v.pipe(
+const objectAsMap = v.pipe(
   v.custom<object>(isPlainObject, 'a value is not an object'),
   v.transform((value): unknown => new Map(Object.entries(value))),
 )
 const userName = v.pipe(v.string(), v.nonEmpty('a user name is empty'), v.notValue(rootName, 'root cannot be limited'))
-const accessByPrefix = v.pipe(entries, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
-const description = v.pipe(entries, v.map(userName, accessByPrefix))
+const accessByPrefix = v.pipe(objectAsMap, v.map(v.string(), v.picklist(['read', 'write', 'readwrite'])))
+const usersSchema = v.pipe(objectAsMap, v.map(userName, accessByPrefix))
 
 /** Parses the Helm chart's users, such as `{"app": {"app/": "readwrite"}}`. `source` names the text in an error. */
 export function parseUsers(json: string, source: string): ChartUsers {
   try {
-    const users = [...v.parse(description, JSON.parse(json))]
+    const users = [...v.parse(usersSchema, JSON.parse(json))]
     return new Map(users.map(([name, access]) => [name, [...access].map(permissionOf)]))
   } catch (error) {
     throw new UsageError(`${source}: ${messageOf(error)}. Expected {"USER": {"PREFIX": "read|write|readwrite"}}`)
   }
 }
 
-function permissionOf([prefix, type]: readonly [string, keyof typeof types]): Permission {
+function permissionOf([prefix, type]: readonly [string, keyof typeof permissionTypeByName]): Permission {
   // In etcd's API, a zero byte for both ends means all keys.
-  if (prefix === '') return { type: types[type], key: Buffer.of(0), rangeEnd: Buffer.of(0) }
-  return { type: types[type], key: Buffer.from(prefix), rangeEnd: prefixEnd(Buffer.from(prefix)) }
+  if (prefix === '') return { type: permissionTypeByName[type], key: Buffer.of(0), rangeEnd: Buffer.of(0) }
+  return { type: permissionTypeByName[type], key: Buffer.from(prefix), rangeEnd: prefixEnd(Buffer.from(prefix)) }
 }
 
-/** Does to a snapshot's users what `synod kubernetes users` does to those of a running cluster. */
+/**
+ * Adds the chart's users to those stored in a snapshot, and enables authentication. The result is the same as that of
+ * `synod kubernetes users` on a running cluster.
+ */
 export function imposeUsers(stored: Users, wanted: ChartUsers): void {
   const applyChange = (change: UsersChange): void => {
     const refused = stored.change(change)
@@ -50,6 +57,7 @@ export function imposeUsers(stored: Users, wanted: ChartUsers): void {
     applyChange({ type: 'userRoleAdd', name, role })
   }
 
+  // Delete all of the chart's roles and create them again, so that no old permission remains.
   for (const name of stored.roles.keys()) if (name.startsWith(rolePrefix)) applyChange({ type: 'roleDelete', name })
   addUser(rootName, rootName)
   for (const [name, permissions] of wanted) {

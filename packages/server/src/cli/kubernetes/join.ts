@@ -15,16 +15,19 @@ const quorumChecks = 10
  * Decides how `synod kubernetes start` runs a pod's member: with the data on its volume, by joining the running
  * cluster, or as an initial member of a new one. Waits until one of these is possible, and returns the member's
  * settings. Every step is safe to repeat.
+ *
+ * `attempt` returns a `CommandError` instead of throwing it. The "record" is the ConfigMap in which the pods note that
+ * their cluster was created, restored or replaced (bootstrap-record.ts). A pod's "ordinal" is the number in its name.
  */
 export async function prepareMember(pod: Pod, volume: Volume, log: Logger): Promise<StartOptions> {
   // The volume is read again each time, because the operator may restore a backup into it while the pod waits.
-  let reported = ''
+  let lastReported = ''
   for (;;) {
     const outcome = await attempt(prepareOnce(pod, volume, log))
     if (!(outcome instanceof CommandError)) return outcome
 
-    if (outcome.message !== reported) log.warn(`this pod is waiting to join: ${outcome.message}`)
-    reported = outcome.message
+    if (outcome.message !== lastReported) log.warn(`this pod is waiting to join: ${outcome.message}`)
+    lastReported = outcome.message
     await sleep(pod.options.electionTimeout)
   }
 }
@@ -36,14 +39,17 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
   const { replaced = [], restore } = record instanceof CommandError ? {} : record
   if (restore !== undefined) await finishRestore(pod, volume, restore, log)
 
+  // A member with data knows its peers, so `startOptions([])` below needs to name no other pods.
   const owner = await volume.owner()
   if (owner === undefined) return joinOrBootstrap(pod, volume, log)
+  // An interrupted `--force-new-cluster`, which the member finishes when it starts.
   if (owner === 'forced') return pod.startOptions([])
   if (replaced.includes(owner.cluster)) {
     await volume.setAside(log)
     return joinOrBootstrap(pod, volume, log)
   }
 
+  // An operator has asked for a new cluster from this volume's data. Obey only if no cluster is running.
   if (volume.hasForceRequest()) {
     const settings = await volume.forceSettings()
     const liveCluster = await findLiveCluster(pod)
@@ -53,21 +59,21 @@ async function prepareOnce(pod: Pod, volume: Volume, log: Logger): Promise<Start
   }
 
   // Compare the volume's member with the membership that the other pods confirm. If they cannot, start with the data.
-  const found = await attempt(pod.replicas().then(async (replicas) => pod.membership(pod.others(replicas))))
-  if (found instanceof CommandError) return pod.startOptions([])
+  const confirmed = await attempt(pod.replicas().then(async (replicas) => pod.membership(pod.others(replicas))))
+  if (confirmed instanceof CommandError) return pod.startOptions([])
 
-  if (found.cluster !== owner.cluster) {
+  if (confirmed.cluster !== owner.cluster) {
     if (volume.isRemoved()) {
       await volume.setAside(log)
       return joinOrBootstrap(pod, volume, log)
     }
     log.warn(
-      `this pod has the data of cluster ${owner.cluster}, but other pods serve cluster ${found.cluster}. ` +
+      `this pod has the data of cluster ${owner.cluster}, but other pods serve cluster ${confirmed.cluster}. ` +
         "If theirs is the right one, delete this pod's data claim and the pod",
     )
-    return pod.startOptions(ordinalsIn(found))
+    return pod.startOptions(ordinalsIn(confirmed))
   }
-  if (found.members.some(({ id }) => id === owner.self)) return pod.startOptions(ordinalsIn(found))
+  if (confirmed.members.some(({ id }) => id === owner.self)) return pod.startOptions(ordinalsIn(confirmed))
 
   log.info(`member ${owner.self} was removed from the cluster, so this pod deletes its data and joins again`)
   await volume.discardMember()
@@ -80,10 +86,10 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   if (pod.ordinal >= replicas) throw new CommandError(`the StatefulSet has only ${replicas} replicas`)
 
   const others = pod.others(replicas)
-  const found = await attempt(pod.membership(others))
-  if (found instanceof CommandError) {
+  const confirmed = await attempt(pod.membership(others))
+  if (confirmed instanceof CommandError) {
     const claim = await claimInitialMember(pod, replicas, await volume.id())
-    if (claim === undefined) throw new CommandError(noQuorum(pod, found))
+    if (claim === undefined) throw new CommandError(noQuorum(pod, confirmed))
     const names = claim.ordinals.map((ordinal) => pod.nameOf(ordinal)).join(', ')
     log.info(
       `ConfigMap ${recordName(pod)} names ${names} as the initial members of a new cluster, which needs all of them to start`,
@@ -92,27 +98,27 @@ async function joinOrBootstrap(pod: Pod, volume: Volume, log: Logger): Promise<S
   }
 
   const { replaced } = await readRecord(pod)
-  if (replaced.includes(found.cluster))
-    throw new CommandError(`other pods still serve cluster ${found.cluster}, which was replaced`)
+  if (replaced.includes(confirmed.cluster))
+    throw new CommandError(`other pods still serve cluster ${confirmed.cluster}, which was replaced`)
 
   // Remove the earlier member at this pod's address, even if it has never started: a peer may remember a disk for it.
-  const earlier = found.members.find(({ ordinal }) => ordinal === pod.ordinal)
-  if (earlier !== undefined) {
-    await pod.remove(others, earlier.id)
-    log.info(`removed member ${earlier.id} from the cluster, because this pod does not have its data`)
+  const earlierMember = confirmed.members.find(({ ordinal }) => ordinal === pod.ordinal)
+  if (earlierMember !== undefined) {
+    await pod.remove(others, earlierMember.id)
+    log.info(`removed member ${earlierMember.id} from the cluster, because this pod does not have its data`)
   }
 
   await volume.discardMember()
   await pod.addSelf(others)
-  return pod.startOptions(ordinalsIn(found))
+  return pod.startOptions(ordinalsIn(confirmed))
 }
 
 /** Returns the ID of the cluster if the other pods have a quorum. Asks repeatedly, since they may be in an election. */
 async function findLiveCluster(pod: Pod): Promise<string | undefined> {
   const others = pod.others(await pod.replicas())
   for (let round = 0; round < quorumChecks; round++) {
-    const found = await attempt(pod.membership(others))
-    if (!(found instanceof CommandError)) return found.cluster
+    const confirmed = await attempt(pod.membership(others))
+    if (!(confirmed instanceof CommandError)) return confirmed.cluster
     await sleep(pod.options.electionTimeout)
   }
   return undefined

@@ -44,9 +44,12 @@ const restoreSettings: readonly Setting[] = [
   },
 ]
 
-/** The command decides these for each pod. With `--force-new-cluster`, every pod would form a cluster of its own. */
-const derived = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
-const credentials = /^--(cacert|cert|key)$/
+/**
+ * The flags of `synod start` that are not offered here, because the command decides them for each pod. For example,
+ * all pods share their flags, so with `--force-new-cluster` every pod would form a cluster of its own.
+ */
+const derivedFlags = /^--(initial-|advertise-client-urls|config-file|force-new-cluster|bump-revision)/
+const tlsFlags = /^--(cacert|cert|key)$/
 
 const startHelp = `
 It also takes the flags of synod start, except --config-file, --initial-*,
@@ -99,8 +102,8 @@ function hidden(setting: Setting): Setting {
 /** Adds the commands that the Helm chart runs. */
 export function addKubernetes(program: Command, done: Done): void {
   const kubernetes = program.command('kubernetes').description('Commands that the Helm chart runs.').exitOverride()
-  const podAndTls = [...podSettings, ...clientSettings.filter(({ flag }) => credentials.test(flag))]
-  const memberSettings = startSettings.filter(({ flag }) => !derived.test(flag))
+  const podAndTls = [...podSettings, ...clientSettings.filter(({ flag }) => tlsFlags.test(flag))]
+  const memberSettings = startSettings.filter(({ flag }) => !derivedFlags.test(flag))
 
   const start = addCommand(kubernetes, 'start', 'Run the member of a StatefulSet pod.', podAndTls)
   addSettings(start, memberSettings.map(hidden))

@@ -15,6 +15,7 @@ export interface PodOptions
   extends
     Omit<StartOptions, 'initialClusterToken' | 'initialClusterState'>,
     Pick<ClientOptions, 'cacert' | 'cert' | 'key'> {
+  /** The URLs of any pod, with `{n}` in place of its ordinal. */
   readonly podPeerUrl: string
   readonly podClientUrl: string
   readonly apiServer: string
@@ -92,7 +93,10 @@ export class Pod {
     return firstOrdinals(replicas).filter((ordinal) => ordinal !== this.ordinal)
   }
 
-  /** The settings for this pod's member. With a token, it is an initial member of a new cluster of these pods. */
+  /**
+   * The settings for this pod's member. `ordinals` names its peers, and may be empty if the member has data. With a
+   * `token`, it is an initial member of a new cluster of these pods. Without one, it belongs to an existing cluster.
+   */
   startOptions(ordinals: readonly number[], token?: string): StartOptions {
     const all = [...new Set([...ordinals, this.ordinal])]
     return {
@@ -107,8 +111,9 @@ export class Pod {
   /** Asks these pods for the membership. Rejects with a `CommandError` unless one of them has a quorum. */
   async membership(asked: readonly number[]): Promise<PodMembership> {
     const list = rpc('/etcdserverpb.Cluster/MemberList', { linearizable: true })
+    const defaultTimeout = undefined
     const { header, members: listed } = await withLocalClient(this.clientOptions(asked), async (client) =>
-      client.firstResponse(async (endpoint) => client.askOne(endpoint, ...list, undefined, requireLeader)),
+      client.firstResponse(async (endpoint) => client.askOne(endpoint, ...list, defaultTimeout, requireLeader)),
     )
 
     const cluster = hexadecimal(header.clusterId)
@@ -133,6 +138,7 @@ export class Pod {
           return {
             ordinal: this.ordinalAt(peerUrls),
             condition,
+            // A member of a release that reports no condition is assumed to be healthy.
             isHealthy: condition === 'healthy' || condition === 'unknown',
           }
         })
@@ -147,12 +153,13 @@ export class Pod {
     await this.change(asked, rpc('/etcdserverpb.Cluster/MemberAdd', { peerUrls: [this.peerUrl(this.ordinal)] }))
   }
 
-  /** The leader refuses a removal after which the running members would not be a quorum. */
+  /** Removes a member. The leader refuses if the running members would then not be a quorum. */
   async remove(asked: readonly number[], id: string): Promise<void> {
     await this.change(asked, rpc('/etcdserverpb.Cluster/MemberRemove', { id: BigInt(`0x${id}`) }))
   }
 
   private async change(asked: readonly number[], call: Rpc<unknown>): Promise<void> {
+    // Get the response as soon as the change commits, because an added member is started only afterwards.
     const options = { metadata: { 'synod-answer': 'decided' }, unknown: 'the membership may have changed.' }
     await withClient(this.clientOptions(asked), async (client) => client.change(...call, options))
   }

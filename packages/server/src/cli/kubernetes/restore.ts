@@ -45,13 +45,14 @@ export async function restore(file: string, options: RestoreOptions): Promise<nu
 }
 
 async function replaceCluster(file: string, pod: Pod, volume: Volume, options: RestoreOptions): Promise<void> {
-  const { restore: earlier } = await readRecord(pod)
+  const { restore: earlierRestore } = await readRecord(pod)
+  // The ID of the new cluster.
   const cluster = randomBytes(8).toString('hex')
 
   // The snapshot of an earlier, committed restore stays, because the pod may not have used it yet.
   const discardUncommitted = (): void => {
     for (const name of readdirSync(stagingFolder(volume)))
-      if (name.endsWith('.db') && name !== `${earlier?.cluster}.db`) rmSync(join(stagingFolder(volume), name))
+      if (name.endsWith('.db') && name !== `${earlierRestore?.cluster}.db`) rmSync(join(stagingFolder(volume), name))
   }
   const prepare = async (): Promise<Staged & { readonly replaced: readonly string[] }> => {
     discardUncommitted()
@@ -64,7 +65,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
   })
 
   // A second restore of the same snapshot must not repeat the revisions of the first.
-  const base = options.bumpRevision === 0 ? staged.revision : Math.max(staged.revision, earlier?.revision ?? 0)
+  const base = options.bumpRevision === 0 ? staged.revision : Math.max(staged.revision, earlierRestore?.revision ?? 0)
   const revision = base + options.bumpRevision
   const failure = await attempt(
     recordRestore(pod, { cluster, revision, bump: revision - staged.revision }, staged.replaced),
@@ -81,6 +82,7 @@ async function replaceCluster(file: string, pod: Pod, volume: Volume, options: R
 
 interface Staged {
   readonly revision: number
+  /** A description for the user, such as "3 keys at revision 7". */
   readonly contents: string
 }
 
@@ -104,6 +106,7 @@ async function stage(file: string, pod: Pod, volume: Volume, cluster: string): P
   const bytes = writeSnapshot(store, stagedSnapshot(volume, cluster))
 
   syncDirectory(stagingFolder(volume))
+  // The pod will write about as much again when it builds the data directory from this copy.
   const { bavail, bsize } = statfsSync(stagingFolder(volume))
   if (bavail * bsize < bytes) throw new Error(`the data volume needs ${size(2 * bytes)} of free space`)
   return { revision: store.revision, contents: `${store.tree.count} keys at revision ${store.revision}` }
@@ -123,6 +126,7 @@ async function clustersToReplace(
   if (pod.ordinal >= replicas) throw new Error(`the StatefulSet has only ${replicas} replicas: use another pod`)
 
   const stored = await attempt(volume.cluster())
+  // A volume without data, or one that cannot be read, contributes no ID.
   const clusters = typeof stored === 'string' ? [stored] : []
   const live = await attempt(pod.membership(firstOrdinals(replicas)))
   if (live instanceof CommandError) return clusters

@@ -13,7 +13,7 @@ import { isSurplus, removeSurplus } from './scale-down.ts'
 // it stops all surplus pods (those beyond its replicas) at once. So each member decides for itself when it can stop,
 // within the grace period.
 
-/** For how many election timeouts a pod tries to reach the API server and a majority, before it does without. */
+/** For how many election timeouts a pod tries to reach the API server and a majority, before it gives up on them. */
 const timeoutsToWait = 30
 
 export interface StopRequest extends Pick<PodHealth, 'voters'> {
@@ -52,26 +52,28 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
   const deadline = performance.now() + timeoutsToWait * electionTimeout
   // The last number of replicas that the API server has reported.
   let replicas: number | undefined
-  // Whether this pod has seen that a running majority depends on it.
+  // Whether this pod has seen that a running majority depends on it. If so, the deadline no longer applies.
   let hadMajority = false
-  let reported = ''
+  let lastReported = ''
 
   for (; !signal.aborted; await sleep(electionTimeout)) {
-    const wanted = await attempt(pod.replicas())
-    if (wanted === 0 || (!hadMajority && isUninstalled(wanted))) return
-    if (typeof wanted === 'number') replicas = wanted
+    const replicasOrError = await attempt(pod.replicas())
+    // With 0 replicas, the whole cluster is meant to stop.
+    if (replicasOrError === 0 || (!hadMajority && isUninstalled(replicasOrError))) return
+    if (typeof replicasOrError === 'number') replicas = replicasOrError
     // Without the number of replicas, this stop cannot be told from a scale-down, so wait for the API server.
     if (replicas === undefined && performance.now() < deadline) continue
 
-    const refusal = isSurplus(pod.ordinal, replicas ?? 0) ? await attempt(leave(pod, log)) : undefined
+    // A surplus pod first tries to have its member removed from the cluster.
+    const leaveFailure = isSurplus(pod.ordinal, replicas ?? 0) ? await attempt(leave(pod, log)) : undefined
     const health = await attempt(pod.health())
     if (signal.aborted) return
     if (!(health instanceof CommandError) && !isNeeded(await requestOf(pod, health, replicas))) return
 
     if (health instanceof CommandError || !health.reachesMajority) {
-      // Wait for a majority until the deadline. A pod that has been needed keeps waiting through another failure, since
-      // its successor may not start.
-      const keepsWaiting = hadMajority ? !isUninstalled(wanted) : performance.now() < deadline
+      // Without a majority, wait for one until the deadline. But a pod on which the quorum has depended keeps waiting
+      // when yet another member fails, because the pod that replaces it might not start.
+      const keepsWaiting = hadMajority ? !isUninstalled(replicasOrError) : performance.now() < deadline
       if (keepsWaiting) continue
       const why = health instanceof CommandError ? health.message : 'the quorum is already lost'
       log.warn(`this pod stops without waiting for the others: ${why}`)
@@ -80,10 +82,11 @@ export async function waitUntilSafeToStop(pod: Pod, log: Logger, signal: AbortSi
 
     hadMajority = true
     const reason =
-      refusal === undefined ? dependenceText(pod, health) : `it cannot leave the cluster: ${refusal.message}`
+      leaveFailure === undefined ? dependenceText(pod, health) : `it cannot leave the cluster: ${leaveFailure.message}`
     const override = `kubectl delete pod ${pod.options.name} --grace-period=1`
-    if (reason !== reported) log.warn(`this pod keeps running, because ${reason}. To stop it anyway, run: ${override}`)
-    reported = reason
+    if (reason !== lastReported)
+      log.warn(`this pod keeps running, because ${reason}. To stop it anyway, run: ${override}`)
+    lastReported = reason
   }
 }
 
@@ -92,7 +95,7 @@ function isUninstalled(outcome: unknown): boolean {
   return outcome instanceof ApiError && [401, 403, 404].includes(outcome.status)
 }
 
-/** Removes the surplus members, which include this pod's. Returns the first failure. */
+/** Removes the surplus members, which include this pod's. Returns the first failure, or undefined if there is none. */
 async function leave(pod: Pod, log: Logger): Promise<CommandError | undefined> {
   const replicas = await pod.replicas()
   const membership = await pod.membership(firstOrdinals(replicas))

@@ -5,7 +5,8 @@ import { firstOrdinals } from './pod.ts'
 import type { Pod, PodMembership } from './pod.ts'
 
 /**
- * Whether the pod is beyond the StatefulSet's replicas. With 0 replicas the cluster is stopped, and keeps its members.
+ * Whether the pod is beyond the StatefulSet's replicas, as `synod-3` is after scaling down to 3. With 0 replicas the
+ * cluster is only stopped, and keeps its members. `ordinal` is undefined for a member outside the StatefulSet.
  */
 export function isSurplus(ordinal: number | undefined, replicas: number): boolean {
   return replicas > 0 && ordinal !== undefined && ordinal >= replicas

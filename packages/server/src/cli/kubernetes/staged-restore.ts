@@ -12,8 +12,9 @@ import type { Restore } from './bootstrap-record.ts'
 import type { Pod } from './pod.ts'
 import type { Volume } from './volume.ts'
 
-// `synod kubernetes restore` stages a snapshot beside one pod's data directory, and commits it by naming its cluster in
-// the bootstrap record. The pod's own process does the rest, because only it has all of the member's settings.
+// `synod kubernetes restore` "stages" a snapshot: it puts a copy beside one pod's data directory. It then commits the
+// restore by naming the new cluster in the pods' shared ConfigMap. The pod's own process does the rest, in this file,
+// because only it has all of the member's settings.
 
 export function stagingFolder({ directory }: Volume): string {
   return `${directory}.restore`
@@ -29,8 +30,8 @@ export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }:
   if (!existsSync(file)) return
 
   // An earlier attempt may have installed the snapshot already. An unreadable directory is replaced like any other.
-  const installed = await attempt(volume.cluster())
-  if (installed !== cluster) {
+  const installedCluster = await attempt(volume.cluster())
+  if (installedCluster !== cluster) {
     // Two clusters must not accept writes behind one Service.
     const others = pod.others(await pod.replicas())
     const live = await attempt(pod.membership(others))
@@ -47,6 +48,7 @@ export async function finishRestore(pod: Pod, volume: Volume, { cluster, bump }:
         bumpRevision: bump,
         markCompacted: bump > 0,
       })
+      // Describe a new cluster with no other members. Its ID also serves as the cluster token.
       const config = resolveConfig(pod.startOptions([], cluster))
       const { self, membership } = initialMemberIdentity(config)
       await restoreDirectory({ directory, engine: config.engine, cluster, self, membership, state: machine })

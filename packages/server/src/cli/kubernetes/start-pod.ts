@@ -18,17 +18,23 @@ import { waitUntilSafeToStop } from './safe-stop.ts'
 import { removeSurplus } from './scale-down.ts'
 import { Volume } from './volume.ts'
 
+/** The pause between two rounds of `reconcile`, in election timeouts. */
+const reconcilePauseTimeouts = 10
+
 /** `synod kubernetes start`: runs a pod's member, and keeps the membership equal to the StatefulSet's pods. */
 export async function startPod(options: PodOptions): Promise<number> {
   const pod = new Pod(options)
   // Wrong settings must be reported before they change the membership.
   const { directory } = resolveConfig(pod.startOptions([]))
   refuseForeignData(directory, options)
-  const log = openProcessLog(options, directory, false)
+  const asEtcd = false
+  const log = openProcessLog(options, directory, asEtcd)
 
-  // The first process of a container ignores signals that it has no handler for. `start` adds its own once it serves.
+  // The first process of a container ignores signals that it has no handler for. `start` adds its own handler once the
+  // member serves, so while this one is the only one, there is nothing to stop gracefully.
   const exitUnlessServing = (): void => {
-    if (process.listenerCount('SIGTERM') === 1) exitNow(exitCodes.ok)
+    const isOnlyHandler = process.listenerCount('SIGTERM') === 1
+    if (isOnlyHandler) exitNow(exitCodes.ok)
   }
   onStopSignals(exitUnlessServing, exitUnlessServing, serverStopSignals())
 
@@ -50,6 +56,7 @@ export async function startPod(options: PodOptions): Promise<number> {
  */
 async function reconcile(pod: Pod, volume: Volume, log: Logger, stopped: AbortController): Promise<void> {
   const { signal } = stopped
+  // One round. Returns a failure to report, if any.
   const step = async (): Promise<CommandError | undefined> => {
     const cluster = await volume.cluster()
     if (cluster !== undefined && (await readRecord(pod)).replaced.includes(cluster)) {
@@ -69,14 +76,14 @@ async function reconcile(pod: Pod, volume: Volume, log: Logger, stopped: AbortCo
     return failure
   }
 
-  let reported: string | undefined
+  let lastReported: string | undefined
   while (!signal.aborted) {
     const failure = await attempt(step())
     const problem = failure?.message
-    if (problem !== undefined && problem !== reported)
+    if (problem !== undefined && problem !== lastReported)
       log.warn(`cannot compare the membership with the StatefulSet, and will retry: ${problem}`)
-    reported = problem
-    await sleep(10 * pod.options.electionTimeout, undefined, { ref: false })
+    lastReported = problem
+    await sleep(reconcilePauseTimeouts * pod.options.electionTimeout, undefined, { ref: false })
   }
 }
 

@@ -10,7 +10,7 @@ import type { StartOptions } from '../../config/start-settings.ts'
 import { forgetForcedStart } from '../../member/force-new-cluster.ts'
 
 /** An operator creates this file to force a new cluster. Unlike a flag, it applies to only one pod, and only once. */
-const forceRequest = 'force-new-cluster'
+const forceRequestFile = 'force-new-cluster'
 
 /**
  * The data directory on a pod's volume, which `synod kubernetes start` inspects and prepares before it starts the
@@ -24,8 +24,9 @@ export class Volume {
   }
 
   /**
-   * Returns the member that has taken part in a cluster with this directory. `forced` means that
-   * `--force-new-cluster` was interrupted, and the member finishes it when it starts.
+   * Returns the IDs of the cluster and the member whose data this is. Returns undefined if there is no data, or if the
+   * member has never taken part in a cluster. `forced` means that `--force-new-cluster` was interrupted, and the member
+   * finishes it when it starts.
    */
   async owner(): Promise<{ readonly cluster: string; readonly self: string } | 'forced' | undefined> {
     return this.explaining(async () => {
@@ -55,7 +56,7 @@ export class Volume {
     return existsSync(join(this.directory, 'removed'))
   }
 
-  /** The clusters from whose data the member's cluster was forced. */
+  /** The IDs of the earlier clusters whose data `--force-new-cluster` has turned into this member's cluster. */
   async forcedFrom(): Promise<string[]> {
     return this.explaining(async () =>
       readdirSync(this.directory).flatMap((name) => /^old-cluster-(\w+)$/.exec(name)?.[1] ?? []),
@@ -80,12 +81,12 @@ export class Volume {
 
   /** Whether the operator has asked for a new cluster with this directory's data. */
   hasForceRequest(): boolean {
-    return existsSync(join(this.directory, forceRequest))
+    return existsSync(join(this.directory, forceRequestFile))
   }
 
-  /** The request is empty, or holds the amount to add to the revision. */
+  /** Reads the operator's request file, which is empty, or holds the amount to add to the revision. */
   async forceSettings(): Promise<Pick<StartOptions, 'forceNewCluster' | 'bumpRevision'>> {
-    const file = join(this.directory, forceRequest)
+    const file = join(this.directory, forceRequestFile)
     const text = await this.explaining(async () => readFileSync(file, 'utf8').trim())
     try {
       if (text === '') return { forceNewCluster: true }
@@ -97,9 +98,10 @@ export class Volume {
 
   async clearForceRequest(): Promise<void> {
     return this.explaining(async () => {
-      // A request is never left over from an earlier recovery, as a flag can be.
+      // A member remembers a forced start, so that a flag left in its configuration does not force another cluster. A
+      // request file is deleted after each use and cannot be left over, so that protection must not block it.
       forgetForcedStart(this.directory)
-      rmSync(join(this.directory, forceRequest))
+      rmSync(join(this.directory, forceRequestFile))
       syncDirectory(this.directory)
     })
   }

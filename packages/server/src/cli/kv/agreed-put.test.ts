@@ -1,14 +1,20 @@
 import { expect, test, vi } from 'vitest'
 import { encodeUtf8 } from 'synod/internal/core'
-import { GrpcError } from 'synod/internal/grpc'
+import { Code, GrpcError } from 'synod/internal/grpc'
 import { putOf, Store } from 'synod/internal/store'
 import type { StoreError } from 'synod/internal/store'
 import { ProtoReader, ProtoWriter, readRange, readTxn } from 'synod/internal/wire'
 import { agreedPut } from './agreed-put.ts'
 import type { Client } from '../client.ts'
 
-// Goal: a write succeeds once f + 1 endpoints have it, is applied once, and no single endpoint is trusted. Method: four
-// fake endpoints share one store, and the first misbehaves when it first gets the write.
+// Goal: a write succeeds once f + 1 endpoints have it, is applied once, and no single endpoint is trusted. Here f, the
+// number of Byzantine members that are tolerated, is 1. Method: four fake endpoints share one store, and the first
+// misbehaves when it first gets the write.
+
+const timeoutMs = 1000
+const mayHaveBeenSent = true
+/** The gRPC status with which the fake endpoints refuse a request. */
+const outOfRangeCode = 11
 
 interface Applied {
   readonly revision: number
@@ -21,11 +27,12 @@ type Behavior = (apply: () => Applied, store: Store) => Applied
 const key = encodeUtf8('k')
 const write = (store: Store, value: string): void => void store.apply(putOf(key, encodeUtf8(value)))
 
+/** A client whose four endpoints serve `store`. The first handles its first write as `first` says. */
 function clientOf(store: Store, first: Behavior): Client {
   const endpoints = ['m1', 'm2', 'm3', 'm4'].map((url) => ({ url }))
   const checked = <Result extends object>(result: Result | StoreError): Result => {
     if (!('code' in result)) return result
-    throw new GrpcError(11, 'refused', true, new Map([['synod-outcome', 'rejected']]))
+    throw new GrpcError(outOfRangeCode, 'refused', mayHaveBeenSent, new Map([['synod-outcome', 'rejected']]))
   }
   let hasMisbehaved = false
   const client = {
@@ -52,7 +59,7 @@ function clientOf(store: Store, first: Behavior): Client {
 }
 
 const timedOut = (): never => {
-  throw new GrpcError(4, 'no answer', true)
+  throw new GrpcError(Code.deadlineExceeded, 'no answer', mayHaveBeenSent)
 }
 
 const appliesAndTimesOut: Behavior = (apply) => {
@@ -71,6 +78,7 @@ const otherClientWritesAfterwards: Behavior = (apply, store) => {
   return result
 }
 
+// Each row has a description, the first endpoint's behavior, and the key's value at the end. The put writes "v".
 test.each<[string, Behavior, string]>([
   ['an honest member', (apply) => apply(), 'v'],
   ['a member that says that it has written the key', () => ({ revision: 2, succeeded: true }), 'v'],
@@ -84,11 +92,13 @@ test.each<[string, Behavior, string]>([
   const store = new Store()
   write(store, 'before')
 
-  const put = await agreedPut(clientOf(store, first), putOf(key, encodeUtf8('v')), 1000)
+  const put = await agreedPut(clientOf(store, first), putOf(key, encodeUtf8('v')), timeoutMs)
 
   expect(put).toMatchObject({ written: { value: encodeUtf8('v') }, agreeing: 4, asked: 4 })
-  const now = store.range({ ...readRange(new ProtoReader(new Uint8Array())), key })
+  const defaultRange = readRange(new ProtoReader(new Uint8Array()))
+  const now = store.range({ ...defaultRange, key })
   expect(now).toMatchObject({ kvs: [{ value: encodeUtf8(finalValue) }] })
+  // No revision follows the put, except that of the other client's later write.
   expect(store.revision).toBe(put.written.modRevision + (finalValue === 'other' ? 1 : 0))
 })
 
@@ -99,7 +109,7 @@ test('the outcome is unknown if the member does not respond and another client h
     return timedOut()
   }
 
-  await expect(agreedPut(clientOf(store, behavior), putOf(key, encodeUtf8('v')), 1000)).rejects.toThrow(
+  await expect(agreedPut(clientOf(store, behavior), putOf(key, encodeUtf8('v')), timeoutMs)).rejects.toThrow(
     /m1: no answer\nAnother client has changed the key\.\nThe outcome is unknown/,
   )
 })
@@ -109,11 +119,11 @@ test('a write is rejected if all endpoints reject it, and unknown if one does no
   const put = { ...putOf(key, encodeUtf8('v')), lease: 0x1234n }
 
   const rejecting = clientOf(new Store(), (apply) => apply())
-  await expect(agreedPut(rejecting, put, 1000)).rejects.toMatchObject({
+  await expect(agreedPut(rejecting, put, timeoutMs)).rejects.toMatchObject({
     exitCode: 1,
     message: expect.stringMatching(/m4: refused\nThe write is rejected/),
   })
-  await expect(agreedPut(clientOf(new Store(), timedOut), put, 1000)).rejects.toThrow(/The outcome is unknown/)
+  await expect(agreedPut(clientOf(new Store(), timedOut), put, timeoutMs)).rejects.toThrow(/The outcome is unknown/)
 })
 
 test('the outcome is unknown if the endpoints fail after the write', async () => {
@@ -123,5 +133,5 @@ test('the outcome is unknown if the endpoints fail after the write', async () =>
     return result
   })
 
-  await expect(agreedPut(client, putOf(key, encodeUtf8('v')), 1000)).rejects.toThrow(/The outcome is unknown/)
+  await expect(agreedPut(client, putOf(key, encodeUtf8('v')), timeoutMs)).rejects.toThrow(/The outcome is unknown/)
 })

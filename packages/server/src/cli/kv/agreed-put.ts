@@ -16,6 +16,7 @@ import type { Client } from '../client.ts'
 // client reads the key back from all members. The write is a transaction that requires the key to be unchanged since
 // the client read it. That makes it safe to retry at the next member, even if the previous one applies it later.
 
+/** The key after and before the write. `agreeing` of the `asked` endpoints have confirmed it. */
 export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
   readonly written: KeyValue
   readonly previous: KeyValue | undefined
@@ -26,19 +27,21 @@ export interface AgreedPut extends Pick<Agreement, 'agreeing' | 'asked'> {
  * cluster tolerates. `timeout` is how long each member gets for the write, in milliseconds.
  */
 export async function agreedPut(client: Client, put: PutRequest, timeout: number): Promise<AgreedPut> {
-  let known = await read(client, put)
+  let lastRead = await read(client, put)
   for (;;) {
-    const outcome = await tryAll(client, put, timeout, known)
+    const outcome = await tryEachMember(client, put, timeout, lastRead)
     if ('written' in outcome) return outcome
-    known = outcome
+    // Another client changed the key first, and the write was not applied. Try again from the key's new state.
+    lastRead = outcome
   }
 }
 
+/** Reads the key from all members, and returns the result that enough of them agree on. Revision 0 is the latest. */
 async function read(client: Client, { key }: PutRequest, revision = 0): Promise<Agreement> {
   return agreedRange(client, { ...range(key), revision })
 }
 
-/** A read that fails after a write says nothing about that write. */
+/** Like `read`, after a write. If the read fails, the write's outcome is unknown, not rejected. */
 async function readBack(client: Client, put: PutRequest, revision = 0): Promise<Agreement> {
   try {
     return await read(client, put, revision)
@@ -47,14 +50,17 @@ async function readBack(client: Client, put: PutRequest, revision = 0): Promise<
   }
 }
 
-/** Tries each member in order. If another client changed the key first, returns its current state. */
-async function tryAll(
+/**
+ * Sends the write to each member in order, until the members agree that it was applied. If another client changed the
+ * key first, returns the key's current state instead, as an `Agreement`.
+ */
+async function tryEachMember(
   client: Client,
   put: PutRequest,
   timeout: number,
-  known: Agreement,
+  lastRead: Agreement,
 ): Promise<AgreedPut | Agreement> {
-  const [previous] = known.answer.kvs
+  const [previous] = lastRead.answer.kvs
   const failures: string[] = []
   // Set once an honest member may have applied the write, or may still apply it.
   let mayBeApplied = false
@@ -63,27 +69,28 @@ async function tryAll(
     const response = await writeAt(client, endpoint, ifUnchanged(put, previous), timeout)
     if (response.failure !== undefined) failures.push(`${endpoint.url}: ${response.failure}`)
     mayBeApplied ||= response.mayBeApplied === true
+    // The revision that this member claims for the write, or 0 if it claims no success.
     const { revision = 0 } = response
 
     // Whatever the member has responded, see what the members agree on. If the key is unchanged, try the next member.
-    const newest = await readBack(client, put)
-    const [found] = newest.answer.kvs
+    const latestRead = await readBack(client, put)
+    const [found] = latestRead.answer.kvs
     if (found?.modRevision === previous?.modRevision) {
       if (response.failure === undefined)
         failures.push(`${endpoint.url}: it reports that the key has changed, but the others do not`)
-      // Another client may have deleted the new key since.
+      // The key is absent before and after, but the write may have created it, and another client deleted it since.
       mayBeApplied ||= revision > 0 && previous === undefined
       continue
     }
 
     // The key has changed. Another client may have overwritten this write since, so then read at the write's revision.
-    const mayBeOverwritten = !isWrittenBy(put, found) && revision > 0 && revision <= newest.newest
-    const { answer, agreeing, asked } = mayBeOverwritten ? await readBack(client, put, revision) : newest
+    const mayBeOverwritten = !isWrittenBy(put, found) && revision > 0 && revision <= latestRead.newest
+    const { answer, agreeing, asked } = mayBeOverwritten ? await readBack(client, put, revision) : latestRead
     const [written] = answer.kvs
     const isNew = (written?.modRevision ?? 0) > (previous?.modRevision ?? 0)
     if (written !== undefined && isNew && isWrittenBy(put, written)) return { written, previous, agreeing, asked }
     if (mayBeApplied) throw unknownOutcome([...failures, 'Another client has changed the key.'])
-    return newest
+    return latestRead
   }
 
   if (mayBeApplied) throw unknownOutcome(failures)
@@ -118,6 +125,7 @@ function ifUnchanged(put: PutRequest, previous: KeyValue | undefined): TxnReques
   return { type: 'txn', compare: [compare], success: [put], failure: [] }
 }
 
+/** Whether the key has the value and the lease that `put` writes. */
 function isWrittenBy({ value, lease }: PutRequest, found: KeyValue | undefined): boolean {
   return found !== undefined && found.lease === lease && Buffer.from(found.value).equals(value)
 }

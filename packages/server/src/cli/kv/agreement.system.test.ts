@@ -1,15 +1,21 @@
 import { expect, test } from 'vitest'
-import { GrpcError } from 'synod/internal/grpc'
+import { Code, GrpcError } from 'synod/internal/grpc'
 import { encodeUtf8 } from 'synod/internal/core'
 import { range } from 'synod/internal/wire'
 import { runHere } from '../../../test/fixtures/processes.ts'
 import { agreedRange } from './agreement.ts'
 import type { Client } from '../client.ts'
 
-// Goal: a result is accepted if f + 1 endpoints return it, whatever the others say. Method: four fake endpoints, each
-// with a latest revision and a value at every revision that it knows.
+// Goal: a result is accepted if f + 1 endpoints return it, whatever the others say. f is the number of Byzantine
+// members that are tolerated: one of four, or two of seven. Method: fake endpoints, each with a fixed response. A
+// "pitfall" is a known mistake, listed in verify/pitfalls.md.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
-/** What a member responds. A silent one never does, and one that is down refuses the connection. */
+/**
+ * What a member responds: its latest revision, the key's value, and its ID, which defaults to its position from 1. A
+ * silent member never responds, and one that is down refuses the connection.
+ */
 type Member = { readonly newest: number; readonly value: string; readonly id?: bigint } | 'silent' | 'down'
 
 function clientOf(members: readonly Member[]): Client {
@@ -18,7 +24,8 @@ function clientOf(members: readonly Member[]): Client {
     endpoints,
     askOne: async (address: { readonly url: string }) => {
       const member = members[endpoints.indexOf(address)]
-      if (member === undefined || member === 'down') throw new GrpcError(14, 'down', false)
+      const mayHaveBeenSent = false
+      if (member === undefined || member === 'down') throw new GrpcError(Code.unavailable, 'down', mayHaveBeenSent)
       if (member === 'silent') return new Promise(() => undefined)
 
       const kv = {
@@ -38,6 +45,7 @@ function clientOf(members: readonly Member[]): Client {
 
 const honest = { newest: 7, value: 'v' }
 
+// Each row has a description, the four members, and how many of them agree on the result.
 test.each<[string, readonly Member[], number]>([
   ['all are honest', [honest, honest, honest, honest], 4],
   ['one lies about the value', [honest, { newest: 7, value: 'lie' }, honest, honest], 3],

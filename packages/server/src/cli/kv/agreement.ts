@@ -17,6 +17,7 @@ export interface Agreement {
   readonly newest: number
   /** The number of endpoints that returned this result. */
   readonly agreeing: number
+  /** The number of endpoints that were asked. */
   readonly asked: number
 }
 
@@ -36,6 +37,7 @@ interface Round {
  */
 export async function agreedRange(client: Client, request: RangeRequest): Promise<Agreement> {
   const asked = client.endpoints.length
+  // This is f: PBFT needs 3f + 1 members.
   const faults = Math.floor((asked - 1) / 3)
   if (faults === 0) {
     throw new UsageError(
@@ -47,25 +49,26 @@ export async function agreedRange(client: Client, request: RangeRequest): Promis
   // A Byzantine member may claim any revision. Among 2f + 1 revisions, the one after the f highest lies between two
   // honest ones.
   const isEnough = (answers: readonly Answered[]): boolean => onePerMember(answers).length > 2 * faults
-  const first = await askAll(client, request, isEnough)
-  if (!isEnough(first.answers)) throw tooFew(first, asked, 2 * faults + 1)
-  const revisions = onePerMember(first.answers)
+  const firstRound = await askAll(client, request, isEnough)
+  if (!isEnough(firstRound.answers)) throw tooFew(firstRound, asked, 2 * faults + 1)
+  const revisions = onePerMember(firstRound.answers)
     .map(({ answer }) => answer.header.revision)
     .toSorted((a, b) => b - a)
   const newest = revisions[faults] ?? 0
 
+  // A requested revision of 0 means the latest.
   const revision = request.revision === 0 ? newest : request.revision
   const hasAgreement = (answers: readonly Answered[]): boolean => (groupsOf(answers)[0] ?? []).length > faults
-  const second = await askAll(client, { ...request, revision }, hasAgreement)
-  if (second.answers.length <= faults) throw tooFew(second, asked, faults + 1)
+  const secondRound = await askAll(client, { ...request, revision }, hasAgreement)
+  if (secondRound.answers.length <= faults) throw tooFew(secondRound, asked, faults + 1)
 
-  const groups = groupsOf(second.answers)
+  const groups = groupsOf(secondRound.answers)
   const [largest = []] = groups
   const [agreed] = largest
   if (agreed === undefined || largest.length <= faults) {
     const lines = groups.map((group) => group.map(({ address }) => address.url).join(', '))
     throw new CommandError(
-      `no ${faults + 1} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...lines, ...second.failures].join('\n')}`,
+      `no ${faults + 1} endpoints agree on the data at revision ${revision}. Each line lists endpoints with the same response:\n${[...lines, ...secondRound.failures].join('\n')}`,
     )
   }
 
@@ -116,7 +119,7 @@ function groupsOf(answers: readonly Answered[]): readonly (readonly Answered[])[
 /** How long to wait for the remaining endpoints once there are enough responses. A Byzantine member may stay silent. */
 const graceMs = 200
 
-/** Returns all responses, or after the grace period those that have arrived. */
+/** Asks all endpoints. Returns when all have responded, or `graceMs` after `isEnough` first holds. */
 async function askAll(
   client: Client,
   request: RangeRequest,
@@ -126,7 +129,7 @@ async function askAll(
   const failures: string[] = []
   const { promise: enough, resolve } = withResolvers<void>()
   let timer: NodeJS.Timeout | undefined
-  const all = client.endpoints.map(async (address) => {
+  const requests = client.endpoints.map(async (address) => {
     try {
       const write = (out: Parameters<typeof writeRange>[0]): void => writeRange(out, request)
       const answer = await client.askOne(address, '/etcdserverpb.KV/Range', write, readRangeResponse)
@@ -138,7 +141,7 @@ async function askAll(
     }
   })
 
-  await Promise.race([Promise.all(all), enough])
+  await Promise.race([Promise.all(requests), enough])
   clearTimeout(timer)
   return { answers, failures }
 }

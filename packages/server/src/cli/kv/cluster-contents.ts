@@ -29,14 +29,17 @@ export class ClusterContents {
 
   /** Uses a linearizable read, so a member without a quorum fails instead of showing old data. */
   async header(): Promise<ResponseHeader> {
+    // Any key will do, because only the header is used.
     const request = rangeOf(Uint8Array.of(0))
     const { header } = await this.ask(['/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse])
     return header
   }
 
+  /** All keys, in order. */
   async *keys(): AsyncGenerator<KeyValue, undefined> {
     try {
-      for await (const { kvs } of keyPages(this.client, new Uint8Array(0))) yield* kvs
+      const emptyPrefix = new Uint8Array(0)
+      for await (const { kvs } of keyPages(this.client, emptyPrefix)) yield* kvs
     } catch (error) {
       throw this.withSide(error)
     }
@@ -59,7 +62,10 @@ export class ClusterContents {
     }
   }
 
-  /** etcd 3.4 has no `AuthStatus`, but its response to a login without a name tells the same. */
+  /**
+   * Whether authentication is enabled, for etcd 3.4, which has no `AuthStatus`. A login without a name fails either
+   * because authentication is off, or because the password is wrong.
+   */
   private async checksLogins(): Promise<boolean> {
     try {
       await this.ask(rpc('/etcdserverpb.Auth/Authenticate'))

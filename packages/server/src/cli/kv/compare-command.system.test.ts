@@ -6,6 +6,9 @@ import { putOf } from 'synod/internal/store'
 import type { Operation } from 'synod/internal/store'
 
 // Goal: the exit code is 0 only if two clusters have the same data. Method: two nodes that differ in one thing.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
 const put = (key: string, value = 'v', lease = 0n): Operation => ({
   ...putOf(Buffer.from(key), Buffer.from(value)),
@@ -13,7 +16,10 @@ const put = (key: string, value = 'v', lease = 0n): Operation => ({
 })
 const grant = (id: bigint, ttlSeconds = 900): Operation => ({ type: 'leaseGrant', id, ttlSeconds })
 
-/** Starts a cluster of one node. Each step is a command line to run, or an operation to apply to its store. */
+/**
+ * Starts a cluster of one node, whose cluster ID depends on `token`. Each step is a command line to run, or an
+ * operation to apply to its store.
+ */
 async function nodeWith(token: string, steps: readonly (string | Operation)[]): Promise<OneNode> {
   const node = await startedNode({ initialClusterToken: token, bcryptCost: 4 })
   for (const step of steps) {
@@ -28,6 +34,7 @@ async function compare(source: OneNode, destination: OneNode, ...flags: string[]
 }
 
 const addRoot = ['user add root:pw', 'user grant-role root root']
+// More keys than fit in the first page that the command reads.
 const manyPuts = Array.from({ length: 250 }, (_, i) => put(`k${i}`))
 
 test('clusters with the same data match, and each has its own login', async () => {
@@ -56,6 +63,7 @@ test.each<[string, (string | Operation)[], (string | Operation)[]]>([
   ['user root: roles ["root"] in the source, roles []', addRoot, addRoot.slice(0, 1)],
   ['role r: permissions [read "k"] in the source', ['role add r', 'role grant-permission r read k'], ['role add r']],
   ['authentication: enabled in the source, disabled', [...addRoot, 'auth enable'], addRoot],
+  // The revision differs too. It is shown, with the first 20 of the 250 keys.
   ['251 differences (21 shown)', manyPuts, []],
 ])('reports %j', async (line, sourceSteps, destinationSteps) => {
   const source = await nodeWith('a', sourceSteps)

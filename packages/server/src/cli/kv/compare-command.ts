@@ -16,12 +16,13 @@ const listedMax = 20
 class Differences {
   count = 0
   readonly listed: string[] = []
-  private readonly counts = new Map<string, number>()
+  private readonly countByKind = new Map<string, number>()
 
+  /** `name` is empty for something that a cluster has only once, such as its revision. */
   add(kind: string, name: string, how: string): void {
     this.count++
-    const count = (this.counts.get(kind) ?? 0) + 1
-    this.counts.set(kind, count)
+    const count = (this.countByKind.get(kind) ?? 0) + 1
+    this.countByKind.set(kind, count)
     if (count <= listedMax) this.listed.push(`${kind}${name === '' ? '' : ` ${printable(name)}`}: ${how}`)
   }
 
@@ -33,7 +34,7 @@ class Differences {
     else this.add(kind, name, `${source} in the source, ${destination} in the destination`)
   }
 
-  /** Returns how many items the source has. */
+  /** Compares all items of one kind. Returns how many the source has. */
   compareAll(kind: string, [source, destination]: readonly [Described, Described]): number {
     for (const name of new Set([...source.keys(), ...destination.keys()]))
       this.compare(kind, name, source.get(name), destination.get(name))
@@ -55,7 +56,10 @@ export async function compare(destination: string, options: DestinationOptions):
 
   const { count, listed } = differences
   const { revision, ...counts } = totals
-  const contents = Object.entries(counts).map(([plural, n]) => `${n} ${n === 1 ? plural.slice(0, -1) : plural}`)
+  // For example, "3 keys" or "1 lease".
+  const contents = Object.entries(counts).map(
+    ([plural, total]) => `${total} ${total === 1 ? plural.slice(0, -1) : plural}`,
+  )
   if (options.json === true) printJson({ match: count === 0, ...totals, differenceCount: count, differences: listed })
   else if (count === 0) printLine(`The clusters match at revision ${revision}: ${contents.join(', ')}`)
   else {
@@ -74,9 +78,9 @@ async function compareClusters(
   destination: ClusterContents,
   differences: Differences,
 ): Promise<Record<'revision' | 'keys' | 'leases' | 'users' | 'roles', number>> {
-  const both = async <Result>(read: (cluster: ClusterContents) => Promise<Result>): Promise<[Result, Result]> =>
+  const readBoth = async <Result>(read: (cluster: ClusterContents) => Promise<Result>): Promise<[Result, Result]> =>
     Promise.all([read(source), read(destination)])
-  const [sourceHeader, destinationHeader] = await both(async (cluster) => cluster.header())
+  const [sourceHeader, destinationHeader] = await readBoth(async (cluster) => cluster.header())
   if (sourceHeader.clusterId === destinationHeader.clusterId) {
     throw new UsageError(
       `both sides have the cluster ID ${hexadecimal(sourceHeader.clusterId)}: name one cluster in --endpoints, and the other as the destination`,
@@ -84,15 +88,15 @@ async function compareClusters(
   }
 
   differences.compare('revision', '', String(sourceHeader.revision), String(destinationHeader.revision))
-  const auth = await both(async (cluster) => ((await cluster.isAuthEnabled()) ? 'enabled' : 'disabled'))
+  const auth = await readBoth(async (cluster) => ((await cluster.isAuthEnabled()) ? 'enabled' : 'disabled'))
   differences.compare('authentication', '', ...auth)
-  const users = differences.compareAll('user', await both(async (cluster) => cluster.users()))
-  const roles = differences.compareAll('role', await both(async (cluster) => cluster.roles()))
-  const leases = differences.compareAll('lease', await both(async (cluster) => cluster.leases()))
+  const users = differences.compareAll('user', await readBoth(async (cluster) => cluster.users()))
+  const roles = differences.compareAll('role', await readBoth(async (cluster) => cluster.roles()))
+  const leases = differences.compareAll('lease', await readBoth(async (cluster) => cluster.leases()))
   const keys = await compareKeys(source.keys(), destination.keys(), differences)
 
   // The result means nothing if either cluster has changed meanwhile.
-  const [sourceAfter, destinationAfter] = await both(async (cluster) => cluster.header())
+  const [sourceAfter, destinationAfter] = await readBoth(async (cluster) => cluster.header())
   const hasSourceChanged = sourceAfter.revision !== sourceHeader.revision
   const hasDestinationChanged = destinationAfter.revision !== destinationHeader.revision
   if (!hasSourceChanged && !hasDestinationChanged)

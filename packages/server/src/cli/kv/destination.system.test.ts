@@ -6,9 +6,13 @@ import { runHere } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: an error names the flags of the cluster that caused it. Method: one running node, and one side that fails.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster.
 
 /** Responds to plaintext with an alert, as a TLS server may. */
 async function tlsEndpoint(): Promise<string> {
+  // A TLS record: the type (alert), the version 3.3, the length 2, and then "fatal" and "protocol version".
   const alert = Uint8Array.of(0x15, 3, 3, 0, 2, 2, 70)
   const server = createServer((socket) =>
     socket

@@ -26,7 +26,7 @@ export async function destinationOptions(destination: string, options: Destinati
     ...(destUser === undefined ? {} : { user: destUser }),
     ...(destPassword === undefined ? {} : { password: destPassword }),
   })
-  // Without a separate password, the user must be `name:password`.
+  // Without a separate password, the user must be `name:password`. With one, any name will do unless it is empty.
   const userPattern = login.password === undefined ? /^[^:]+:/ : /./
   if (destUser !== undefined && !userPattern.test(destUser)) {
     throw new UsageError(

@@ -4,7 +4,10 @@ import { rangeOf } from 'synod/internal/store'
 import type { KeyValue } from 'synod/internal/store'
 import type { Client } from '../client.ts'
 
-/** etcd counts all remaining keys for each page, so small pages are slow. Large pages of large values are too big. */
+/**
+ * The limits on the number of keys in a page. etcd counts all remaining keys for each page, so small pages are slow.
+ * But many large values would make a response too big, so the number adapts to give about `pageBytes`.
+ */
 const pageKeys = { least: 100, most: 1000 } as const
 const pageBytes = 4 * 1024 * 1024
 
@@ -17,10 +20,13 @@ export async function* keyPages(
   prefix: Uint8Array,
 ): AsyncGenerator<{ readonly kvs: readonly KeyValue[]; readonly revision: number }, void> {
   const rangeEnd = prefixEnd(prefix)
+  // The API has no empty key, so a zero byte is the first one.
   let key = prefix.length === 0 ? Uint8Array.of(0) : prefix
+  // 0 reads the latest revision. The first page then fixes the revision for all later ones.
   let revision = 0
   let limit: number = pageKeys.least
-  // A timeline is one history of revisions. It ends when a response shows that the cluster was replaced.
+  // A timeline is one history of revisions. `timelines.checking` inspects each response, and sets `timeline.end` to an
+  // error if the response shows that the cluster was replaced.
   const timeline = client.timelines.current
 
   for (;;) {

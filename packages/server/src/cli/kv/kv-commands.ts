@@ -84,6 +84,7 @@ async function putAgreed(request: PutRequest, options: PutOptions): Promise<numb
     )
 
   const { written, previous, agreeing, asked } = await withClient(options, async (client) => {
+    // Each member may be tried in turn. One more share of the timeout is left for the reads.
     const timeoutPerMember = parseTime(options.commandTimeout) / (client.endpoints.length + 1)
     return agreedPut(client, { ...request, prevKv: false }, timeoutPerMember)
   })
@@ -102,7 +103,7 @@ export async function get(key: string, end: string | undefined, options: GetOpti
   if (options.agree === true && request.serializable)
     throw new UsageError('--agree reads the latest data, so it cannot be used with --serializable')
 
-  // A normal login needs a quorum, which a serializable read does not.
+  // A normal login needs a quorum, which a serializable read must not. A local client logs in without one.
   const withReader = request.serializable && options.user !== undefined ? withLocalClient : withClient
   const { answer, agreeing, asked } = await withReader(options, async (client) => {
     if (options.agree === true) return agreedRange(client, request)
@@ -117,6 +118,7 @@ export async function get(key: string, end: string | undefined, options: GetOpti
   } else if (options.countOnly === true) printLine(String(answer.count))
   else for (const kv of answer.kvs) printFound(kv, options)
 
+  // Only a single key can be "not found". An empty range is a success.
   const isKeyMissing = answer.count === 0 && request.rangeEnd.length === 0
   return isKeyMissing ? exitCodes.notFound : exitCodes.ok
 }
@@ -158,6 +160,7 @@ function deletionJson({ deleted, prevKvs }: { deleted: number; prevKvs: readonly
 
 export async function compaction(revision: number, options: CompactionOptions): Promise<number> {
   const request = { revision, physical: options.physical === true }
+  // Only the header of the response is needed, and `readPutResponse` reads that.
   const { header } = await withClient(options, async (client) =>
     client.change('/etcdserverpb.KV/Compact', (out) => writeCompaction(out, request), readPutResponse, {
       unknown: 'the compaction may have been done, or may still be. It is safe to retry.',

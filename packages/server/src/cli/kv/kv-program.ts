@@ -10,12 +10,12 @@ import { rangeSettings, requestSettings } from './request-settings.ts'
 import type { WatchOptions } from './watch-command.ts'
 
 /**
- * Adds the commands that read and write keys. Their code is loaded only when they run. `behindDashes` holds the
+ * Adds the commands that read and write keys. Their code is loaded only when they run. `argumentsAfterDashes` holds the
  * arguments after the first `--`.
  */
-export function addKvCommands(program: Command, done: Done, behindDashes: readonly string[]): void {
+export function addKvCommands(program: Command, done: Done, argumentsAfterDashes: readonly string[]): void {
   addRangeCommands(program, done)
-  addWatchCommand(program, done, behindDashes)
+  addWatchCommand(program, done, argumentsAfterDashes)
   addWriteCommands(program, done)
   addCompaction(program, done)
 }
@@ -83,7 +83,7 @@ Examples:
     )
 }
 
-function addWatchCommand(program: Command, done: Done, behindDashes: readonly string[]): void {
+function addWatchCommand(program: Command, done: Done, argumentsAfterDashes: readonly string[]): void {
   addCommand(program, 'watch', 'Print changes to a key or a range as they happen.', [
     ...clientSettings,
     ...rangeSettings,
@@ -122,8 +122,9 @@ Examples:
   synod watch config/ --prefix -- systemctl reload nginx`,
     )
     .action(async (key: string, end: string | undefined, more: readonly string[], options: WatchOptions) => {
+      // commander assigns the arguments regardless of `--`, so put them together again for `watch` to split.
       const words = [key, ...(end === undefined ? [] : [end]), ...more]
-      done(await (await import('./watch-command.ts')).watch(words, behindDashes, options))
+      done(await (await import('./watch-command.ts')).watch(words, argumentsAfterDashes, options))
     })
 }
 

@@ -26,6 +26,7 @@ export interface GetFlags extends IntervalFlags {
   readonly serializable?: boolean
   readonly sortBy?: keyof typeof sortTargets
   readonly order?: keyof typeof sortOrders
+  /** etcdctl's flag: `l` is linearizable, and `s` serializable. */
   readonly consistency?: 'l' | 's'
 }
 
@@ -54,7 +55,7 @@ export function intervalOf(
     throw new UsageError('give only one of --prefix, --from-key and a range end')
   if (!prefix && !fromKey) return { key: bytes(key), rangeEnd: end === undefined ? noBytes : bytes(end) }
 
-  // The API has no empty key: everything begins at `\0`.
+  // The API has no empty key, so `\0` is the first one. As the end of a range, `\0` means "to the last key".
   const first = key.length === 0 ? Uint8Array.of(0) : bytes(key)
   return { key: first, rangeEnd: prefix ? prefixEnd(bytes(key)) : Uint8Array.of(0) }
 }
@@ -77,6 +78,7 @@ export function putRequest(key: Word, value: Word | undefined, flags: PutFlags):
 
 export function getRequest(key: Word, end: Word | undefined, flags: GetFlags): RangeRequest {
   const interval = intervalOf(key, end, flags)
+  // In the API, 0 means the latest revision, no limit, and the default order.
   return {
     ...range(interval.key),
     rangeEnd: interval.rangeEnd,

@@ -4,7 +4,12 @@ import { runHere, synod } from '../../../test/fixtures/processes.ts'
 import type { Running } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
-// Goal: the destination gets every key, and then every change. Method: the command as a process between two nodes.
+// Goal: the destination gets every key, and then every change. Method: run `synod make-mirror` as a process between two
+// nodes. An empty store has revision 1, and each write adds one.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
+// place of a cluster. A low `bcryptCost` makes logins fast.
 
 /** Runs a command that must succeed, and returns its output. */
 async function runAt({ url }: OneNode, command: string, ...words: readonly string[]): Promise<string> {
@@ -59,6 +64,7 @@ test('copies more keys than fit in one response or transaction, including large 
     const put = { type: 'put', key, value: i < 6 ? value : key, lease: 0n } as const
     from.etcd.member.submit({ ...put, prevKv: false, ignoreValue: false, ignoreLease: false }, ignored)
   }
+  // Wait until all are applied.
   while (store.revision < 261) await new Promise(setImmediate)
 
   await mirror(from, to).said(/^260 changes written/)

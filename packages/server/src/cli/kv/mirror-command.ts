@@ -17,13 +17,14 @@ import { keyPages } from './key-pages.ts'
 export interface MirrorOptions extends DestinationOptions {
   readonly prefix?: string
   readonly rev?: number
-  /** false: `--no-dest-prefix`. */
+  /** The prefix in the destination. `--no-dest-prefix` makes it false, which removes the prefix. */
   readonly destPrefix?: string | false
 }
 
 /** etcd's default limits for a transaction and a request, with a margin for the rest of the request. */
 const operationsMax = 128
 const bytesMax = 1024 * 1024
+/** How often progress is printed. */
 const reportMs = 30_000
 
 /** `synod make-mirror`: copies the keys of a cluster to another one, and then each change, until it is stopped. */
@@ -41,6 +42,7 @@ export async function makeMirror(destination: string, options: MirrorOptions): P
   }
 }
 
+/** The header of a linearizable read, which has the cluster's ID and revision. Any key will do for that. */
 async function headerOf(client: Client): Promise<ResponseHeader> {
   const request = rangeOf(Uint8Array.of(0))
   const { header } = await client.ask('/etcdserverpb.KV/Range', (out) => writeRange(out, request), readRangeResponse)
@@ -52,8 +54,8 @@ async function headerOf(client: Client): Promise<ResponseHeader> {
  * keys at one revision, and then follows the source's changes from there with a watch.
  */
 class Mirror {
-  private readonly from: Client
-  private readonly to: Client
+  private readonly source: Client
+  private readonly destination: Client
   private readonly options: MirrorOptions
   private readonly stop: AbortSignal
   private readonly prefix: Uint8Array
@@ -63,10 +65,10 @@ class Mirror {
   /** The destination is complete up to this revision. 0 until the initial copy is done. */
   private revision = 0
 
-  constructor(from: Client, to: Client, options: MirrorOptions, stop: AbortSignal) {
+  constructor(source: Client, destination: Client, options: MirrorOptions, stop: AbortSignal) {
     const { prefix = '', destPrefix = prefix } = options
-    this.from = from
-    this.to = to
+    this.source = source
+    this.destination = destination
     this.options = options
     this.stop = stop
     this.prefix = Buffer.from(prefix)
@@ -107,11 +109,11 @@ class Mirror {
 
     // Clusters with the same initial settings have the same ID. If it is one cluster, the destination's revision must
     // also lie between two readings of the source's.
-    const before = await headerOf(this.from)
-    const atTarget = await headerOf(this.to).catch((error: unknown) => {
+    const before = await headerOf(this.source)
+    const atTarget = await headerOf(this.destination).catch((error: unknown) => {
       throw atDestination(error)
     })
-    const after = await headerOf(this.from)
+    const after = await headerOf(this.source)
     const isWithin = before.revision <= atTarget.revision && atTarget.revision <= after.revision
     if (atTarget.clusterId === before.clusterId && isWithin)
       throw new UsageError('the destination is the same cluster: give a --prefix, and a --dest-prefix outside of it')
@@ -120,7 +122,7 @@ class Mirror {
   /** Copies the current keys in pages, all at one revision. */
   private async copyKeys(): Promise<void> {
     let revision = 0
-    for await (const page of keyPages(this.from, this.prefix)) {
+    for await (const page of keyPages(this.source, this.prefix)) {
       revision = page.revision
       await this.write(page.kvs.map((kv) => this.putOf(kv)))
       if (this.stop.aborted) return
@@ -133,7 +135,7 @@ class Mirror {
   private async followChanges(): Promise<void> {
     const key = this.prefix.length === 0 ? Uint8Array.of(0) : this.prefix
     const followed = { key, rangeEnd: prefixEnd(this.prefix), startRevision: this.revision + 1, prevKv: false }
-    for await (const changes of follow(this.from, followed, parseTime(this.options.commandTimeout), this.stop)) {
+    for await (const changes of follow(this.source, followed, parseTime(this.options.commandTimeout), this.stop)) {
       let batch: RequestOp[] = []
       for (const [i, event] of changes.events.entries()) {
         batch.push(this.operationOf(event))
@@ -168,9 +170,9 @@ class Mirror {
 
   private async transact(success: readonly RequestOp[]): Promise<void> {
     const request = { type: 'txn', compare: [], success, failure: [] } as const
-    this.to.startClock()
+    this.destination.startClock()
     try {
-      await this.to.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse)
+      await this.destination.change('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), readTxnResponse)
     } catch (error) {
       throw atDestination(error)
     }
@@ -191,14 +193,14 @@ class Mirror {
   }
 
   /**
-   * Reports progress, and warns if the source has no quorum. It then sends no changes, just like an idle one, and the
-   * operator must not switch over.
+   * Reports progress, and warns if the source has no quorum. Such a source sends no changes, just like an idle one, but
+   * the destination may then be behind, and the operator must not switch clients over to it.
    */
   private async reportAndCheck(): Promise<void> {
     this.report()
-    this.from.startClock()
+    this.source.startClock()
     try {
-      await headerOf(this.from)
+      await headerOf(this.source)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
       // Any other refusal concerns the key that was read, or a client that is closing.

@@ -34,7 +34,7 @@ export function parseOperation(line: string): RequestOp {
   return putRequest(key, second, flags)
 }
 
-/** An empty variable in a script must not delete all keys. */
+/** Builds a delete operation. It refuses an empty key, so that an unset variable in a script cannot delete all keys. */
 export function deletionOf(key: Uint8Array, end: Uint8Array | undefined, flags: DelFlags): RequestOp {
   if (key.length > 0) return delRequest(key, end, flags)
   throw new UsageError(String.raw`the key is empty: to delete all keys, write del "\x00" --from-key`)
@@ -44,13 +44,14 @@ export function deletionOf(key: Uint8Array, end: Uint8Array | undefined, flags: 
 function separateFlags(verb: Verb, words: readonly Word[]): { operands: Uint8Array[]; flagWords: string[] } {
   const operands: Word[] = []
   const flagWords: string[] = []
-  const dashes = words.findIndex(({ text, isQuoted }) => text === '--' && !isQuoted)
+  const dashesAt = words.findIndex(({ text, isQuoted }) => text === '--' && !isQuoted)
   // In `put -- v` and `get --`, there are no other words for the key, so `--` is the key.
   const operandsNeeded = verb === 'put' ? 2 : 1
-  const end = dashes >= 0 && words.length > operandsNeeded ? dashes : words.length
+  const flagsEnd = dashesAt >= 0 && words.length > operandsNeeded ? dashesAt : words.length
 
+  // Whether the previous word was a flag that takes this word as its value.
   let isFlagValue = false
-  for (const word of words.slice(0, end)) {
+  for (const word of words.slice(0, flagsEnd)) {
     const setting: Setting | undefined = isFlagValue ? undefined : settingOf(verb, word, operands.length)
     if (isFlagValue || setting !== undefined) flagWords.push(word.text)
     else operands.push(word)
@@ -58,16 +59,22 @@ function separateFlags(verb: Verb, words: readonly Word[]): { operands: Uint8Arr
   }
 
   refuseUnknownFlag(verb, operands)
-  return { operands: [...operands, ...words.slice(end + 1)].map(({ bytes }) => bytes), flagWords }
+  return { operands: [...operands, ...words.slice(flagsEnd + 1)].map(({ bytes }) => bytes), flagWords }
 }
 
-/** A quoted word is an operand, except for `--prefix` after a key, which is never meant as a range end. */
+/**
+ * Returns the flag that this word names, or undefined if it is an operand. A quoted word is an operand, except for
+ * `--prefix` after a key, which is never meant as a range end.
+ */
 function settingOf(verb: Verb, { text, isQuoted }: Word, operandsBefore: number): Setting | undefined {
   if (isQuoted && !(text === '--prefix' && operandsBefore === 1)) return undefined
   return requestSettings[verb].find(({ flag }) => flag === text.split('=', 1)[0])
 }
 
-/** A misspelled flag must not become a key, a value or the end of a range. Editors turn `--` into a dash. */
+/**
+ * Throws if an unquoted operand looks like a flag: a misspelled flag must not become a key, a value or the end of a
+ * range. Any kind of dash counts, because editors turn `--` into a typographic one.
+ */
 function refuseUnknownFlag(verb: Verb, operands: readonly Word[]): void {
   const isFlag = ({ text, isQuoted }: Word): boolean => !isQuoted && /^(?:\p{Dash}+[a-z]|--.)/iu.test(text)
   const unknown = operands.find(isFlag)

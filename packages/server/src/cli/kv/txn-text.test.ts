@@ -4,7 +4,8 @@ import { prefixEnd } from '@synod/client/internal/cluster'
 import { parseTxn } from './txn-text.ts'
 
 // Goal: `synod txn` reads its input as etcdctl does, and refuses anything that it could misread. Method: parse sample
-// transactions. In the results, `target` and `result` are the values of etcd's enums.
+// transactions. The results have the values of etcd's enums: `target` 2 is the modification revision and 3 the value,
+// `result` 0 is "equal" and 1 "greater", and `sortOrder` 2 is descending.
 
 function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text)
@@ -55,9 +56,11 @@ describe("etcdctl's form", () => {
     expect(put).toMatchObject({ key: bytes('a key'), value: bytes('say "hi"\n') })
   })
 
+  /** Parses one line as the only success operation. */
   const operation = (line: string): unknown => parseTxn(`\n${line}\n`).success[0]
 
   test('a flag is recognized in any position, and is never a range end', () => {
+    // A prefix is the range up to the same text with its last byte increased, and "0" follows "/".
     const prefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
     for (const line of ['del --prefix /reg/', 'del /reg/ --prefix', 'del /reg/ "--prefix"', 'del --prefix=true /reg/'])
       expect(operation(line)).toMatchObject(prefix)
@@ -163,6 +166,7 @@ describe("etcdctl's form", () => {
   })
 
   test('a lease is compared by its hexadecimal id', () => {
+    // Lease IDs are signed 64-bit integers.
     expect(parseTxn('lease("k") = "fffffffffffffff7"\n').compare).toMatchObject([
       { operand: { field: 'lease', id: -9n } },
     ])

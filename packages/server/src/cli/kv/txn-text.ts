@@ -38,8 +38,10 @@ const targets: Readonly<Record<string, number>> = {
 }
 
 function parseLines(text: string): TxnRequest {
+  // The lines of the three parts: comparisons, success operations and failure operations.
   const parts: { line: string; number: number }[][] = [[], [], []]
   let part = 0
+  // Text without any line feed may have the line ends of classic Mac OS.
   const lines = text.split(text.includes('\n') ? /\r?\n/ : '\r')
   for (const [index, line] of lines.entries()) {
     if (line.trim() === '') part++
@@ -88,10 +90,10 @@ function comparedWord(text: string, role: string): Uint8Array {
 }
 
 function compareOf(target: string, key: Uint8Array, result: number, operand: Uint8Array): Compare {
-  const number = entryOf(targets, target.toLowerCase())
-  if (number === undefined) throw new UsageError(`${target}: expected version, create, mod, value or lease`)
+  const targetCode = entryOf(targets, target.toLowerCase())
+  if (targetCode === undefined) throw new UsageError(`${target}: expected version, create, mod, value or lease`)
   if (key.length === 0) throw new UsageError('the key is empty')
-  return { target: number, result, key, rangeEnd: noBytes, operand: operandOf(number, operand) }
+  return { target: targetCode, result, key, rangeEnd: noBytes, operand: operandOf(targetCode, operand) }
 }
 
 /** Ignores inherited properties such as `constructor`. */
@@ -119,6 +121,7 @@ type JsonObject = Readonly<Record<string, unknown>>
 function parseJson(text: string): TxnRequest {
   let value: unknown
   try {
+    // Numbers are read as text, so that they keep their exact digits.
     // The first pass reports syntax errors at their real position.
     JSON.parse(text)
     value = JSON.parse(withNumbersAsText(text))
@@ -143,14 +146,14 @@ function parseJson(text: string): TxnRequest {
 function repeatedName(json: string): string | undefined {
   // The keys seen so far in each enclosing object. A token is a brace or a string, and a string before a colon is a
   // key.
-  const open: Set<unknown>[] = []
+  const openObjects: Set<unknown>[] = []
   for (const [token, quoted = '', colon] of json.matchAll(/[{}]|("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g)) {
-    if (token === '{') open.push(new Set())
-    else if (token === '}') open.pop()
+    if (token === '{') openObjects.push(new Set())
+    else if (token === '}') openObjects.pop()
     else if (colon !== undefined) {
       const name: unknown = JSON.parse(quoted)
-      if (open.at(-1)?.has(name) === true) return quoted
-      open.at(-1)?.add(name)
+      if (openObjects.at(-1)?.has(name) === true) return quoted
+      openObjects.at(-1)?.add(name)
     }
   }
   return undefined

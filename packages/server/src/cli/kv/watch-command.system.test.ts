@@ -5,8 +5,12 @@ import type { Running } from '../../../test/fixtures/processes.ts'
 
 // Goal: `synod watch` prints the same as etcdctl, and resumes without a gap when its member fails. Method: run it as a
 // process against two members that get the same writes.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches. `OneNode` gives a server with the real API, but with a fake replica in place
+// of a cluster.
 
-async function start(): Promise<OneNode> {
+async function startNode(): Promise<OneNode> {
   const node = await new OneNode().start()
   onTestFinished(async () => node.stop())
   return node
@@ -23,11 +27,12 @@ async function runAtEach(nodes: readonly OneNode[], ...words: readonly string[])
 }
 
 test('changes are printed as they happen, and from another member when the first one is lost', async () => {
-  const first = await start()
-  const second = await start()
+  const first = await startNode()
+  const second = await startNode()
   await runAtEach([first, second], 'put', 'k/1', 'a')
   const endpoints = ['--endpoints', `${first.url},${second.url}`]
 
+  // Each change is printed as PUT or DELETE, the previous key and value if any, and the new key and value.
   const running = startWatch('k/', '--prefix', '--rev', '1', '--prev-kv', ...endpoints)
   await running.said(/^PUT\nk\/1\na\n$/)
   await runAtEach([first, second], 'put', 'k/1', 'b')
@@ -41,7 +46,7 @@ test('changes are printed as they happen, and from another member when the first
 })
 
 test('with --json each change is an object on a line of its own', async () => {
-  const node = await start()
+  const node = await startNode()
   await runAtEach([node], 'put', 'k', 'a')
   await runAtEach([node], 'del', 'k')
 
@@ -56,10 +61,11 @@ test('with --json each change is an object on a line of its own', async () => {
 })
 
 test('a compacted revision is rejected, and the error names the oldest available one', async () => {
-  const node = await start()
+  const node = await startNode()
   for (const value of ['a', 'b', 'c']) await runAtEach([node], 'put', 'k', value)
-  const context = { applied: () => {}, readable: () => {}, failed: () => {} }
-  node.etcd.member.submit({ type: 'compact', revision: 3, physical: false }, context)
+  // The writes have the revisions 2, 3 and 4. Compact at 3, with callbacks that ignore the outcome.
+  const ignoreOutcome = { applied: () => {}, readable: () => {}, failed: () => {} }
+  node.etcd.member.submit({ type: 'compact', revision: 3, physical: false }, ignoreOutcome)
 
   expect(await runHere(['watch', 'k', '--rev', '2', '--endpoints', node.url])).toMatchObject({
     code: 1,
@@ -79,7 +85,7 @@ test('--progress-notify prints the revision up to which nothing has changed', as
 })
 
 test('a watch without permission fails with the same message as other commands', async () => {
-  const node = await start()
+  const node = await startNode()
   for (const name of ['root', 'guest']) await runAtEach([node], 'user', 'add', `${name}:secret`)
   await runAtEach([node], 'user', 'grant-role', 'root', 'root')
   await runAtEach([node], 'auth', 'enable')

@@ -18,16 +18,17 @@ export interface WatchOptions extends RangeOptions {
 
 /**
  * `synod watch`: prints every change to the keys, and optionally runs a command for each, until stopped. Resumes at
- * another member if the current one fails. `words` are all positional arguments, and `behindDashes` those after `--`.
+ * another member if the current one fails. `words` are all positional arguments, and `afterDashes` those after `--`.
  */
 export async function watch(
   words: readonly string[],
-  behindDashes: readonly string[],
+  afterDashes: readonly string[],
   options: WatchOptions,
 ): Promise<never> {
-  const { key, end, command } = splitArguments(words, behindDashes)
+  const { key, end, command } = splitArguments(words, afterDashes)
   const followed = {
     ...intervalOf(key, end, options),
+    // 0 starts with the next change.
     startRevision: options.rev ?? 0,
     prevKv: options.prevKv === true,
   }
@@ -41,13 +42,14 @@ export async function watch(
         const exitCode = await runForEvent(command, event)
         if (exitCode !== exitCodes.ok) throw new CommandError(`${command.join(' ')}: exit code ${exitCode}`, exitCode)
       }
+      // Fetch no more changes than the reader of standard output can take.
       await printed()
     }
     throw new CommandError('the watch has ended')
   })
 }
 
-interface Words {
+interface WatchArguments {
   readonly key: string
   readonly end: string | undefined
   readonly command: readonly string[]
@@ -57,16 +59,16 @@ interface Words {
  * The arguments after `--` are the command: `watch key -- ls`. But a key that begins with `-` must come after `--` too,
  * and then the command follows a second one: `watch -- -key -- ls`.
  */
-function splitArguments(words: readonly string[], behindDashes: readonly string[]): Words {
-  const beforeDashes = words.slice(0, words.length - behindDashes.length)
-  if (beforeDashes.length > 0) return wordsOf(beforeDashes, behindDashes)
+function splitArguments(words: readonly string[], afterDashes: readonly string[]): WatchArguments {
+  const beforeDashes = words.slice(0, words.length - afterDashes.length)
+  if (beforeDashes.length > 0) return watchArguments(beforeDashes, afterDashes)
 
   const secondDashes = words.indexOf('--')
-  if (secondDashes > 0) return wordsOf(words.slice(0, secondDashes), words.slice(secondDashes + 1))
-  return wordsOf(words, [])
+  if (secondDashes > 0) return watchArguments(words.slice(0, secondDashes), words.slice(secondDashes + 1))
+  return watchArguments(words, [])
 }
 
-function wordsOf(range: readonly string[], command: readonly string[]): Words {
+function watchArguments(range: readonly string[], command: readonly string[]): WatchArguments {
   const [key = '', end, ...more] = range
   if (more.length > 0) throw new UsageError(`${more.join(' ')}: a command that runs for each change comes after --`)
   return { key, end, command }

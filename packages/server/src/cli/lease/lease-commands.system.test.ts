@@ -4,6 +4,9 @@ import type { Ended } from '../../../test/fixtures/processes.ts'
 import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: the lease commands print the same as etcdctl. Method: run them in sequence against one node.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster.
 
 /** Starts a node, and returns a function that runs a command against it. */
 async function commands(): Promise<(...words: readonly string[]) => Promise<Ended>> {
@@ -27,6 +30,7 @@ test('a lease is granted, renewed and listed, and revoking it deletes its keys',
   expect((await synod('lease', 'list')).stdout).toBe(`found 1 leases\n${id}\n`)
 
   expect((await synod('lease', 'revoke', id)).stdout).toBe(`lease ${id} revoked\n`)
+  // Exit code 4 means that the key does not exist.
   expect((await synod('get', 'a')).code).toBe(4)
   expect(await synod('lease', 'timetolive', id)).toMatchObject({ code: 0, stdout: `lease ${id} already expired\n` })
   for (const command of ['revoke', 'keep-alive']) expect((await synod('lease', command, id)).code).toBe(1)

@@ -15,6 +15,7 @@ import { keyText } from '../../terminal/key-text.ts'
 const writeEmptyRequest = (): void => {}
 
 export async function leaseGrant(ttl: number, options: ClientOptions): Promise<number> {
+  // With the ID 0, the cluster chooses one.
   const granted = await withClient(options, async (client) =>
     client.change('/etcdserverpb.Lease/LeaseGrant', (out) => writeLeaseGrant(out, { ttl, id: 0n }), readLeaseAnswer, {
       unknown: 'a lease may have been granted: it will expire, because nothing renews it.',
@@ -92,6 +93,7 @@ export async function leaseKeepAlive(idText: string, options: KeepAliveOptions):
       if (options.json === true) printJson({ id: hexadecimal(id), ttl })
       else printLine(`lease ${hexadecimal(id)} keepalived with TTL(${ttl})`)
       if (options.once === true) return exitCodes.ok
+      // Renew several times within each TTL, which is in seconds.
       await sleep((ttl * 1000) / renewalsPerTime)
     }
   })

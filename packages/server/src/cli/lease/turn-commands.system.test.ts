@@ -6,6 +6,10 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: only one process holds a lock or leadership, and it is released at once when that process stops. Method: run
 // the commands as processes, and stop them as Ctrl-C does.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
+// place of a cluster.
 
 function startCommand([command = '', ...words]: readonly string[], url: string): Running {
   const running = synod([command, '--endpoints', url, ...words])
@@ -13,6 +17,7 @@ function startCommand([command = '', ...words]: readonly string[], url: string):
   return running
 }
 
+/** All keys. Each process that holds or waits for a lock or an election has one, named NAME/LEASE_ID. */
 async function keysAt(url: string): Promise<string[]> {
   const { stdout } = await runHere(['get', '', '--prefix', '--keys-only', '--endpoints', url])
   return stdout.split('\n').filter((line) => line !== '')
@@ -24,6 +29,7 @@ test("a lock is held until Ctrl-C, and the next holder's command gets its key an
   const [, key = ''] = await holder.said(/^(L\/[0-9a-f]+)\n\n/)
 
   const next = startCommand(['lock', 'L', '--', 'sh', '-c', 'env; exit 7'], url)
+  // Wait until the second process has queued up.
   while ((await keysAt(url)).length < 2) await new Promise(setImmediate)
 
   holder.signal('SIGINT')
@@ -43,6 +49,7 @@ test('a process whose lease expired while it waited does not get the lock', asyn
   const holder = startCommand(['lock', 'L'], node.url)
   await holder.said(/^L\/[0-9a-f]+\n\n/)
 
+  // The command does not exist, so an attempt to run it would give another error.
   const waiting = runHere(['lock', 'L', '--ttl', '600', '--endpoints', node.url, 'no-such-command'])
   const leases = () => [...node.etcd.member.store.leases.values()]
   while (leases().filter(({ keys }) => keys.size > 0).length < 2) await new Promise(setImmediate)

@@ -38,7 +38,10 @@ export async function elect(name: string, proposal: string | undefined, options:
 
 const exitNow = (): never => process.exit(exitCodes.interrupted)
 
-/** Waits for the turn, and keeps it until `command` exits. Without a command, keeps it until a stop signal. */
+/**
+ * Waits for the turn, and keeps it until `command` exits. Without a command, keeps it until a stop signal. `value` is
+ * stored in the key: a candidate's proposal, or nothing for a lock.
+ */
 async function holdTurn(
   name: string,
   value: Uint8Array,
@@ -59,19 +62,22 @@ async function holdTurn(
     const lease = await leases.grant(options.ttl, stopping.signal).catch((error: unknown) => {
       if (!stopping.signal.aborted) throw error
     })
+    // A stop signal arrived before the lease was granted.
     if (lease === undefined) {
       leases.close()
       return exitCodes.interrupted
     }
 
-    // The command timeout no longer applies.
+    // The wait for the turn may take any time, so the command timeout now limits only a failover (`patience`).
     client.stopClock()
     try {
       const turn = await takeTurn(client, lease, { name, value, patience: timeout, stop: stopping.signal })
+      // A stop signal arrived during the wait.
       if (turn === undefined) return exitCodes.interrupted
 
       if (command.length === 0) {
         print({ ...turn, value }, options)
+        // `lease.signal` aborts if the lease may have expired, and the turn with it.
         await untilAnyAborts(stopping.signal, lease.signal)
         lease.signal.throwIfAborted()
         return exitCodes.ok
@@ -91,7 +97,7 @@ async function holdTurn(
   })
 }
 
-/** If the release fails, the lock is freed when its lease expires. */
+/** Revokes the lease, unless it is already lost. If that fails, the lock is freed when the lease expires. */
 async function release(lease: Lease): Promise<void> {
   if (lease.signal.aborted) return
   try {

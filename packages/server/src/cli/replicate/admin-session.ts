@@ -1,3 +1,5 @@
+// Connects the `synod replicate` commands to the members of a program that uses the library's `replicate()`.
+
 import { Rejected, Unknown } from 'synod/internal/core'
 import { connectAdmin, type AdminConnection } from 'synod/internal/replicate/admin'
 import { parseAddresses } from '../../config/addresses.ts'
@@ -56,6 +58,7 @@ export function isReady({ status }: AdminConnection): boolean {
   return status.problem === undefined
 }
 
+/** The contents of the TLS files, or undefined if none are given. */
 function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | undefined {
   const tls = clientTlsOf(options)
   if (tls === undefined) return undefined
@@ -65,6 +68,7 @@ function tlsOf(options: AdminOptions): Record<'ca' | 'cert' | 'key', string> | u
   return { ca, cert, key }
 }
 
+/** The endpoints as host:port. Throws if a URL's scheme contradicts the presence of certificates. */
 function addressesOf({ endpoints }: AdminOptions, hasTls: boolean): string[] {
   return parseAddresses(endpoints, '--endpoints', hasTls ? 'https' : 'http').map(({ url, secure }) => {
     if (secure === hasTls) return url.replace(/^https?:\/\//, '')

@@ -10,9 +10,12 @@ import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runHere, temporaryFolder, type Ended } from '../../../test/fixtures/processes.ts'
 
 // Goal: an operator needs no code to run a cluster of replicate(). Method: members and commands in this process.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 type Options = ReplicateOptions<number, number, number, unknown>
 
+/** The replicated state is a sum, to which each command adds. */
 const machine = { initial: () => 0, apply: (sum: number, add: number) => sum + add }
 const longTimeout = { timeout: 30_000 }
 
@@ -37,16 +40,24 @@ class Cluster {
     return path
   }
 
-  /** A member's peer address, or with an offset of 1 its client address. */
-  address(node: string, offset = 0): string {
-    return `127.0.0.1:${this.port + 2 * 'abcde'.indexOf(node) + offset}`
+  peerAddress(node: string): string {
+    return `127.0.0.1:${this.peerPort(node)}`
+  }
+
+  private clientAddress(node: string): string {
+    return `127.0.0.1:${this.peerPort(node) + 1}`
+  }
+
+  private peerPort(node: string): number {
+    return this.port + 2 * 'abcde'.indexOf(node)
   }
 
   options(node: string, initialMembers: string): Options {
-    const members = Object.fromEntries(initialMembers.split('').map((name) => [name, this.address(name)]))
-    return { node, members, machine, data: this.path(node), clients: { listen: this.address(node, 1) } }
+    const members = Object.fromEntries(initialMembers.split('').map((name) => [name, this.peerAddress(name)]))
+    return { node, members, machine, data: this.path(node), clients: { listen: this.clientAddress(node) } }
   }
 
+  /** Starts `node` and waits until it is ready. `start('a', 'a')` is a cluster whose only initial member is a. */
   async start(
     node: string,
     initialMembers: string,
@@ -60,11 +71,12 @@ class Cluster {
 
   /** Runs `synod replicate` with the members in `at` as its endpoints. */
   async run(at: string, ...args: string[]): Promise<Ended> {
-    const endpoints = at.split('').map((node) => this.address(node, 1))
+    const endpoints = at.split('').map((node) => this.clientAddress(node))
     return runHere(['replicate', ...args, `--endpoints=${endpoints.join(',')}`, '--dial-timeout=30s'])
   }
 }
 
+/** Matches a command that has failed with this exit code, and with this text in its error. */
 function failure(code: number, text: string): object {
   return { code, stdout: '', stderr: expect.stringContaining(text) }
 }
@@ -151,6 +163,7 @@ test('failed timers are shown, retried and dropped', async () => {
 
   expect(retried).toMatchObject({ code: 0, stdout: '1 timer retried\n' })
   expect(dropped).toMatchObject({ code: 1, stdout: '1 timer dropped\n', stderr: expect.stringContaining('named "x"') })
+  // The retried timer has subtracted 1 from 5, and the dropped one has not.
   await expect.poll(async () => a.read(), longTimeout).toBe(4)
   expect(JSON.parse((await cluster.run('a', 'timers', '--json')).stdout)).toEqual({ timers: [] })
   expect(await cluster.run('a', 'drop-timers', '')).toMatchObject(failure(1, '1 to 256 characters'))
@@ -172,7 +185,8 @@ test('a member is added, promoted and removed', async () => {
   const cluster = new Cluster(await freePorts(4))
   const a = await cluster.start('a', 'a')
 
-  const added = await cluster.run('a', 'add', 'b', cluster.address('b'), '--non-voting', '--json')
+  const added = await cluster.run('a', 'add', 'b', cluster.peerAddress('b'), '--non-voting', '--json')
+  // The command prints the new member's options, which include the members.
   const b = await cluster.start('b', '', JSON.parse(added.stdout) as Partial<Options>)
   expect((await cluster.run('b', 'status')).stdout).toMatch(/^b .* non-voter/m)
 
@@ -197,6 +211,7 @@ test("with TLS, only a member's certificate is accepted", async () => {
   })
 
   expect(await cluster.run('a', 'status', ...flags(memberCertificate))).toMatchObject({ code: 0 })
+  // Without --cacert.
   expect(await cluster.run('a', 'status', ...flags(memberCertificate).slice(1))).toMatchObject(failure(2, '--cacert'))
   expect(await cluster.run('a', 'status')).toMatchObject(failure(1, 'peer.crt and peer.key as --cacert'))
 
@@ -218,8 +233,9 @@ test('with PBFT, a request goes to all endpoints', async () => {
     ),
   )
 
+  // Three of the four members are a quorum, but only if each of them gets the request.
   expect(await cluster.run('abc', 'finalize')).toMatchObject({ code: 0 })
 
   const key = cluster.path('e.pem', generateKeyPairSync('ed25519', pem).publicKey)
-  expect(await cluster.run('abc', 'add', 'e', cluster.address('e'), '--public-key', key)).toMatchObject({ code: 0 })
+  expect(await cluster.run('abc', 'add', 'e', cluster.peerAddress('e'), '--public-key', key)).toMatchObject({ code: 0 })
 })

@@ -29,11 +29,12 @@ export async function add(name: string, address: string, options: AddOptions): P
   const key = options.publicKey === undefined ? {} : { publicKey: readPublicKey(options.publicKey) }
   const before = await change('add', { name, address, votes, ...key }, options)
 
+  // The options that the new member must pass to `replicate()`.
   const all = [...before.members, { name, address }]
   const members = Object.fromEntries(all.map((member) => [member.name, member.address]))
-  const start = { node: name, join: true, members }
-  const advice = `Start it with an empty data directory, and these options:\n${JSON.stringify(start)}`
-  return print(options, start, `Member ${name} added. ${advice}`)
+  const startOptions = { node: name, join: true, members }
+  const advice = `Start it with an empty data directory, and these options:\n${JSON.stringify(startOptions)}`
+  return print(options, startOptions, `Member ${name} added. ${advice}`)
 }
 
 export async function promote(name: string, options: AdminOptions): Promise<number> {
@@ -64,6 +65,7 @@ export async function backup(file: string, options: AdminOptions): Promise<numbe
   })
 }
 
+/** Prints the result as JSON or as text, and returns the exit code for success. */
 function print({ json }: AdminOptions, value: object, text: string): number {
   if (json === true) printJson(value)
   else printLine(text)
@@ -80,7 +82,7 @@ async function change(
   input: Readonly<Record<string, unknown>>,
   options: AdminOptions,
 ): Promise<ClusterStatus> {
-  const uncertain = 'the change may still be made: check with `synod replicate status`'
+  const unknownOutcomeAdvice = 'the change may still be made: check with `synod replicate status`'
   return withMembers(options, async (members) => {
     const before = await statusOf(members)
 
@@ -92,18 +94,21 @@ async function change(
     const throwWorst = ({ errors }: AggregateError): never => {
       const unknown = errors.find((error) => error instanceof Unknown)
       if (unknown === undefined) throw errors[0]
-      throw new CommandError(`${unknown.message}\n${uncertain}`, exitCodes.unknown)
+      throw new CommandError(`${unknown.message}\n${unknownOutcomeAdvice}`, exitCodes.unknown)
     }
-    await interruptible(members, uncertain, async () =>
+    await interruptible(members, unknownOutcomeAdvice, async () =>
       Promise.any(asked.map(async (member) => member.call(operation, input))).catch(throwWorst),
     )
 
+    // The change is made, so a failure to print the result must not be reported as "not applied".
     reader.waitsForWrite = true
     return before
   })
 }
 
-/** Ctrl-C closes the connections, so that `work` fails and cleans up. */
+/**
+ * Runs `work`. Ctrl-C closes the connections, so that it fails and cleans up. `consequence` ends that error message.
+ */
 async function interruptible<Result>(
   members: Connections,
   consequence: string,

@@ -27,7 +27,7 @@ const settings: readonly Setting[] = [
   { flag: '--json', description: 'Print JSON' },
 ]
 
-const addSettings: readonly Setting[] = [
+const memberAddSettings: readonly Setting[] = [
   { flag: '--non-voting', description: 'Add a member that does not vote until it is promoted', environment: false },
   {
     flag: '--public-key',
@@ -37,8 +37,8 @@ const addSettings: readonly Setting[] = [
   },
 ]
 
-const consent = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
-const unknownTimer = 'The exit code is 1 if a name is not found. The other timers are still changed.'
+const consentHelp = 'With PBFT, the request goes to every endpoint, and a quorum of the members\nmust receive it.'
+const unknownTimerHelp = 'The exit code is 1 if a name is not found. The other timers are still changed.'
 
 /** Adds the commands for the cluster of a program that calls `replicate()`. */
 export function addReplicateCommands(program: Command, done: Done): void {
@@ -59,18 +59,18 @@ export function addReplicateCommands(program: Command, done: Done): void {
     'The first endpoint that is ready reports on all members. The exit code is 1 if\nnone is ready.',
   ).action(async (options: AdminOptions) => done(await (await loadCommands()).status(options)))
 
-  subcommand('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consent, addSettings)
+  subcommand('add d 127.0.0.1:7004', 'Add a member. Then start it with `join: true`.', consentHelp, memberAddSettings)
     .argument('<name>')
     .argument('<address>', 'Its address in the option `members`, as host:port')
     .action(async (name: string, address: string, options: Commands.AddOptions) =>
       done(await (await loadCommands()).add(name, address, options)),
     )
 
-  subcommand('promote d', 'Make a non-voting member a voter.', consent)
+  subcommand('promote d', 'Make a non-voting member a voter.', consentHelp)
     .argument('<name>')
     .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).promote(name, options)))
 
-  subcommand('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consent)
+  subcommand('remove d', 'Remove a member. It stops, and cannot rejoin with its data.', consentHelp)
     .argument('<name>')
     .action(async (name: string, options: AdminOptions) => done(await (await loadCommands()).remove(name, options)))
 
@@ -85,7 +85,7 @@ export function addReplicateCommands(program: Command, done: Done): void {
   subcommand(
     'finalize',
     'Finalize a Synod upgrade that `holdUpgrade` has kept reversible. This cannot be undone.',
-    consent,
+    consentHelp,
   ).action(async (options: AdminOptions) => done(await (await loadCommands()).finalize(options)))
 
   subcommand(
@@ -94,13 +94,13 @@ export function addReplicateCommands(program: Command, done: Done): void {
     'It shows the oldest 1,000 of each kind.',
   ).action(async (options: AdminOptions) => done(await (await loadTimerCommands()).list(options)))
 
-  subcommand('retry-timers hold:7A', 'Make failed timers due again.', unknownTimer)
+  subcommand('retry-timers hold:7A', 'Make failed timers due again.', unknownTimerHelp)
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
       done(await (await loadTimerCommands()).change('retryTimers', names, options)),
     )
 
-  subcommand('drop-timers hold:7A', 'Delete failed or waiting timers.', unknownTimer)
+  subcommand('drop-timers hold:7A', 'Delete failed or waiting timers.', unknownTimerHelp)
     .argument('<names...>')
     .action(async (names: string[], options: AdminOptions) =>
       done(await (await loadTimerCommands()).change('dropTimers', names, options)),

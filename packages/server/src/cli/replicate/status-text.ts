@@ -34,6 +34,7 @@ function upgradeText({ upgrade }: ClusterStatus): string {
   return `the Synod upgrade is not finalized: ${upgrade.obstacle ?? 'waiting for a quorum'}`
 }
 
+/** A line if the members cannot yet switch to a new version of the application's state machine. */
 function switchLines({ blockedSwitch }: ClusterStatus): string[] {
   if (blockedSwitch === null) return []
   const { version, failed, reason } = blockedSwitch
@@ -45,6 +46,7 @@ function timerLines({ timers }: ClusterStatus): string[] {
   return [`timers: ${timers.failed} failed, ${timers.waiting} waiting for a command; see \`synod replicate timers\``]
 }
 
+/** `tolerance` is the number of voters that may still fail. If it is negative, that many are missing for a quorum. */
 function toleranceText({ tolerance }: ClusterStatus): string {
   if (tolerance < 0) return `a quorum needs ${-tolerance} more ${tolerance === -1 ? 'voter' : 'voters'}`
   return `the cluster tolerates ${tolerance === 0 ? 'no' : tolerance} ${tolerance === 1 ? 'failure' : 'failures'}`

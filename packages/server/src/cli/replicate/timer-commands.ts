@@ -33,7 +33,7 @@ function timersText(timers: readonly ListedTimer[]): string {
 }
 
 /** The words with which each operation is reported. */
-const changes = {
+const wording = {
   retryTimers: {
     done: 'retried',
     candidates: 'failed',
@@ -44,21 +44,22 @@ const changes = {
 
 /** `synod replicate retry-timers` and `drop-timers`. Exits with 1 if one of the names is not found. */
 export async function change(
-  operation: keyof typeof changes,
+  operation: keyof typeof wording,
   names: readonly string[],
   options: AdminOptions,
 ): Promise<number> {
-  const { done, candidates, advice } = changes[operation]
-  const found = (await withMembers(options, async ([member]) =>
+  const { done, candidates, advice } = wording[operation]
+  const changedNames = (await withMembers(options, async ([member]) =>
     member.call(operation, { names }).catch(explainUnknown),
   )) as string[]
+  // The change is made, so a failure to print the result must not be reported as "not applied".
   reader.waitsForWrite = true
 
-  const missing = names.filter((name) => !found.includes(name))
+  const missing = names.filter((name) => !changedNames.includes(name))
   for (const name of missing) printWarning(`no ${candidates} timer is named ${JSON.stringify(name)}${advice}`)
 
-  if (options.json === true) printJson({ [done]: found })
-  else printLine(`${found.length} ${found.length === 1 ? 'timer' : 'timers'} ${done}`)
+  if (options.json === true) printJson({ [done]: changedNames })
+  else printLine(`${changedNames.length} ${changedNames.length === 1 ? 'timer' : 'timers'} ${done}`)
   return missing.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 

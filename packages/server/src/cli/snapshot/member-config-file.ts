@@ -14,13 +14,15 @@ export function applyMemberConfigFile(command: Command): void {
   const { configFile } = command.opts<StartOptions>()
   if (configFile === undefined) return
 
-  const member = addEtcdFlags(addSettings(new Command(), startSettings))
-  const { faults } = applyConfigFile(member, configFile)
+  // Read the file into a stand-in for `synod start`, which knows all of a member's settings.
+  const startCommand = addEtcdFlags(addSettings(new Command(), startSettings))
+  const { faults } = applyConfigFile(startCommand, configFile)
   if (faults.length > 0) throw errorInFile(configFile, faults)
 
+  // Copy the file's values for the options that this command has, and that were not given in another way.
   for (const key of command.options.map((option) => option.attributeName())) {
     const isUnset = (command.getOptionValueSource(key) ?? 'default') === 'default'
-    if (isUnset && member.getOptionValueSource(key) === 'config')
-      command.setOptionValueWithSource(key, member.getOptionValue(key), 'config')
+    if (isUnset && startCommand.getOptionValueSource(key) === 'config')
+      command.setOptionValueWithSource(key, startCommand.getOptionValue(key), 'config')
   }
 }

@@ -13,6 +13,10 @@ import { startedNode } from '../../../test/fixtures/started-node.ts'
 
 // Goal: an operator can back up a running cluster and restore a new one from the file. Method: save from a node that is
 // taking writes, and start members on the restored directories.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches. `startedNode` gives a server with the real API, but with a fake replica in
+// place of a cluster: a test sets the fields of `replica` to simulate failures. A low `bcryptCost` makes logins fast.
 
 function folder(): string {
   const made = temporaryFolder()
@@ -100,6 +104,7 @@ describe('a saved snapshot', () => {
       code: 0,
       stdout: `Restored 40 keys at revision ${summary.revision} into ${dataDir}\n`,
     })
+    // A second restore must not overwrite the directory.
     expect(await runHere(restore)).toMatchObject({ code: 1, stderr: expect.stringMatching(/has data .*identity/) })
 
     const port = await freePorts(1)
@@ -122,7 +127,7 @@ describe('a saved snapshot', () => {
   })
 })
 
-/** A member that served clients, and then lost contact with the others. */
+/** A member that has stored this many keys and run these commands, and has then lost contact with the others. */
 async function partitionedNode(keys: number, ...commands: readonly string[]): Promise<OneNode> {
   const node = await startedNode({ bcryptCost: 4 })
   const puts = Array.from({ length: keys }, (_, i) => `put k${i} v`)
@@ -145,7 +150,8 @@ describe('without a quorum', () => {
     const stream = client.stream('Maintenance/Snapshot')
     stream.send({})
 
-    expect(await stream.next()).toMatchObject({ code: 9 })
+    const failedPrecondition = 9
+    expect(await stream.next()).toMatchObject({ code: failedPrecondition })
   })
 
   test('save skips the partitioned endpoint and uses one that is current', async () => {
@@ -212,6 +218,7 @@ describe('a restore', () => {
         code: 2,
         stderr: expect.stringContaining('must be used together'),
       })
+    // The member's name is not among the initial members.
     const others = ['--initial-cluster', 'a=http://127.0.0.1:1,b=http://127.0.0.1:2']
     expect(await restore(...others)).toMatchObject({ code: 2, stderr: expect.stringContaining('does not contain') })
     expect(existsSync(dataDir)).toBe(false)

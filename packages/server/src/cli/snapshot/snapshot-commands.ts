@@ -37,7 +37,9 @@ export async function snapshotSave(file: string, options: SnapshotSaveOptions): 
   if (options.dataDir !== undefined) return saveOffline(file, options.dataDir, options)
   if (isYes(options.skipDamaged)) throw new UsageError('--skip-damaged needs --data-dir')
 
-  const { bytes, endpoint, staleRevision } = await writeAtomically(file, async (part) => download(part, options))
+  const { bytes, endpoint, staleRevision } = await writeAtomically(file, async (partFile) =>
+    download(partFile, options),
+  )
   if (staleRevision !== undefined) {
     printWarning(
       `the snapshot may be stale, because no quorum confirmed it. ${endpoint} was at revision ${staleRevision}; ` +
@@ -49,20 +51,21 @@ export async function snapshotSave(file: string, options: SnapshotSaveOptions): 
   return exitCodes.ok
 }
 
-async function download(part: string, options: DownloadOptions): Promise<Download> {
+async function download(partFile: string, options: DownloadOptions): Promise<Download> {
   const interruption = new Interruption()
   interruption.endBy(() => {
-    rmSync(part, { force: true })
+    rmSync(partFile, { force: true })
     printWarning('interrupted: nothing was saved')
     process.exit(exitCodes.interrupted)
   })
-  return downloadSnapshot(part, options).finally(interruption.release)
+  return downloadSnapshot(partFile, options).finally(interruption.release)
 }
 
+/** `snapshot save --data-dir`: reads a stopped member's files instead of asking the cluster. */
 async function saveOffline(file: string, dataDir: string, options: SnapshotSaveOptions): Promise<number> {
   checkDataDir(dataDir)
   const skipDamaged = isYes(options.skipDamaged)
-  const saved = await writeAtomically(file, async (part) => snapshotFromDirectory(part, dataDir, skipDamaged))
+  const saved = await writeAtomically(file, async (partFile) => snapshotFromDirectory(partFile, dataDir, skipDamaged))
 
   const { machine, bytes, ...counts } = saved
   for (const damage of saved.damage) printWarning(`${damage}: committed writes may be missing`)
@@ -73,20 +76,20 @@ async function saveOffline(file: string, dataDir: string, options: SnapshotSaveO
 }
 
 /** The file gets its name only when it is complete and durable, so a failure never replaces a good snapshot. */
-async function writeAtomically<Result>(file: string, write: (part: string) => Promise<Result>): Promise<Result> {
+async function writeAtomically<Result>(file: string, write: (partFile: string) => Promise<Result>): Promise<Result> {
   const directory = dirname(file)
   if (!existsSync(directory)) throw new CommandError(`${file} cannot be written: there is no directory ${directory}`)
   if (statSync(file, { throwIfNoEntry: false })?.isDirectory() === true)
     throw new CommandError(`${file} is a directory: give the name of the snapshot file`)
 
-  const part = `${file}.part`
+  const partFile = `${file}.part`
   try {
-    const result = await write(part)
-    renameSync(part, file)
+    const result = await write(partFile)
+    renameSync(partFile, file)
     syncDirectory(directory)
     return result
   } finally {
-    rmSync(part, { force: true })
+    rmSync(partFile, { force: true })
   }
 }
 
@@ -111,6 +114,7 @@ export async function snapshotStatus(file: string, options: SnapshotStatusOption
     users: store.users.users.size,
   }
   const wal = etcd === undefined ? {} : { wal: { replayed: etcd.replayed, ...etcd.last } }
+  // `leftOut` is always empty, and remains only as a field of the JSON output.
   if (options.json === true) printJson({ ...summary, bytes, sha256: source.digest, leftOut: [], ...wal })
   else {
     const columns = { ...summary, size: size(bytes) }
@@ -152,6 +156,7 @@ export async function snapshotRestore(file: string, options: SnapshotRestoreOpti
   const signersFile = isByzantine ? options.signersFile : undefined
   const signing = signersFile === undefined ? undefined : { publicKeys: publicKeysIn(signersFile, initial.cluster) }
   const { self, membership } = initialMemberIdentity({ ...initial, signing })
+  // The cluster's ID depends on the data, so that members restored from different data do not form one cluster.
   const cluster = restoredCluster(initial.cluster, source.digest, String(bumpRevision))
 
   // Until here, nothing was written, and a signal may end the process at once.
@@ -244,7 +249,8 @@ async function readSource(path: string, options: ReadOptions, etcdWalDir: string
   if (leftOut !== undefined) printWarning(leftOut)
   const bytes = statSync(files.database).size
 
-  // If the database file was named and is complete, other members may be restored from copies of it.
+  // The user has named the database file, and the WAL adds nothing to it. Treat it as a snapshot file, because other
+  // members may be restored from copies of it, and must get the same digest.
   if (files.database === path && etcd.replayed === 0) return { ...(await readSnapshot(path, options)), bytes }
   if (options.markCompacted)
     throw new UsageError(

@@ -55,6 +55,7 @@ export async function downloadSnapshot(file: string, options: DownloadOptions): 
     const sources: Source[] = []
     for (const probed of probes) {
       const source = await probed
+      // The result is the size of the saved file, or the reason why this endpoint has failed.
       const result = source.failure ?? (await receive(client, source.endpoint, file, {}))
       if (typeof result === 'number') return { bytes: result, endpoint: source.endpoint.url }
       sources.push({ ...source, failure: result })
@@ -77,8 +78,8 @@ export async function downloadSnapshot(file: string, options: DownloadOptions): 
 
 /**
  * Checks whether an endpoint is current: a member that completes a linearizable read has every write that was
- * acknowledged before. The client checks this itself, because etcd and earlier Synod releases send a snapshot without a
- * quorum.
+ * acknowledged before. The client checks this itself, because etcd and older Synod releases send a snapshot without a
+ * quorum. With `failFast`, a member without a leader refuses at once instead of waiting for one.
  */
 async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean): Promise<Source> {
   let status: StatusResponse | undefined
@@ -86,13 +87,14 @@ async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean)
     status = await client.askOne(endpoint, ...rpc('/etcdserverpb.Maintenance/Status'))
     // A learner refuses linearizable reads. A Synod learner makes the same check before it sends a snapshot.
     const isSynodLearner = status.isLearner && status.engine !== ''
+    const defaultTimeout = undefined
     if (!isSynodLearner) {
       await client.askOne(
         endpoint,
         '/etcdserverpb.KV/Range',
         (out) => writeRange(out, rangeOf(Uint8Array.of(0), { countOnly: true })),
         readRangeResponse,
-        undefined,
+        defaultTimeout,
         failFast ? requireLeader : {},
       )
     }
@@ -100,7 +102,10 @@ async function probe(client: LocalClient, endpoint: Endpoint, failFast: boolean)
     return { endpoint, status, failure: undefined }
   } catch (error) {
     // The client was closed because a download from another endpoint has finished, so nothing waits for this result.
-    if (error instanceof Rejected) return { endpoint, status, failure: new GrpcError(error.code, error.message, false) }
+    if (error instanceof Rejected) {
+      const mayHaveBeenSent = false
+      return { endpoint, status, failure: new GrpcError(error.code, error.message, mayHaveBeenSent) }
+    }
     return { endpoint, status, failure: grpcErrorOnly(error) }
   }
 }
@@ -138,7 +143,7 @@ async function receive(
  * `GrpcError` means that the member failed, any other error that the file did.
  */
 class SnapshotReceiver {
-  /** The size of the file. */
+  /** Resolves with the size of the file, once it is complete, verified and synced. */
   readonly ended: Promise<number>
   private readonly stream: ClientStream
   private readonly descriptor: number
@@ -186,16 +191,18 @@ class SnapshotReceiver {
     )
 
     this.restartTimeout(fail)
+    // The request has no fields.
     this.stream.send(new Uint8Array(0))
     this.stream.end()
   }
 
   private restartTimeout(fail: (error: GrpcError) => void): void {
     clearTimeout(this.timer)
+    const mayHaveBeenSent = true
     const silent = new GrpcError(
       Code.deadlineExceeded,
       `nothing received for ${this.timeoutMs} ms (--command-timeout)`,
-      true,
+      mayHaveBeenSent,
     )
     this.timer = startTimeout(() => fail(silent), this.timeoutMs)
   }

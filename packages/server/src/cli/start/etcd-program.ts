@@ -22,8 +22,8 @@ Examples:
   ETCD_CONFIG_FILE=/etc/etcd/etcd.yaml synod etcd`
 
 /**
- * Selects `synod etcd` if the program is named etcd. Its arguments go behind `--`, because they follow Go's rules
- * instead of commander's.
+ * Rewrites `process.argv` to run `synod etcd` if the program is named etcd. In either form, etcd's arguments go after
+ * `--`, so that commander leaves them alone: they follow Go's rules. Other commands are returned unchanged.
  */
 export function withEtcdCommand(argv: readonly string[]): readonly string[] {
   const [node = '', program = '', ...args] = argv
@@ -33,11 +33,11 @@ export function withEtcdCommand(argv: readonly string[]): readonly string[] {
   return args[0] === 'etcd' ? [node, program, 'etcd', '--', ...args.slice(1)] : argv
 }
 
-/** Adds `synod etcd`. `complete` reads the configuration file. */
+/** Adds `synod etcd`. `readConfigFile` reads the configuration file. */
 export function addEtcd(
   program: Command,
   environment: Environment,
-  complete: (command: Command) => Promise<void>,
+  readConfigFile: (command: Command) => Promise<void>,
   done: Done,
 ): void {
   const description = "Run one member in place of the etcd program. It has etcd's variables, defaults and log format."
@@ -47,6 +47,6 @@ export function addEtcd(
     .addHelpText('after', help)
     .action(async (args: readonly string[]) => {
       if (args.some((word) => /^--?h(elp)?$/.test(word))) command.help()
-      done(await (await import('./etcd.ts')).runAsEtcd(args, environment, complete))
+      done(await (await import('./etcd.ts')).runAsEtcd(args, environment, readConfigFile))
     })
 }

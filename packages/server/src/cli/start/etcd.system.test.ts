@@ -12,6 +12,9 @@ import { createLogger } from './logging.ts'
 
 // Goal: a command line and an environment that were written for etcd mean the same here. Method: compare the resulting
 // settings, and start kubeadm's command line through a link.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `said` waits until the output
+// of a process matches.
 
 /** The settings that `synod etcd` derives from a command line and an environment. */
 async function settings(line: string, environment: Readonly<Record<string, string>> = {}): Promise<StartOptions> {
@@ -31,6 +34,8 @@ test('--version and -h work as in etcd', async () => {
 })
 
 test("flags follow Go's rules", async () => {
+  // One dash is enough, the last of two values counts, an empty value or 0 is the default, and a value may begin with
+  // -.
   const found = await settings(
     '-name a -client-cert-auth --force-new-cluster=false --cert-file=x --cert-file= --pre-vote -log-level=fatal ' +
       '--snapshot-count 0 --initial-cluster-token -t --max-wals 5',
@@ -114,6 +119,7 @@ test("the log has etcd's fields, and is appended to every file once", async () =
   expect(() => checkLogOutputs(join(first, 'x'))).toThrow(/^--log-outputs .* cannot be opened/)
 })
 
+/** The flags with which kubeadm starts etcd. The metrics and the probes are at `port + 2`. */
 function kubeadmFlags(folder: string, port: number): string[] {
   const clients = `https://127.0.0.1:${port}`
   const peers = `https://127.0.0.1:${port + 1}`

@@ -19,7 +19,7 @@ const etcdDefaults: Readonly<Record<string, string>> = {
 export async function runAsEtcd(
   args: readonly string[],
   environment: Environment,
-  complete: (command: Command) => Promise<void>,
+  readConfigFile: (command: Command) => Promise<void>,
 ): Promise<number> {
   if (args.some((word) => /^--?version$/.test(word))) {
     // Scripts take the version from the first line.
@@ -28,19 +28,19 @@ export async function runAsEtcd(
     return exitCodes.ok
   }
 
-  const options = await etcdOptions(args, environment, complete)
+  const options = await etcdOptions(args, environment, readConfigFile)
   const { start } = await import('./start.ts')
   return start(options, { asEtcd: true })
 }
 
 /**
- * Resolves etcd's arguments and variables to a member's options. `complete` reads the configuration file. `print`
- * receives the message of a `CommanderError` before it is thrown.
+ * Resolves etcd's arguments and variables to a member's options. `readConfigFile` completes them from `--config-file`.
+ * `print` receives the message of a `CommanderError` before it is thrown.
  */
 export async function etcdOptions(
   args: readonly string[],
   environment: Environment,
-  complete: (command: Command) => Promise<void>,
+  readConfigFile: (command: Command) => Promise<void>,
   print: (text: string) => void = (text) => process.stderr.write(printableLines(text)),
 ): Promise<StartOptions> {
   const command = addEtcdFlags(addSettings(new Command('etcd'), startSettings))
@@ -55,9 +55,10 @@ export async function etcdOptions(
 
   const translation = translateCommandLine(command, args, environment)
   command.parse([...translation.args], { from: 'user' })
-  await complete(command)
+  await readConfigFile(command)
 
   const options = command.opts<StartOptions>()
+  // `ignored` holds the warnings about settings that have no effect, which the member logs when it starts.
   const { name, dataDir = `${name}.etcd`, ignored = [] } = options
   return { ...options, dataDir, ignored: [...translation.warnings, ...ignored] }
 }

@@ -4,8 +4,9 @@ import { isExecutable } from '../../base/package-files.ts'
 const poolRequest = /^(?:FSReq|CloseReq|GetAddrInfoReq)/
 
 /**
- * Ends the process at once. `process.exit` waits for the thread pool, where a disk or a name server may hang. Replacing
- * the process ends those threads and keeps the exit code. Where that is not supported, SIGKILL has to do.
+ * Ends the process at once. `process.exit` waits for the thread pool, where a disk or a name server may hang. So if the
+ * pool is busy, `execve` replaces this process with one that only exits with `code`, which ends those threads. Where
+ * that is not supported, SIGKILL has to do.
  */
 export function exitNow(code: number): void {
   const isPoolBusy = process.getActiveResourcesInfo().some((resource) => poolRequest.test(resource))

@@ -1,11 +1,14 @@
 import { constants, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
-/** The heap may grow to three times its live size. V8's own choice is at most four, but usually far less. */
+/** Growth by 200 % lets the heap reach three times its live size. V8 allows at most four, but usually far less. */
 const usualPercent = 200
 /** Full collections that follow each other more closely than this are worth some memory to avoid. */
 const frequentMs = 2000
-/** More would not help: V8 also begins a full collection whenever array buffers have grown by 64 MiB. */
+/**
+ * The growth that is allowed while collections are frequent. More would not help: V8 also begins a full collection
+ * whenever array buffers have grown by 64 MiB.
+ */
 const headroomBytes = 96 * 2 ** 20
 
 /** Returns by how much the heap may grow after a full collection that came `intervalMs` after the one before. */
@@ -24,11 +27,11 @@ export function adaptHeapGrowth(): void {
   const allow = (percent: number): void => setFlagsFromString(`--heap-growing-percent=${percent}`)
   allow(usualPercent)
 
-  let lastAt = -Infinity
+  let lastCollectionAt = -Infinity
   const observer = new PerformanceObserver((entries) => {
     for (const { startTime } of entries.getEntries().filter(isFullCollection)) {
-      allow(growthPercent(startTime - lastAt, getHeapStatistics().used_heap_size))
-      lastAt = startTime
+      allow(growthPercent(startTime - lastCollectionAt, getHeapStatistics().used_heap_size))
+      lastCollectionAt = startTime
     }
   })
   observer.observe({ entryTypes: ['gc'] })

@@ -11,13 +11,16 @@ import { passwordProgram } from '../../users/passwords.ts'
  */
 export function loadLateFiles(): void {
   const isBundle = import.meta.filename.endsWith('.cjs')
+  // The single executable contains these files, and a run from the sources has no bundle.
   if (isExecutable() || !isBundle) return
 
   // The first call reads the web console's files, and keeps them.
   builtSite('console-page')
+  // Keep the program of the thread that hashes passwords.
   retainThreadProgram(passwordProgram())
 
-  // Unlike `import()`, this does not run the metrics library yet, which would slow down every restart.
+  // The metrics library, prom-client, is a separate file of the bundle. Loading that file only defines the library. An
+  // `import()` of it would also initialize it, which would slow down every restart.
   const load = CachedBundle.running?.load ?? createRequire(import.meta.url)
   for (const name of readdirSync(import.meta.dirname)) if (/^prom-client-.*\.cjs$/.test(name)) load(`./${name}`)
 }

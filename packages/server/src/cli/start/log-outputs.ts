@@ -13,7 +13,7 @@ export interface LogOutput {
   flush(): Promise<void>
 }
 
-/** Under systemd, the journal receives standard error. */
+/** The names for standard output (1) and standard error (2). Under systemd, the journal receives standard error. */
 const descriptors: ReadonlyMap<string, 1 | 2> = new Map([
   ['default', 2],
   ['stderr', 2],
@@ -26,6 +26,7 @@ const descriptors: ReadonlyMap<string, 1 | 2> = new Map([
 /** The distinct destinations in `--log-outputs`. */
 export function logDestinations(list: string = 'stderr'): string[] {
   const names = list.split(',').map((name) => name.trim())
+  // Two names for the same descriptor count as one destination.
   const distinct = new Map(names.map((name) => [descriptors.get(name) ?? name, name]))
   return [...distinct.values()]
 }
@@ -55,10 +56,12 @@ export function openLogOutput(name: string, report: Logger['error']): LogOutput 
   const copyToFallback = (line: string): void => {
     if (line !== '') fallback.write(`synod: --log-outputs ${name} cannot be written (${output.error}): ${line}`)
   }
+  // Receives the lines that were still queued for a file when it began to fail.
   const copyWaiting = (waiting: readonly Uint8Array[]): void => {
     for (const bytes of waiting) copyToFallback(Buffer.from(bytes).toString())
   }
 
+  // A name without a descriptor is the path of a file.
   const descriptor = descriptors.get(name)
   const output: Output =
     descriptor === undefined ? new Output(new LazySink(name), copyWaiting) : standardOutput(descriptor)

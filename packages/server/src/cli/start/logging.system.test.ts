@@ -6,7 +6,10 @@ import { folderWith } from '../../../test/fixtures/etcd-files.ts'
 import { AuditFile } from '../../observe/request-log/audit-file.ts'
 import { createLogger, readableLine } from './logging.ts'
 
+// Goal: text that a peer or a client supplies cannot forge log lines, control the terminal, or flood the log.
+
 test('untrusted text can neither start a log line nor control the terminal', () => {
+  // A line break with a forged log line, and the escape sequence that sets a terminal's title.
   const from = 'x\n10:00:00.000 error forged\u001b]0;title\u0007'
 
   const line = readableLine(JSON.stringify({ level: 40, time: 0, msg: `refused ${from}`, from })) ?? ''
@@ -17,6 +20,7 @@ test('untrusted text can neither start a log line nor control the terminal', () 
 
 test('the JSON log and the audit log shorten long text, and escape control characters', async () => {
   const file = join(folderWith({}), 'log')
+  // The role has a control character, a right-to-left override and a line separator.
   const fields = { user: `a${'x'.repeat(1_000_000)}z`, role: '\u009B\u202E\u2028' }
 
   const log = createLogger('info', 'json', { outputs: file })

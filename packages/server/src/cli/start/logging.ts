@@ -31,6 +31,7 @@ export interface ServerLogger extends Logger {
 
 const flushMs = 1000
 
+/** The options that make pino's lines look like etcd's. */
 const etcdShape = {
   formatters: { level: (level: string): object => ({ level }) },
   // Parsers for etcd's log expect the field `caller`. A position in the bundled program would be of no use.
@@ -48,16 +49,17 @@ export function createLogger(
   { outputs, asEtcd = false }: LogOptions = {},
 ): ServerLogger {
   const report: Logger['error'] = (message, fields) => log.error(fields ?? {}, message)
-  const opened = logDestinations(outputs).map((name) => openLogOutput(name, report))
+  const destinations = logDestinations(outputs).map((name) => openLogOutput(name, report))
 
-  const readable = format === 'text' || (format === 'auto' && opened.every(({ isTerminal }) => isTerminal))
+  const isText = format === 'text' || (format === 'auto' && destinations.every(({ isTerminal }) => isTerminal))
   const write = (record: string): void => {
     const json = jsonLine(record.trimEnd())
-    const line = readable ? `${readableLine(json) ?? json.trimEnd()}\n` : json
-    for (const output of opened) output.write(readable && !output.isTerminal ? stripVTControlCharacters(line) : line)
+    const line = isText ? `${readableLine(json) ?? json.trimEnd()}\n` : json
+    for (const output of destinations)
+      output.write(isText && !output.isTerminal ? stripVTControlCharacters(line) : line)
   }
 
-  const shape = asEtcd && !readable ? etcdShape : {}
+  const shape = asEtcd && !isText ? etcdShape : {}
   const serializers = { cause: asError, error: asError }
   const log = pino({ level, base: { pid: process.pid }, serializers, ...shape }, { write })
 
@@ -67,10 +69,10 @@ export function createLogger(
     warn: (message, fields) => log.warn(fields ?? {}, message),
     error: (message, fields) => log.error(fields ?? {}, message),
     reopen: () => {
-      for (const output of opened) output.reopen()
+      for (const output of destinations) output.reopen()
     },
     flush: async () => {
-      await finishesWithin(flushMs, Promise.all(opened.map(async (output) => output.flush())))
+      await finishesWithin(flushMs, Promise.all(destinations.map(async (output) => output.flush())))
     },
   }
 }
@@ -80,6 +82,7 @@ function asError(value: unknown): unknown {
   return isError(value) ? stdSerializers.err(value) : value
 }
 
+/** pino's numeric levels. */
 const levelNames: Readonly<Record<number, string>> = {
   20: styleText('gray', 'debug'),
   30: styleText('green', 'info '),

@@ -6,9 +6,10 @@ import { createLogger, type ServerLogger } from './logging.ts'
 
 type LogSettings = Pick<StartOptions, 'logLevel' | 'logFormat' | 'logOutputs'>
 
+// The number of threads in libuv's pool that each kind of work may occupy.
 /** Backups, the audit log, certificates, the code cache and standard error. Each uses one thread at a time. */
 const sideJobs = 5
-/** The journal and the snapshots. */
+/** One each for the journal and the snapshots. */
 const diskThreads = 2
 
 /**
@@ -25,9 +26,9 @@ export function openProcessLog(options: LogSettings, directory: string, asEtcd: 
 }
 
 /**
- * Leaves threads for the journal even if all side jobs hang. libuv reads the size when its pool is first used, and lets
- * name lookups take half of it.
+ * Makes the pool large enough that the journal has a thread even if all side jobs and log destinations hang. The size
+ * is doubled, because libuv lets name lookups take half of the pool. It reads the variable when the pool is first used.
  */
-function sizeThreadPool(logs: number): void {
-  process.env['UV_THREADPOOL_SIZE'] ??= String(2 * (diskThreads + sideJobs + logs))
+function sizeThreadPool(logDestinationCount: number): void {
+  process.env['UV_THREADPOOL_SIZE'] ??= String(2 * (diskThreads + sideJobs + logDestinationCount))
 }

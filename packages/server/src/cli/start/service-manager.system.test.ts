@@ -6,15 +6,21 @@ import { freePorts } from '../../../test/fixtures/ports.ts'
 import { runHere, Running, synod, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { ServiceManager } from './service-manager.ts'
 
-// Goal: systemd gets READY=1 when clients are served, WATCHDOG=1 while the event loop runs, STOPPING=1 when the member
-// stops, in this order; without systemd no helper runs. Method: a systemd-notify of the test that records its
-// arguments, and runs because the socket does not exist. `npm run deployment:check` uses the real systemd.
+// Goal: systemd gets READY=1 when clients are served, WATCHDOG=1 while the event loop runs, and STOPPING=1 when the
+// member stops, in this order. Without systemd, nothing is sent.
+//
+// Method: NOTIFY_SOCKET names a socket that does not exist, so the member falls back to the helper `systemd-notify`.
+// The test supplies a fake one that records its arguments. WATCHDOG_USEC is the watchdog's interval in microseconds.
+// `npm run deployment:check` uses the real systemd.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `synod` starts a process, and
+// `said` waits until its output matches.
 
 /**
  * Installs a fake `systemd-notify` that exits with `exitCode`. Returns the environment in which a member finds it, a
  * function that lists the messages it has received, and its folder.
  */
-function fakeSystemd(exitCode = 0): { env: Record<string, string>; messages: () => string[]; path: string } {
+function fakeSystemd({ exitCode = 0 } = {}): { env: Record<string, string>; messages: () => string[]; path: string } {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const messagesFile = join(folder.path, 'heard')
@@ -68,6 +74,7 @@ test('under the name etcd, a member without a leader is not ready', async () => 
   await expect.poll(messages).toEqual(['STOPPING=1'])
 })
 
+// Each row has a description, the promise of the join, how long to wait for it, and the expected number of warnings.
 test.each([
   ['the member has joined', Promise.resolve(), 3_600_000, 0],
   ['the wait for a leader has timed out', new Promise<void>(() => undefined), 0, 1],
@@ -91,6 +98,7 @@ print('bound', flush=True)
 text, [(_, _, sender)], _, _ = s.recvmsg(4096, 64)
 print(struct.unpack('3i', sender)[0], text.decode())`
 
+// With the prefix @, the socket is in Linux's abstract namespace.
 test.runIf(canUse('python3')).each(['', '@'])('the main process itself sends READY=1 to %s/path', async (prefix) => {
   const socket = prefix + join(fakeSystemd().path, 'socket')
   const systemd = new Running('python3', ['-c', receiver, socket])
@@ -148,7 +156,7 @@ test('without a socket nothing is run', async () => {
 test('a failure to notify systemd is logged once, with advice', async () => {
   const warnings: string[] = []
   const log = { ...silent, warn: (message: string): void => void warnings.push(message) }
-  const { env, messages } = fakeSystemd(1)
+  const { env, messages } = fakeSystemd({ exitCode: 1 })
   const manager = new ServiceManager(env, log)
 
   manager.ready('serves')

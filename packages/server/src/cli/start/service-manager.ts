@@ -24,6 +24,7 @@ const joinLimitMs = 60_000
 export class ServiceManager {
   private readonly environment: Environment
   private readonly log: Pick<Logger, 'info' | 'warn'>
+  /** systemd restarts the service if it gets no message for this long. Undefined without a watchdog. */
   private readonly watchdogMs: number | undefined
   /** Messages are sent in sequence, so that READY=1 cannot arrive after STOPPING=1. */
   private lastMessage: Promise<unknown> = Promise.resolve()
@@ -54,6 +55,7 @@ export class ServiceManager {
   ): Promise<void> {
     if (!this.hasNotifySocket) return
 
+    // The limit resolves with false, and the join with true.
     const limit = sleep(Math.max(0, limitMs), false, { ref: false })
     const hasJoined = await Promise.race([joined.then(() => true), limit])
     if (this.isStopping) return
@@ -82,6 +84,7 @@ export class ServiceManager {
     const isSent = await this.enqueue(assignments)
     if (this.isStopping) return
 
+    // Without a watchdog, the pause after a successful message is infinite, so no other follows.
     const interval = this.watchdogMs ?? Infinity
     const untilWatchdog = interval / 2 - (performance.now() - startedAt)
     const untilRetry = Math.min(firstRetryMs * 2 ** (this.failures - 1), longestRetryMs, interval / 8)
@@ -126,6 +129,7 @@ export class ServiceManager {
 
   /** Resolves with the reason if the helper fails. `spawn` may also throw, as when memory is short. */
   private async sendWithHelper(assignments: readonly string[]): Promise<string | undefined> {
+    // Leave time for a retry within the watchdog's interval, but give the helper at least a second.
     const timeout = Math.max(1000, Math.min(notifyTimeoutMs, (this.watchdogMs ?? Infinity) / 4))
     return new Promise((resolve) => {
       const helper = spawn('systemd-notify', assignments, {
@@ -149,6 +153,7 @@ export function dropInAdvice(unit: string, setting: string): string {
   return `add the two lines [Service] and ${setting} to ${file}, and run systemctl daemon-reload`
 }
 
+/** The name of the unit that runs this process, from its control group, or else a placeholder. */
 function currentUnit(): string {
   const groups = existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : ''
   return /[^/\n]+\.service$/m.exec(groups)?.[0] ?? 'NAME.service'

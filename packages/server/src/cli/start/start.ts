@@ -64,11 +64,15 @@ const closingMs = 5000
 /** How long the process may outlive the member. Nothing that is still pending then is needed. */
 const lingerMs = 500
 
-/** PBFT never has fewer than four members, and a key is never used with a second disk. */
+/**
+ * Replaces the advice to remove a member and add it again. That is impossible with PBFT, which never has fewer than
+ * four members, and never uses a key with a second disk.
+ */
 const replacementWithPbft = 'add a member with a new key, then remove this one (docs/operate/pbft.md)'
 
-/** How other commands than `synod start` run a member. */
+/** What differs when another command runs the member: `synod etcd`, `kubernetes start` or `cluster adversary`. */
 interface Variant {
+  /** Makes the member Byzantine, for experiments. */
   readonly attack?: Attack
   /** The log follows etcd's conventions. */
   readonly asEtcd?: boolean
@@ -114,14 +118,14 @@ async function run(
     process.once('disconnect', exitWithFailure)
     process.channel?.unref()
   }
-  // A member of `cluster dev` reports to its parent process instead.
-  const manager = new ServiceManager(process.connected ? {} : process.env, log)
+  // A member of `cluster dev` reports to its parent process instead of systemd, so it gets an empty environment here.
+  const systemd = new ServiceManager(process.connected ? {} : process.env, log)
   // A service, or a member with certificates, reloads at SIGHUP instead of stopping.
-  const reloading = manager.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
+  const reloading = systemd.isService || config.tls.clients !== undefined || config.tls.peers !== undefined
   let started: RunningServer | undefined
   const signals = serverStopSignals({ reloading })
   if (!signals.includes('SIGHUP')) process.on('SIGHUP', () => reload(started, log))
-  // The first process of a container ignores signals that it has no handler for.
+  // The first process of a container (PID 1) ignores signals that it has no handler for. Others need no handler yet.
   const removeStartupHandlers = onStopSignals(
     () => exitNow(exitCodes.ok),
     exitWithFailure,
@@ -141,11 +145,11 @@ async function run(
   const stopRequested = untilStopRequested(signals)
   removeStartupHandlers()
 
-  // The parent cannot tell by probing the port, because another process may be listening there.
+  // Tell the parent, which cannot find out by probing the port: another process may be listening there.
   if (process.connected) process.send?.('serving')
   const status = `member ${config.name} serves clients on ${server.clientUrls.join(', ')}`
-  if (asEtcd) void manager.readyAfter(server.ready, status)
-  else manager.ready(status)
+  if (asEtcd) void systemd.readyAfter(server.ready, status)
+  else systemd.ready(status)
   log.info(status, {
     member: server.identity.self,
     cluster: server.identity.cluster,
@@ -157,9 +161,10 @@ async function run(
   // Serve until a stop is requested, or until the member halts by itself.
   const readyToStop = stopRequested.then(beforeStop).then(() => undefined)
   const halt = await Promise.race([readyToStop, server.halted])
-  manager.stopping()
+  systemd.stopping()
   if (halt !== undefined) {
-    await stopServer(server, 0, log)
+    const noGraceMs = 0
+    await stopServer(server, noGraceMs, log)
     throw new MemberHalted(halt.code === 'removed' ? halt.message : `the member stopped: ${halt.message}`, halt)
   }
   await stopGracefully(server, log)
@@ -193,22 +198,24 @@ async function stopGracefully(server: RunningServer, log: ServerLogger): Promise
 }
 
 /** Stops the member, and makes sure that its process exits, whatever hangs or is left behind. */
-async function stopServer(server: RunningServer, grace: number, log: ServerLogger): Promise<void> {
+async function stopServer(server: RunningServer, gracePeriodMs: number, log: ServerLogger): Promise<void> {
   const deadline = setTimeout(() => {
-    log.error(`the member has not stopped within ${(grace + closingMs) / 1000} s, so it exits now: check its disk`)
+    log.error(
+      `the member has not stopped within ${(gracePeriodMs + closingMs) / 1000} s, so it exits now: check its disk`,
+    )
     void log.flush().then(exitWithFailure)
-  }, grace + closingMs)
+  }, gracePeriodMs + closingMs)
   try {
-    await server.stop(grace)
+    await server.stop(gracePeriodMs)
     // A member that has halted gets no grace period, and its last line is the reason.
-    if (grace > 0) log.info('stopped')
+    if (gracePeriodMs > 0) log.info('stopped')
   } finally {
     clearTimeout(deadline)
     await prepareExit(log)
   }
 }
 
-/** A file that hangs would otherwise keep the process alive. */
+/** Flushes the log, and schedules a forced exit, because a file operation that hangs would keep the process alive. */
 async function prepareExit(log: ServerLogger): Promise<void> {
   await log.flush()
   exitAfter(lingerMs)

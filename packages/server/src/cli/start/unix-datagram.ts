@@ -29,6 +29,7 @@ export function sendDatagram(path: string, text: string): void {
   const address = Buffer.concat([family, Buffer.from(path.replace(/^@/, '\0'))])
   const message = Buffer.from(text)
 
+  // `null` opens the running program itself, which is linked with the C library.
   const { lib, functions } = ffi.dlopen(null, signatures)
   try {
     const socket = functions.socket(AF_UNIX, SOCK_DGRAM, 0)

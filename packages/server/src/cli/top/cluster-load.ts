@@ -1,3 +1,5 @@
+// Combines the load that each member reports into the rates of the whole cluster, for `synod top`.
+
 import type { Decoded } from '../../proto/message-types.ts'
 
 type Report = Decoded<'LoadResponse'>
@@ -10,7 +12,7 @@ export type Measure = (typeof measures)[number]
 export const lists = ['sources', 'clients', 'users', 'methods', 'prefixes'] as const
 export type List = (typeof lists)[number]
 
-/** The measures are per second, except for `watches`. `time` is in seconds. */
+/** The measures are per second, except for `watches`, which counts open ones. `time` is response time, in seconds. */
 export type Row = Pick<ReportedRow, 'client' | 'user' | 'method' | 'prefix'> & Record<Measure, number>
 
 export interface ClusterLoad {
@@ -26,7 +28,7 @@ export function clusterLoad(reports: readonly Report[], sort: Measure | undefine
   const total = totalOf(reports)
 
   const share = (row: Row, measure: Measure): number => {
-    // A single error would be all of its total, so errors are compared with requests.
+    // Compare errors with all requests. As a share of all errors, a single one would put its row at the top.
     const whole = total[measure === 'errors' ? 'requests' : measure]
     return row[measure] / (whole || 1)
   }

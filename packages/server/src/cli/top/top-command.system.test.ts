@@ -7,6 +7,9 @@ import { decode, encode } from '../../proto/codec.ts'
 import { clusterLoad } from './cluster-load.ts'
 
 // Goal: an operator sees who causes the load. Method: run the command against a real member.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output. `startedNode` gives a server
+// with the real API, but with a fake replica in place of a cluster. A low `bcryptCost` makes logins fast.
 
 async function realMember(): Promise<{ synod: (line: string) => ReturnType<typeof runHere>; client: EtcdClient }> {
   const node = await new RealNode({ bcryptCost: 4 }).start()
@@ -23,8 +26,10 @@ test('shows who lists all keys, the open watches and their traffic, and the stor
   const watch = client.stream('Watch/Watch')
   watch.send({ createRequest: { key: btoa('app/blobs/'), rangeEnd: btoa('app/blobs0') } })
   await watch.next()
+  // With its key of 11 bytes, this is exactly 10 KiB.
   await synod(`put app/blobs/1 ${'x'.repeat(10_229)}`)
   await watch.next()
+  // A range from a zero byte to a zero byte lists all keys.
   for (let i = 0; i < 5; i++) await client.call('KV/Range', { key: btoa('\0'), rangeEnd: btoa('\0') })
 
   const { code, stdout } = await synod('top --sort bytes --seconds 60 --limit 3')
@@ -111,8 +116,9 @@ test('a member refuses a period that it does not keep', async () => {
   const client = new EtcdClient((await startedNode()).port)
   onTestFinished(() => client.close())
 
+  const invalidArgument = 3
   expect(await client.call('Maintenance/Load', { seconds: 61 })).toMatchObject({
-    error: { code: 3, message: expect.stringContaining('at most 60 seconds') },
+    error: { code: invalidArgument, message: expect.stringContaining('at most 60 seconds') },
   })
 })
 
@@ -127,6 +133,8 @@ test("adds up the members' rates, and ranks a row by its largest share", () => {
     decode('LoadResponse', encode('LoadResponse', { milliseconds, clients, total: { requests: 1000, bytes: 10_000 } })),
   )
 
+  // The arguments are the column to sort by, and the number of rows. "large" has 80 % of the bytes, and "frequent" 59 %
+  // of the requests.
   expect(clusterLoad(reports, undefined, 2).rows('clients')).toMatchObject([
     { client: 'large', requests: 3, bytes: 2400 },
     { client: 'frequent', requests: 177, bytes: 300 },

@@ -45,7 +45,10 @@ export async function top(options: TopOptions): Promise<number> {
   return failures.length === 0 ? exitCodes.ok : exitCodes.failed
 }
 
-/** Asks one member at a time until one responds, and then the rest at once, so that only one counts the stored keys. */
+/**
+ * Asks all members for their load. Counting the stored keys is needed only once, so this asks one member at a time for
+ * that too until one responds, and then the rest at once without it.
+ */
 async function askMembers(
   client: Client,
   targets: readonly Target[],
@@ -53,7 +56,7 @@ async function askMembers(
 ): Promise<{ reports: Report[]; failures: string[] }> {
   const reports: Report[] = []
   const failures: string[] = []
-  const ask = async (target: Target, stored: boolean): Promise<void> => {
+  const ask = async (target: Target, { stored }: { readonly stored: boolean }): Promise<void> => {
     const result = await askTarget(client, target, ...rpc('/etcdserverpb.Maintenance/Load', { seconds, stored }))
     if ('error' in result) {
       failures.push(`${titleOf(target)}: ${explainedFailure(result.error)}`)
@@ -67,8 +70,8 @@ async function askMembers(
 
   const rest: Promise<void>[] = []
   for (const target of targets) {
-    if (reports.length === 0) await ask(target, true)
-    else rest.push(ask(target, false))
+    if (reports.length === 0) await ask(target, { stored: true })
+    else rest.push(ask(target, { stored: false }))
   }
   await Promise.all(rest)
   return { reports, failures }
@@ -89,6 +92,7 @@ function heading(reports: readonly Report[], { total }: ClusterLoad, { cluster }
   ].join('\n')
 }
 
+/** The length of the longest period that a member has reported on. */
 function secondsOf(reports: readonly Report[]): number {
   return Math.ceil(Math.max(...reports.map(({ milliseconds }) => milliseconds)) / 1000)
 }
@@ -145,6 +149,7 @@ function prefixText(prefix: Uint8Array | undefined): string {
   return prefix.length === 0 ? '(all keys)' : keyText(prefix)
 }
 
+/** Formats a rate with one decimal below 10, and with none above. */
 function rate(value: number): string {
   if (value > 0 && value < 0.1) return '<0.1'
   return value.toFixed(value > 0 && value < 10 ? 1 : 0)

@@ -41,6 +41,7 @@ Examples:
   synod top --cluster
   synod top --cluster --sort bytes --seconds 60`
 
+/** Adds `synod top`. Its code is loaded only when it runs. */
 export function addTop(program: Command, done: Done): void {
   addCommand(program, 'top', 'Show the clients, users, methods and key prefixes that cause the most load.', [
     ...settings,

@@ -29,19 +29,19 @@ export function checkEtcdData(data: ForeignData, config: ServerConfig, options: 
     return [warning('members', `etcd's members are unknown: ${error.message}`, advice), importSteps(options)]
   }
 
-  const current = namesOf(members)
-  const listed = namesOf(config.cluster.members)
-  if (current === listed)
-    return [ok('members', `--initial-cluster names etcd's members: ${current}`), importSteps(options)]
+  const currentNames = namesOf(members)
+  const configuredNames = namesOf(config.cluster.members)
+  if (currentNames === configuredNames)
+    return [ok('members', `--initial-cluster names etcd's members: ${currentNames}`), importSteps(options)]
 
-  const pairs = members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
+  const initialClusterEntries = members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
   return [
     warning(
       'members',
-      `etcd's members are ${current}, but --initial-cluster names ${listed}`,
+      `etcd's members are ${currentNames}, but --initial-cluster names ${configuredNames}`,
       'import with the current members, as the command below does',
     ),
-    importSteps({ ...options, initialCluster: pairs.toSorted().join(',') }),
+    importSteps({ ...options, initialCluster: initialClusterEntries.toSorted().join(',') }),
   ]
 }
 

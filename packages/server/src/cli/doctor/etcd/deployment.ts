@@ -4,7 +4,9 @@ import type { Finding } from '../finding.ts'
 
 /** How etcd is started, as `synod doctor --etcd` reads it from a systemd unit, a Pod manifest or another file. */
 export interface EtcdDeployment {
+  /** etcd's command line, without the program. */
   readonly args: readonly string[]
+  /** The environment variables that are settings of etcd or Synod. */
   readonly variables: Readonly<Record<string, string>>
   /** The settings whose values the files do not contain. */
   readonly unresolved: readonly string[]
@@ -12,9 +14,9 @@ export interface EtcdDeployment {
   readonly findings: readonly Finding[]
   /** Translates a path as etcd sees it to one that this process can open. */
   readonly locate: (path: string) => string
-  /** The memory limit of the unit or the container. */
+  /** The memory limit of the unit or the container. Infinity if there is none. */
   readonly memoryBytes: number
-  /** True for a container that names no user. */
+  /** True for a container without `runAsUser`, which therefore runs as the default user of its image. */
   readonly runsAsImageUser: boolean
 }
 

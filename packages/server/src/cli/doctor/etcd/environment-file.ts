@@ -25,6 +25,7 @@ export function readAssignments(
   const values = new Map<string, string>()
   const findings: Finding[] = []
   let line = 1
+  // The offset in `text` up to which `line` has counted the newlines.
   let countedUpTo = 0
   const report = (what: string, advice: string): void => {
     findings.push(warning('file', `${file}, line ${line} ${what}`, advice))
@@ -33,10 +34,11 @@ export function readAssignments(
   for (const { index, groups } of text.matchAll(statement)) {
     for (; countedUpTo < index; countedUpTo++) if (text[countedUpTo] === '\n') line++
 
-    const { name: written, quoted = '', bare } = groups ?? {}
-    const isComment = written === undefined
+    const { name: writtenName, quoted = '', bare } = groups ?? {}
+    const isComment = writtenName === undefined
     if (isComment) continue
-    const name = (isScript ? written.replace(/^export\s/, '') : written).trim()
+    const name = (isScript ? writtenName.replace(/^export\s/, '') : writtenName).trim()
+    // `bare` is undefined only if the statement has no equals sign.
     if (bare === undefined || !/^[a-z_]\w*$/i.test(name)) {
       report('is not NAME=value, so systemd and this check ignore it', 'correct or remove the line')
       continue
@@ -49,7 +51,8 @@ export function readAssignments(
 
     // A backslash joins two lines, or escapes the next character.
     const value = unquoted(quoted) + rest.trimEnd().replaceAll(/\\(?:\n|$|(.))/g, '$1')
-    if (/\n[A-Z_]+=/.test(value)) report('opens a quote that includes later assignments', 'close the quote')
+    const includesLaterAssignment = /\n[A-Z_]+=/.test(value)
+    if (includesLaterAssignment) report('opens a quote that includes later assignments', 'close the quote')
     values.set(name, value)
   }
   return { values, findings }
@@ -63,7 +66,10 @@ function unquoted(text: string): string {
   )
 }
 
-/** Reads a file without its unit. A variable that holds flags, such as Debian's `DAEMON_ARGS`, is the command line. */
+/**
+ * Reads an environment file without the systemd unit that uses it. A variable that holds flags, such as Debian's
+ * `DAEMON_ARGS`, is taken as etcd's command line.
+ */
 export function fromEnvironmentFile(text: string, file: string): EtcdDeployment {
   const isScript = /^[ \t]*export\s/m.test(text)
   const { values, findings } = readAssignments(text, file, isScript)
@@ -73,6 +79,7 @@ export function fromEnvironmentFile(text: string, file: string): EtcdDeployment 
   const unresolved: string[] = []
   for (const [name, value] of values) {
     const hasFlags = /^\s*--?[a-z]/.test(value)
+    // Only a shell could expand `$NAME`, `${NAME}` or `$(command)`.
     const needsShell = /\$[\w{(]/.test(value)
     if (!hasFlags && !isSettingVariable(name))
       findings.push(unknown('file', `${name} is not a setting of etcd, but its unit may use it`))

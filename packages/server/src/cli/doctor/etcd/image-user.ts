@@ -9,7 +9,10 @@ const imageUser = 65_532
 const readable = 0o4
 const fullAccess = 0o7
 
-/** Warns if Synod's image could not open the keys and the data of an etcd container that names no user. */
+/**
+ * For `synod doctor --etcd`, when etcd's container names no user: Synod's container image would then run as its own
+ * default user. Warns if that user could not open etcd's keys and data.
+ */
 export function checkImageUser({ dataDir, keyFile, peerKeyFile }: StartOptions): Finding[] {
   const needs = [
     [dataDir, fullAccess],
@@ -23,12 +26,13 @@ export function checkImageUser({ dataDir, keyFile, peerKeyFile }: StartOptions):
   return [warning('image', found, 'use the image that is built with --target etcd, or set runAsUser to their owner')]
 }
 
+/** Whether the file exists, and the image's user lacks one of these permission bits on it. */
 function isDenied(path: string, bits: number): boolean {
   if (!existsSync(path)) return false
   return (grantedBits(statSync(path)) & bits) !== bits
 }
 
-/** The mode, shifted so that its lowest three bits are those that apply to the image's user. */
+/** The mode, shifted so that its lowest three bits apply to the image's user: as owner, as group, or as other. */
 function grantedBits({ mode, uid, gid }: Stats): number {
   if (uid === imageUser) return mode >> 6
   if (gid === imageUser) return mode >> 3

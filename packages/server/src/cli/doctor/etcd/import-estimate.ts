@@ -10,8 +10,14 @@ import { ok, problem, warning, type Finding } from '../finding.ts'
 const passesPerImport = 9
 /** For starting two processes, and for an election. */
 const fixedSeconds = 3
+const microsecondsPerSecond = 1e6
+/** The share of the quota from which the data's size gets a warning. */
+const quotaWarningShare = 0.8
 
-/** Predicts the size and the duration of an import. */
+/**
+ * For `synod doctor --etcd`: predicts how much of the quota etcd's data in `directory` will use in Synod, and how long
+ * the import will take. It reads etcd's database once, and extrapolates from the CPU time of that pass.
+ */
 export function estimateImport(directory: string, quotaSetting: number, memory: Memory): Finding[] {
   const began = process.cpuUsage()
   let bytes: number
@@ -23,7 +29,7 @@ export function estimateImport(directory: string, quotaSetting: number, memory: 
   }
 
   const { user, system } = process.cpuUsage(began)
-  const seconds = Math.ceil(fixedSeconds + (passesPerImport * (user + system)) / 1e6)
+  const seconds = Math.ceil(fixedSeconds + (passesPerImport * (user + system)) / microsecondsPerSecond)
   return [
     checkFit(bytes, quotaSetting, memory),
     ok('downtime', `the import and the first start will take roughly ${seconds} s, if this machine is otherwise idle`),
@@ -34,11 +40,12 @@ function checkFit(bytes: number, quotaSetting: number, memory: Memory): Finding 
   const quota = quotaOf(quotaSetting, memory)
   const found = `in Synod, etcd's data will use ${size(bytes)} of a quota of ${size(quota)}`
   if (bytes > quotaMax(memory)) {
+    // A member uses up to three times the size of its data while it receives a snapshot.
     const needs = `may need ${size(3 * bytes)} of memory, but the member would have ${size(memory.machineBytes)}`
     return problem('quota', `${found}, and ${needs}`, "compact etcd's history, or give the member more memory")
   }
 
   const advice = `compact etcd's history, or raise --quota-backend-bytes on all members, for example to ${2 * bytes}`
   if (bytes >= quota) return problem('quota', `${found}, so writes would be rejected`, advice)
-  return bytes >= 0.8 * quota ? warning('quota', found, advice) : ok('quota', found)
+  return bytes >= quotaWarningShare * quota ? warning('quota', found, advice) : ok('quota', found)
 }

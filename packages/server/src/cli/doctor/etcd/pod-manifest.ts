@@ -32,7 +32,8 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   const args = groupFlags(words).flatMap((flag) => {
     const expanded = flag.map((word) => expand(word, values))
     if (expanded.every((word) => word !== undefined)) return expanded
-    unresolved.push(flag.join('=').replace(/=.*/s, ''))
+    const flagName = flag.join('=').replace(/=.*/s, '')
+    unresolved.push(flagName)
     return []
   })
 
@@ -48,7 +49,10 @@ export function fromPod(pod: Fields, file: string): EtcdDeployment {
   }
 }
 
-/** A value is undefined if the manifest does not contain it. */
+/**
+ * The container's environment variables. A value is undefined if the manifest does not contain it, as when it comes
+ * from a Secret. A `fieldRef` such as `metadata.name` is looked up in the Pod.
+ */
 function environmentOf(container: Fields, pod: Fields): Map<string, string | undefined> {
   const values = new Map<string, string | undefined>()
   for (const { name, value, valueFrom } of objectsIn(container, 'env')) {
@@ -72,6 +76,7 @@ function expand(text: string, values: ReadonlyMap<string, string | undefined>): 
 function bytesOf(quantity: string): number {
   const [, count, unit = '', binary] = /^([\d.]+(?:e\d+)?)([kKMGT]?)(i?)$/.exec(quantity) ?? []
   const base = binary === 'i' ? 1024 : 1000
+  // K is 1, M is 2, and so on. No unit gives 0.
   const exponent = ' KMGT'.indexOf(unit.toUpperCase())
   return Number(count) * base ** exponent || Infinity
 }

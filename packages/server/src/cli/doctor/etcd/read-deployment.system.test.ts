@@ -9,6 +9,7 @@ import { readEtcdDeployment } from './read-deployment.ts'
 // Goal: doctor sees the arguments and variables that etcd gets, and reports what it cannot read. Method: sample files.
 // `npm run deployment:check` also compares the result with the real systemd's.
 
+/** Reads this text as the file of `--etcd`, on a machine without installed units. */
 function read(text: string): EtcdDeployment {
   return readEtcdDeployment(join(folderWith({ file: text }), 'file'), [])
 }
@@ -58,6 +59,7 @@ test('a shell script may have comments, quotes and continued lines', () => {
 })
 
 test('an environment file is read as systemd reads it, and no line is skipped silently', () => {
+  // The empty lines check that a long file is read with the right line numbers.
   const file = read(`${'\n'.repeat(100_000)}ETCD_A = a \nETCD_B\nETCD_C=c # note\nETCD_D="d\nETCD_E=e`)
 
   expect(file.variables).toEqual({ ETCD_A: 'a', ETCD_C: 'c # note', ETCD_D: 'd\nETCD_E=e' })
@@ -76,10 +78,12 @@ test('a unit is read with its drop-ins and environment files, whichever of them 
   const files = `[Service]\nEnvironmentFile=-${folder}/%p\nEnvironmentFile=-${folder}/missing`
   writeFileSync(join(folder, 'lib/etcd.service.d/a.conf'), files)
 
+  // The unit's name with and without its suffix, the unit's file, and its environment file.
   for (const name of ['etcd', 'etcd.service', join(folder, 'lib/etcd.service'), join(folder, 'etcd')]) {
     const unit = readEtcdDeployment(name, [join(folder, 'etc'), join(folder, 'lib')])
     expect(unit).toMatchObject({ args: ['--a', '--b', '--c=--a --b'], unresolved: [], memoryBytes: 2 ** 30 })
     expect(unit.variables).toEqual({ ETCD_NAME: hostname(), ETCD_A: 'file' })
+    // systemd ignores the line `--lost=1`, and the one with `export`.
     expect(warningsOf(unit).join()).toMatch(/b\.conf, line 4 is not.*etcd, line 3 is not/)
   }
 })

@@ -29,7 +29,8 @@ export function readEtcdDeployment(file: string, unitFolders: readonly string[] 
   const hasAssignment = lines.some((line) => /^(export\s+)?\w+\s*=/.test(line))
   if (beginsLikeYaml || (first !== undefined && !hasAssignment)) return fromYaml(text, file)
 
-  // Debian's unit sets the name and the data directory itself, so its environment file alone would mislead.
+  // It is an environment file. If the installed etcd.service uses it, read that unit instead: Debian's unit sets the
+  // name and the data directory itself, so its environment file alone would mislead.
   const path = findUnit('etcd.service', unitFolders)
   const unit = path === undefined ? undefined : new UnitFile(path, unitFolders)
   const isOfUnit = unit !== undefined && environmentFilesOf(unit).includes(resolve(file))
@@ -44,7 +45,7 @@ function fromInstalledUnit(name: string, folders: readonly string[]): EtcdDeploy
   return fromUnit(new UnitFile(path, folders, unit))
 }
 
-/** A document without `kind` is etcd's configuration file. */
+/** Reads a Pod manifest, or else etcd's configuration file, which is recognized by having no `kind`. */
 function fromYaml(text: string, file: string): EtcdDeployment {
   const [contents, ...others] = documentsIn(text, file)
   if (!isObject(contents)) throw unrecognized(file, '')

@@ -10,6 +10,8 @@ import type { Finding } from '../finding.ts'
 
 // Goal: before etcd is stopped, the operator learns of every setting that Synod would refuse. Method: the kinds
 // of files that configure etcd.
+//
+// `runHere` runs a `synod` command in this process, and returns its exit code and output.
 
 function fileWith(text: string): string {
   return join(folderWith({ file: text }), 'file')
@@ -22,6 +24,7 @@ async function runDoctorOn(text: string): Promise<{ code: number | null; checks:
   return { code, checks: (JSON.parse(stdout) as { checks: Finding[] }).checks }
 }
 
+/** A Pod manifest whose second container is etcd, with these fields. */
 const pod = (container: object, volumes: object[] = []): string =>
   JSON.stringify({ kind: 'Pod', spec: { containers: [{ name: 'sidecar' }, { name: 'etcd', ...container }], volumes } })
 
@@ -47,10 +50,12 @@ test("the capacity follows the unit's memory limit", async () => {
     `[Service]\nMemoryMax=300M\nExecStart=etcd --data-dir=${folderWith({})} ${urls}\n`,
   )
 
+  // The capacity is a third of the memory.
   expect(checks.find(({ check }) => check === 'memory')?.found).toMatch(/^capacity for 100.0 MiB .*on this machine$/)
 })
 
 test('an import that would not fit the quota or the memory is a problem', async () => {
+  // The database of a real etcd 3.7 that was killed, with an empty write-ahead log.
   const directory = etcdDirectory(recorded('3.7-killed.db'), new Uint8Array(0))
   const options = { skipHashCheck: true, bumpRevision: 0, markCompacted: false }
   const { sizeBytes } = (await readSnapshot(join(directory, 'member/snap/db'), options)).machine.store
@@ -76,6 +81,7 @@ test.each([
 })
 
 test("etcd's data is not a problem, and the import is printed", async () => {
+  // An empty database and an empty write-ahead log: etcd's members cannot be read from them.
   const directory = etcdDirectory(new Uint8Array(0), new Uint8Array(0))
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
@@ -100,6 +106,7 @@ test("the import names the members in etcd's data if --initial-cluster is outdat
   const [member] = readEtcdMembers(directory)
   const port = await freePorts(2)
   const peer = `http://127.0.0.1:${port + 1}`
+  // `others` is appended to --initial-cluster.
   const checksWith = async (others: string): Promise<Finding[]> => {
     const { checks } = await runDoctorOn(
       `ETCD_NAME=${member?.name}\nETCD_DATA_DIR=${directory}\nETCD_LISTEN_CLIENT_URLS=http://127.0.0.1:${port}\n` +

@@ -20,6 +20,7 @@ export function fromUnit(unit: UnitFile): EtcdDeployment {
   const plainFiles = files.filter((file) => !isPattern(file))
   const { values, findings } = environmentOf(unit, plainFiles)
   const args = argumentsOf(unit, values)
+  // A dash before the directory only tells systemd that it may be missing.
   const directory = unit.expand(unit.last('WorkingDirectory') ?? '/').replace(/^-/, '')
 
   return {
@@ -42,7 +43,9 @@ export function fromUnit(unit: UnitFile): EtcdDeployment {
   }
 }
 
-/** A file whose name follows a dash may be missing. */
+/**
+ * The paths in `EnvironmentFile=`. A dash before a path makes the file optional, so it is left out if it is missing.
+ */
 export function environmentFilesOf(unit: UnitFile): string[] {
   return unit.all('EnvironmentFile').flatMap((value) => {
     const file = unit.expand(value.replace(/^-/, ''))
@@ -115,6 +118,8 @@ function substituteVariables(word: string, values: ReadonlyMap<string, string>):
 function checkUnit(unit: UnitFile): Finding[] {
   const findings: Finding[] = []
   const notifies = unit.last('Type')?.startsWith('notify') === true
+  // Where Node.js cannot send to systemd's socket, Synod does so through a child process. systemd accepts that only
+  // with NotifyAccess=all.
   if (notifies && unit.last('NotifyAccess') !== 'all' && !canSendDatagrams()) {
     const found = `the start would time out, because on Node.js ${process.versions.node} a helper process reports readiness`
     findings.push(
@@ -132,6 +137,7 @@ function checkUnit(unit: UnitFile): Finding[] {
 function bytesOf(limit: string): number {
   const [, count, unit = ''] = /^(\d+(?:\.\d+)?)\s*([KMGT%]?)$/.exec(limit) ?? []
   if (count === undefined) return Infinity
+  // The position of the unit is its exponent: K is 1, M is 2, and so on. No unit gives 0.
   const unitBytes = unit === '%' ? totalmem() / 100 : 1024 ** ' KMGT'.indexOf(unit)
   return Number(count) * unitBytes
 }

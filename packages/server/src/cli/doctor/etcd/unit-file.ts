@@ -27,10 +27,12 @@ function templateOf(name: string): string {
 /** The section [Service] of a unit and its drop-ins. */
 export class UnitFile {
   readonly name: string
+  /** The unit's own file, and then its drop-ins in the order in which they apply. */
   readonly files: readonly string[]
   readonly findings: Finding[] = []
   /** The specifiers that `expand` has met and does not know. */
   readonly unknownSpecifiers: Set<string> = new Set()
+  /** The values of each setting in [Service], in order. */
   private readonly settings = new Map<string, string[]>()
 
   /** A file outside `folders` is a copy, to which the installed drop-ins do not apply. */
@@ -53,10 +55,11 @@ export class UnitFile {
     return this.all(key).at(-1)
   }
 
-  /** Replaces specifiers such as `%H`. */
+  /** Replaces systemd's specifiers, such as `%H` for the host name. An unknown one is kept, and recorded. */
   expand(text: string): string {
     const stem = this.name.replace(/\.service$/, '')
     const [prefix, instance] = stem.split('@')
+    // A template such as `etcd@.service` does not say what its instance (%i) is. An ordinary unit has an empty one.
     const names = { n: this.name, N: stem, p: prefix, i: instance === '' ? undefined : (instance ?? '') }
     const folders = { S: '/var/lib', E: '/etc', C: '/var/cache', L: '/var/log', t: '/run' }
     const host = { H: hostname(), l: hostname().split('.')[0] }
@@ -75,6 +78,7 @@ export class UnitFile {
     for (const [i, written] of `${readDeploymentFile(file)}\n`.split('\n').entries()) {
       const isComment = /^\s*[#;]/.test(written)
       if (isComment) continue
+      // A doubled backslash is a literal one, and does not continue the line.
       const isContinued = written.replaceAll('\\\\', '').endsWith('\\')
       if (isContinued) {
         continued += `${written.slice(0, -1)} `
@@ -85,7 +89,8 @@ export class UnitFile {
       continued = ''
       const [, key, value = ''] = /^([A-Z][\w-]*)\s*=\s*(.*)/.exec(line) ?? []
       const isSectionHeader = /^\[.*\]$/.test(line)
-      // Other sections have their own settings, which are skipped silently.
+      // Other sections have their own settings, which are skipped silently. But warn of a line that is no setting, that
+      // comes before any section, or that clearly belongs in [Service].
       const isMisplaced = key === undefined || section === '' || /^(Exec|Environment)/.test(key)
       if (isSectionHeader) section = line
       else if (key !== undefined && section === '[Service]')
@@ -127,6 +132,6 @@ export function splitWords(text: string): string[] {
 
 /** `code` is what follows a backslash: one character, or a hexadecimal byte such as `x41`. */
 function unescaped(code: string): string {
-  if (code.length > 1) return String.fromCodePoint(Number(`0${code}`))
+  if (code.length > 1) return String.fromCodePoint(Number(`0${code}`)) // `x41` becomes the number 0x41.
   return escapes[code] ?? code
 }
