@@ -54,7 +54,9 @@ import { holdersAndVacancies } from './locks/turn.ts'
 
 type PutFlags = Pick<PutRequest, 'prevKv' | 'ignoreValue' | 'ignoreLease'>
 
+/** In milliseconds. */
 const defaultTimeout = 10_000
+/** In seconds. */
 const defaultTtl = 10
 const defaultPageSize = 1000
 
@@ -145,8 +147,11 @@ export class Client implements AsyncDisposable {
     const request = this.rangeRequest(keys, { ...options, limit: size })
 
     let page = await this.read(request, signal)
+    // A timeline is one history of the cluster. It ends if the cluster is recovered or replaced, and its revisions with
+    // it.
     const timeline = this.cluster.timelines.current
     const { count } = page
+    // Revision 0 asks for the newest one. All further pages are read at the revision of the first.
     const revision = request.revision > 0 ? request.revision : page.header.revision
 
     for (;;) {
@@ -168,6 +173,12 @@ export class Client implements AsyncDisposable {
     return rangeOf(key, { rangeEnd, revision, limit, serializable, keysOnly })
   }
 
+  /**
+   * Sends a range request. `cluster.ask` is for requests that are safe to repeat, and `cluster.change` for writes.
+   *
+   * `timelines.checking` wraps the decoder of a response, to notice if the cluster was recovered or replaced. A
+   * serializable read may come from a lagging member, so it proves nothing, and is not checked.
+   */
   private async read(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
     const write = (out: Parameters<typeof writeRange>[0]): void => writeRange(out, request)
     const read = request.serializable ? readRangeResponse : this.cluster.timelines.checking(readRangeResponse)
@@ -278,6 +289,7 @@ export class Client implements AsyncDisposable {
     return mirror
   }
 
+  /** The watch behind a mirror. It outlasts any outage, and also yields revisions without changes. */
   private async *mirroredChanges(
     keys: Keys,
     from: number,
@@ -380,6 +392,7 @@ export class Client implements AsyncDisposable {
     return interruptible(this.leadersUntil(abandoned.signal, name, given), () => abandoned.abort())
   }
 
+  /** `abandoned` is aborted when the consumer leaves the iteration. */
   private async *leadersUntil(
     abandoned: AbortSignal,
     name: string,
@@ -397,6 +410,7 @@ export class Client implements AsyncDisposable {
     }
   }
 
+  /** Describes a request for a lock or for leadership. A plain lock has an empty value. */
   private claim(name: string, value: Bytes, { ttl, signal }: LockOptions): Claim {
     return { name: this.namespace.name(name), value: bytesOf(value), seconds: secondsOf(ttl), stop: orNever(signal) }
   }
@@ -420,7 +434,10 @@ export class Client implements AsyncDisposable {
   }
 }
 
-/** Earlier releases passed these fields of etcd's request through, although `PutOptions` never had them. */
+/**
+ * Separates three fields of etcd's put request from the options. `PutOptions` never had them, but earlier releases of
+ * this client passed them through, so they must keep working.
+ */
 function splitEtcdFlags(given: PutOptions & Partial<PutFlags>): { flags: PutFlags; options: PutOptions } {
   const { prevKv = given.previous ?? false, ignoreValue = false, ignoreLease = false, ...options } = given
   return { flags: { prevKv, ignoreValue, ignoreLease }, options }

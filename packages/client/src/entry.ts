@@ -18,6 +18,7 @@ export interface Entry {
   readonly lease: bigint
 }
 
+/** Despite its name, `ignoreBOM` keeps a leading byte order mark in the text, instead of removing it. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 
 export function entryOf({ key, value, version, createRevision, modRevision, lease }: KeyValue): Entry {

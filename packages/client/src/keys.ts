@@ -30,9 +30,13 @@ export function bytesOf(value: Bytes): Uint8Array {
 /** As a range_end, this means no upper bound. As a key, it is the smallest possible key. */
 const zero = Uint8Array.of(0)
 
+// The fields that each form of range may have. `anyValue` accepts any value, since `bytesOf` checks it.
 const byPrefix = { prefix: anyValue }
 const byBounds = { from: anyValue, to: anyValue }
-/** Other names for `to`. A warning is not enough for these: a deletion would continue to the last key. */
+/**
+ * Names that a caller may write by mistake for `to`. Other unknown fields cause only a warning, but these are errors:
+ * without its upper bound, a deletion would continue to the last key.
+ */
 const upperBound = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
 const forms = 'a string, a Uint8Array, { prefix } or { from, to }'
 
@@ -42,12 +46,14 @@ export function keyRangeOf(keys: Keys): KeyRange {
   checkValue('the keys', keys, { ...anObject, expected: forms })
 
   if ('prefix' in keys) {
+    // `checkReleasedOptions` only warns of unknown fields, because earlier releases ignored them.
     checkReleasedOptions('a range with `prefix`', keys, byPrefix)
     const prefix = bytesOf(keys.prefix)
     return { key: prefix.length === 0 ? zero : prefix, rangeEnd: prefixEnd(prefix) }
   }
 
   if (keys.from === undefined) {
+    // This throws for a misspelled field, which is a more helpful error than the one below.
     checkOptions('a range', keys, { ...byPrefix, ...byBounds })
     throw new TypeError(`a range needs \`prefix\` or \`from\`: the keys must be ${forms}`)
   }
@@ -65,6 +71,7 @@ export function keyRangeOf(keys: Keys): KeyRange {
  * all its bytes are 0xff, returns `\0`, which means no upper bound.
  */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
+  // Increment the last byte that is below 0xff, and drop the bytes after it.
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix[i] ?? 0
     if (byte === 0xff) continue

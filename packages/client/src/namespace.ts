@@ -6,6 +6,7 @@ import type { Bytes, KeyRange, Keys } from './keys.ts'
 
 /** Translates between the keys that a client's user sees and the keys in the store, which have a prefix. */
 export class Namespace {
+  /** The prefix as a string. `prefix` has its bytes. */
   private readonly text: string
   private readonly prefix: Uint8Array
 
@@ -27,6 +28,7 @@ export class Namespace {
   /** Returns the stored form of a range. A range without an upper bound ends where the namespace ends. */
   range(keys: Keys): KeyRange {
     const { key, rangeEnd } = keyRangeOf(keys)
+    // In etcd's form, an empty `rangeEnd` selects a single key, and a single zero byte means no upper bound.
     if (rangeEnd.length === 0) return { key: this.key(key), rangeEnd }
 
     const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0
@@ -44,6 +46,7 @@ export class Namespace {
     return this.prefix.length === 0 ? key : key.subarray(this.prefix.length)
   }
 
+  /** Converts a stored key and value to the entry that the user sees, without the prefix. */
   entry(kv: KeyValue): Entry {
     return entryOf(this.prefix.length === 0 ? kv : { ...kv, key: this.strip(kv.key) })
   }

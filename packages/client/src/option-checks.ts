@@ -17,11 +17,14 @@ import type { ChannelTls } from 'synod/internal/grpc'
 import type { Credentials } from './cluster/login.ts'
 import type * as Options from './options.ts'
 
-/** These methods ignored unknown options in an earlier release. */
+/**
+ * These methods ignored unknown options in an earlier release. They only warn of them, so that programs keep working.
+ */
 type Released = 'get' | 'list' | 'put' | 'delete' | 'transaction' | 'watch' | 'lease' | 'lock' | 'campaign'
 /** These methods reject unknown options. */
 type Strict = 'count' | 'pages' | 'mirror' | 'register' | 'tryLock' | 'lead' | 'leaders'
 
+// The rules for single options. Each is named after its option, so that the tables below can list it by that name.
 const signal: Rule = {
   expected: 'an AbortSignal, such as AbortSignal.timeout(ms)',
   accepts: (value) => value === null || (typeof value === 'object' && 'aborted' in value),
@@ -31,6 +34,7 @@ const retry = aBoolean
 const previous = aBoolean
 const keysOnly = aBoolean
 
+// The options that several methods share.
 const call: Rules<Options.CallOptions> = { signal }
 const count = { revision: anyValue, serializable: anyValue, signal }
 const list: Rules<Options.GetOptions> = { ...count, keysOnly, limit: anyValue }
@@ -59,9 +63,13 @@ const strict: Record<Strict, Rules<Advice>> = {
 }
 
 const useSignal = 'for a time limit, pass `signal: AbortSignal.timeout(ms)`'
+/** Hints for the error message about an unknown option, by the option's name. */
 const advice: Advice = { timeout: useSignal, deadline: useSignal }
 
-/** Checks the options of a method of `Client`. Throws `TypeError`, or warns if a released program may pass them. */
+/**
+ * Checks the options of a method of `Client`. Throws `TypeError`, except that a `Released` method warns of unknown
+ * ones.
+ */
 export function checkCall(method: Released | Strict, options: object): void {
   if (isReleased(method)) checkReleasedOptions(`client.${method}`, options, released[method], advice)
   else checkOptions(`client.${method}`, options, strict[method], advice)

@@ -110,6 +110,8 @@ export type Outcome<Do extends readonly Operation[], Else extends readonly Opera
   | { readonly succeeded: true; readonly revision: number; readonly answers: AnswersOf<Do> }
   | { readonly succeeded: false; readonly revision: number; readonly answers: AnswersOf<Else> }
 
+// The fields that a transaction and its operations may have. `anyValue` only declares a field's name. For an unknown
+// field, `checkOptions` throws, while `checkReleasedOptions` only warns, because earlier releases ignored it.
 const transactionRules = { if: anyValue, do: anyValue, else: anyValue }
 const putRules: Rules<Put> = { put: anyValue, value: anyValue, lease: anyValue, previous: aBoolean }
 const getRules: Rules<Get> = { get: anyValue, limit: anyValue, keysOnly: aBoolean }
@@ -140,6 +142,7 @@ function compareOf(condition: Condition, namespace: Namespace): Compare {
   const key = namespace.key(condition.key)
   if ('exists' in condition) {
     checkReleasedOptions('a condition on `exists`', condition, { key: anyValue, exists: anyValue })
+    // etcd has no test for existence. A key exists if its create revision is greater than 0.
     const result = condition.exists ? compareResults.greater : compareResults.equal
     const operand = { field: 'createRevision', number: 0 } as const
     return { key, rangeEnd: noBytes, result, target: compareTargets.createRevision, operand }
@@ -202,6 +205,7 @@ function answerOf(response: ResponseOp, namespace: Namespace): AnswerOf<Operatio
     return { entries: response.kvs.map((kv) => namespace.entry(kv)), count: response.count }
   if (response?.type === 'deleteRange') return deletedOf(response, namespace)
   if (response?.type === 'put') return storedOf(response, namespace)
+  // This client sends no nested transactions, so it expects no other kind of response.
   return { revision: response?.header.revision ?? 0 }
 }
 

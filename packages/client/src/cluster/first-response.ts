@@ -5,8 +5,10 @@ import type { GrpcChannel, UnaryOptions } from 'synod/internal/grpc'
 export const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 
 /**
- * Like `channel.unary`, but ends the request stream only after the response has arrived. etcd's `grpc-proxy` cancels a
- * stream as soon as its client has finished sending. Rejects with a `GrpcError`.
+ * Sends one request on a stream, and returns the first response. Rejects with a `GrpcError`.
+ *
+ * Unlike `channel.unary`, it ends the request stream only after the response has arrived, because etcd's `grpc-proxy`
+ * cancels a stream as soon as its client has finished sending.
  */
 export async function firstResponse(
   channel: GrpcChannel,
@@ -14,7 +16,10 @@ export async function firstResponse(
   request: Uint8Array,
   { signal, ...options }: UnaryOptions,
 ): Promise<Uint8Array> {
-  if (signal?.aborted === true) throw new GrpcError(Code.cancelled, 'the call was aborted', false)
+  if (signal?.aborted === true) {
+    const mayHaveBeenSent = false
+    throw new GrpcError(Code.cancelled, 'the call was aborted', mayHaveBeenSent)
+  }
 
   return new Promise((resolve, reject) => {
     const cancel = (): void => stream.cancel()
@@ -27,8 +32,9 @@ export async function firstResponse(
         },
         ended: (error) => {
           signal?.removeEventListener('abort', cancel)
-          // This has no effect if the response has already arrived.
-          reject(error ?? new GrpcError(Code.internal, 'the response has no message', true))
+          // Rejecting has no effect if the response has already arrived.
+          const mayHaveBeenSent = true
+          reject(error ?? new GrpcError(Code.internal, 'the response has no message', mayHaveBeenSent))
         },
       },
       options,

@@ -1,4 +1,6 @@
-/** The fraction of a TTL that is relied on. The members' clocks may run faster than ours, and timers fire late. */
+/**
+ * The client relies on only this fraction of a TTL: the members' clocks may run faster than ours, and timers fire late.
+ */
 const certainPart = 0.9
 
 /**
@@ -9,6 +11,7 @@ export class LeaseClock {
   readonly memory: SharedArrayBuffer
   /** Returns the holder's time in nanoseconds. Another thread must not use its own, which may have another origin. */
   readonly now: () => bigint
+  /** One element, in `memory`: the time until which the lease is valid, in nanoseconds. */
   private readonly end: BigInt64Array
 
   constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(8), now: () => bigint = () => process.hrtime.bigint()) {
@@ -18,7 +21,8 @@ export class LeaseClock {
   }
 
   /**
-   * Records that a request sent at `sentAt` was granted this TTL. The members start counting later, so this is safe.
+   * Records that a request sent at `sentAt` was granted a TTL of `seconds`. Counting from the time of sending is safe,
+   * because the members start counting later.
    */
   renewed(sentAt: bigint, seconds: number): void {
     const end = sentAt + BigInt(Math.floor(seconds * certainPart * 1e9))

@@ -11,6 +11,7 @@ import type { Lease, Leases } from './lease.ts'
 export interface Registered {
   readonly key: Uint8Array
   readonly value: Uint8Array
+  /** The TTL of the key's lease. */
   readonly seconds: number
 }
 
@@ -60,13 +61,17 @@ export class Registration implements AsyncDisposable {
   /** Waits until the lease is lost and writes the key with a new one, over and over until the registration ends. */
   private async keep(first: Lease): Promise<void> {
     const stop = this.ended.signal
-    for (let lease: Lease | undefined = first; lease !== undefined; lease = await this.write(true, stop)) {
+    const retry = true
+    for (let lease: Lease | undefined = first; lease !== undefined; lease = await this.write(retry, stop)) {
       const { signal } = lease
       if (!signal.aborted) await untilStopped(stop, async () => once(signal, 'abort', { signal: stop }))
     }
   }
 
-  /** Returns the key's new lease, or undefined if `stop` is aborted first. */
+  /**
+   * Writes the key, and returns its new lease, or undefined if `stop` is aborted first. With `retry`, it tries again
+   * after an outage or the loss of that lease.
+   */
   private async write(retry: boolean, stop: AbortSignal): Promise<Lease | undefined> {
     while (!stop.aborted) {
       try {
@@ -86,9 +91,11 @@ export class Registration implements AsyncDisposable {
     this.used.push(lease)
 
     try {
+      // One transaction, without conditions, writes the key and reads back the revision at which it was created.
       const put = putOf(key, value, { lease: lease.id })
       const { responses } = await transact(this.cluster, [], [put, rangeOf(key, { keysOnly: true })], [], stop)
       const createRevision = rangeIn(responses.slice(1))?.kvs[0]?.createRevision ?? 0
+      // In the background, `guard` marks the lease as lost if another client deletes the key.
       void guard(this.cluster, lease, key, createRevision)
     } catch (error) {
       lease.lose('its key could not be written')

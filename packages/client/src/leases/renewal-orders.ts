@@ -1,14 +1,25 @@
-/** A message to the thread that renews leases. Each `keep` follows a `time`, with a reading of the holder's clock. */
+// The messages between the thread that holds a client's leases (the holder) and the worker thread that renews them.
+
+/** A message to the thread that renews leases. */
 export type RenewalOrder =
+  /** A reading of the holder's monotonic clock, in nanoseconds. One is sent before each `keep`. */
   | { readonly type: 'time'; readonly now: bigint }
+  /** Starts renewing the lease with this ID. */
   | {
       readonly type: 'keep'
       readonly id: bigint
+      /** The lease's TTL. */
       readonly seconds: number
+      /** The cluster that granted the lease. */
       readonly clusterId: bigint
+      /**
+       * The cluster's generation at the grant, if it is known. It rises when the cluster recovers from reverted disks.
+       */
       readonly generation: number | undefined
+      /** The memory of the lease's `LeaseClock`, in which each renewal records how long the lease is valid. */
       readonly memory: SharedArrayBuffer
     }
+  /** Stops renewing the lease. */
   | { readonly type: 'drop'; readonly id: bigint }
 
 /** A message from that thread: it is ready, or a lease is lost. */

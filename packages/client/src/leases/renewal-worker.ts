@@ -10,6 +10,9 @@ import type { RenewalOrder, RenewalReport } from './renewal-orders.ts'
 // blocks its event loop for longer than their TTL.
 
 const renewals = new Renewals(new Cluster(workerData as ClusterOptions))
+/**
+ * Estimates the clock of the thread that holds the leases, whose origin may differ from that of this thread's clock.
+ */
 const holderTime = new HolderTime()
 
 function report(message: RenewalReport): void {

@@ -4,7 +4,8 @@ function refuse(): never {
   throw new TypeError('Cannot modify a Map or Set that is read-only: make a copy, and change that')
 }
 
-// `Object.freeze` does not protect the entries of a map or a set, so their writing methods are shadowed.
+// `Object.freeze` does not protect the entries of a map or a set. These property descriptors replace their writing
+// methods with one that throws.
 const method = { value: refuse }
 const mapMethods = { set: method, delete: method, clear: method }
 const setMethods = { add: method, delete: method, clear: method }

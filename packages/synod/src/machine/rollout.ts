@@ -6,6 +6,7 @@
  */
 import type { Rollout } from './handler-types.ts'
 
+/** The `rollout` option, whatever the machine's commands are. */
 export type AnyRollout = Rollout<Record<string, (state: never, input: unknown) => unknown>>
 
 /** Throws a `TypeError` unless the option describes the rollout of this version. `names` has the declared commands. */
@@ -31,7 +32,9 @@ export function checkedRollout(given: unknown, version: number, names: ReadonlyM
   return { from, to, commands }
 }
 
-/** Whether a call may run while the cluster still has an earlier version. */
+/**
+ * Whether the command `name` may run with this input before the switch. `version` is the one that the cluster has now.
+ */
 export function runsEarly({ from, commands }: AnyRollout, version: number, name: string, input: unknown): boolean {
   if (version < from || !Object.hasOwn(commands, name)) return false
 

@@ -29,11 +29,16 @@ export interface MemberParts<Message, Durable, Context> {
   readonly hooks?: MemberHooks<Context> | undefined
 }
 
-/** Lets the server and `replicate()` take part in a member's work, beyond what a state machine does. */
+/**
+ * Lets the member's host, the server or `replicate()`, take part in its work, beyond what a state machine does.
+ *
+ * An operation is one request, and a command is a batch of operations in one log entry. `Context` is the value that the
+ * host submits with an operation to receive its outcome. A tick is one pass over the events that have arrived.
+ */
 export interface MemberHooks<Context> {
   /**
-   * Runs before the directory is read. `isSetAside` says that the state was moved away on purpose, so that the peers
-   * replace it.
+   * Runs before the directory is read, which waits for `done`. Pass a `Halt` to stop the member. `isSetAside` says that
+   * the state was moved away on purpose, so that the peers replace it.
    */
   prepare?(done: (outcome: { readonly isSetAside: boolean } | Halt) => void): void
   /** Called when the directory is open, before the engine starts. */
@@ -75,7 +80,10 @@ export interface MemberHooks<Context> {
   flushed?(): void
   /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
   synced?(duration: Milliseconds): void
-  /** Called with the time that a command's steps took. `own` is set for this member's commands, and is reused. */
+  /**
+   * Called with the time that it took to apply a command. `own` is set only if this member has proposed the command.
+   * That object is reused, so do not keep it.
+   */
   applied?(duration: Milliseconds, own: Readonly<CommandTimings> | undefined): void
   /** Called after the reads that shared one confirmation were served. */
   served?(timings: ReadTimings): void
@@ -97,6 +105,7 @@ export interface CommandTimings {
 export interface ReadTimings {
   /** When the first of them arrived. */
   readonly opened: Milliseconds
+  /** When the member requested the index at which they may be served, and when that index was confirmed. */
   readonly asked: Milliseconds
   readonly confirmed: Milliseconds
   readonly reads: number

@@ -1,5 +1,9 @@
 import type { Membership, Milliseconds, NodeId } from '../core/index.ts'
 
+/**
+ * Limits and timeouts for what a member proposes. An operation is one client's request. The member batches operations
+ * into a command, which becomes one entry of the log.
+ */
 export interface ProposalLimits {
   /** Maximum number of client operations in flight. Further operations are rejected. Default: 5,000. */
   readonly operations: number
@@ -8,8 +12,8 @@ export interface ProposalLimits {
   /** Target size of a command in bytes. A larger operation gets a command of its own. Default: 1 MiB. */
   readonly commandBytes: number
   /**
-   * Maximum size of one operation in bytes. A command must fit in one frame with the rest of its message, and earlier
-   * releases accept frames of only 16 MiB. Default: 14 MiB.
+   * Maximum size of one operation in bytes. A command must fit in one network frame with the rest of its message, and a
+   * peer that runs an earlier release may accept frames of only 16 MiB. Default: 14 MiB.
    */
   readonly operationBytes?: number
   /**
@@ -38,22 +42,22 @@ export interface ChangeLimits {
   readonly pause: Milliseconds
 }
 
+/** When a member takes a snapshot, how much of the log it keeps, and how snapshots are transferred. */
 export interface SnapshotLimits {
-  /**
-   * Maximum number of log entries between snapshots. `bytes` limits the journal's growth in the same way. Defaults:
-   * 100,000 entries and 256 MiB.
-   */
+  /** Maximum number of log entries between snapshots. Default: 100,000. */
   readonly entries: number
+  /** Maximum growth of the journal between snapshots, in bytes. Default: 256 MiB. */
   readonly bytes: number
   /**
    * Maximum number of entries to keep before a snapshot, so that a slightly lagging follower can catch up from the log.
-   * `keepBytes` limits their size. Defaults: 10,000 entries and 128 MiB.
+   * Default: 10,000.
    */
   readonly keepEntries: number
+  /** Maximum total size of the entries that are kept, in bytes. Default: 128 MiB. */
   readonly keepBytes: number
   /**
-   * Number of chunks written per tick, which bounds how long a snapshot blocks other work. More are written only to keep
-   * up with the journal. Default: 4.
+   * How many pieces of a snapshot the member takes from the state machine and writes in one tick. This bounds how long
+   * a snapshot blocks other work. More are written only to keep up with the journal. Default: 4.
    */
   readonly piecesPerTurn: number
   /** How long a snapshot transfer may stall before the request is resent. Default: 1,000 ms. */
@@ -84,14 +88,15 @@ export interface MemberOptions {
    */
   readonly membership: Membership
   /**
-   * For a member that is added later, the contacts of its seed peers. It connects to them until it has a membership.
-   * This option is used only when the directory is formatted.
+   * For a member that is added later, the contacts (addresses) of the peers through which it joins, by ID. It connects
+   * to them until it has a membership. This option is used only when the directory is formatted.
    */
   readonly introducers: Readonly<Record<NodeId, string>>
-  /** A random ID, which becomes the disk ID if the directory is formatted. */
+  /** A random ID. If the directory is formatted, it is stored there, and tells this disk from any that replaces it. */
   readonly diskId: string
   /**
-   * The engine's minimum election timeout. A leader whose sync takes longer transfers leadership. Default: 1,000 ms.
+   * The engine's minimum election timeout. A leader whose disk takes longer than this to sync transfers its leadership.
+   * Default: 1,000 ms.
    */
   readonly electionTimeout: Milliseconds
   /**
@@ -137,7 +142,10 @@ export interface MemberOptions {
    * How long the journal must be idle after a sync before it writes a record that marks it as synced. Default: 20 ms.
    */
   readonly markAfter: Milliseconds
-  /** How long the engine's deferrable messages wait for entries that carry the same information. Default: 5 ms. */
+  /**
+   * How long a message that is not urgent, such as a notice of a new commit index, is held back. Entries that are sent
+   * meanwhile carry the same information, and make it unnecessary. Default: 5 ms.
+   */
   readonly newsDelay: Milliseconds
   /** Maximum number of bytes queued for a slow disk. Beyond it, incoming entries are dropped. Default: 32 MiB. */
   readonly waitingBytes: number

@@ -29,8 +29,9 @@ import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from '.
 export type PeerMessage<Message> =
   | { readonly type: 'protocol'; readonly message: Message }
   /**
-   * A command for the leader of `term`, which proposes it in that term or never, so the origin can tell when it is
-   * lost. It may be resent. The origin already knows the outcomes of all sequences below `lowest`.
+   * A command for the leader of `term`, which proposes it in that term or never. The origin, the member that sends it,
+   * can thus tell when it is lost. It may be resent. The origin numbers its commands with a sequence, and already knows
+   * the outcomes of all those below `lowest`.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
   /** The command was not proposed, and never will be. */
@@ -42,7 +43,7 @@ export type PeerMessage<Message> =
     }
   /** The sender's disk is full, so it accepts no entries. */
   | { readonly type: 'full' }
-  /** Asks the leader for a read index, for the reads that arrived before this request. */
+  /** Asks the leader for a read index: the log index to apply before serving the reads that arrived until now. */
   | { readonly type: 'read'; readonly term: Term; readonly id: ReadId }
   /** The leader has confirmed this read index. */
   | { readonly type: 'readable'; readonly id: ReadId; readonly index: Index }
@@ -74,7 +75,10 @@ export type PeerMessage<Message> =
   | { readonly type: 'changing'; readonly id: number; readonly index: Index }
   /** The change was refused, and is not in the log. */
   | { readonly type: 'unchanged'; readonly id: number; readonly code: ChangeRefusal['code']; readonly message: string }
-  /** A query for the leader of `term`. Only the store's members send and handle this message and the next. */
+  /**
+   * Asks the leader of `term` to renew a lease, or for its time. Only the store's members use this and the next
+   * message.
+   */
   | { readonly type: 'leaseQuery'; readonly term: Term; readonly id: number; readonly query: LeaseQuery }
   /** `seconds` is undefined if the query is declined. */
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
@@ -87,11 +91,17 @@ export type PeerMessage<Message> =
   | { readonly type: 'confirmingRead'; readonly term: Term; readonly id: ReadId }
   /** The leader has proposed a forwarded command. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
-  /** The sender's `SyncTime`, in whole milliseconds. It is sent when it changes, and with each health report. */
+  /**
+   * How long the sender's disk takes to sync, in whole milliseconds. It is sent on a change, and with each health
+   * report.
+   */
   | { readonly type: 'syncTime'; readonly current: Milliseconds; readonly usual: Milliseconds }
   /** A follower's response to this heartbeat is waiting for its disk. See `SlowSyncs.sendSignOfLife`. */
   | { readonly type: 'signOfLife'; readonly term: Term; readonly round: number }
-  /** The sender knows no leader, and accepts a recovery from a reverted majority. */
+  /**
+   * The sender knows no leader. Its operator has allowed the cluster to continue from the best log that is left, after
+   * a majority has lost records (`acceptRevertedMajority`).
+   */
   | LogReport
   /** A message between the programs that host the two members. See `MemberHooks.received`. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
@@ -222,11 +232,15 @@ const layouts = new Map(
   ]),
 )
 
-/** The other messages are sent only to peers that skip those that they do not know. */
+/**
+ * Whether every release knows this type of message. The types from `watermark` on were added later, and are sent only
+ * to peers that skip a message of an unknown type.
+ */
 export function isSafeForEarlierReleases({ type }: PeerMessage<unknown>): boolean {
   return type === 'protocol' || messageTypes[type].code < messageTypes.watermark.code
 }
 
+/** Whether the message relies on an honest sender, so that a Byzantine cluster must ignore it. */
 export function needsTrust({ type }: PeerMessage<unknown>): boolean {
   return type !== 'protocol' && messageTypes[type].needsTrust
 }

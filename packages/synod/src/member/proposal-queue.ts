@@ -10,13 +10,17 @@ type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 
  * missing. The preface is one operation with data that the others share; see `MemberHooks.preface`.
  */
 export interface Draft<Context> extends Run<Context> {
+  /** Where the internal operations begin, after the preface. */
   readonly internalStart: Position
+  /** Where the client operations begin. */
   readonly clientStart: Position
 }
 
 /** A place between two operations of a command. */
 interface Position {
+  /** The number of operations before it. */
   readonly index: number
+  /** The number of bytes before it. */
   readonly offset: number
 }
 
@@ -45,6 +49,10 @@ const sampledCallers = 32
  *
  * Internal operations, such as those that renew or expire leases, go first. Client operations keep their order, and are
  * dropped if nobody would receive the response. A dropped operation is in no log, so it is `Rejected`.
+ *
+ * Each of the two queues groups its operations into _batches_ of about the size of a command. A _run_ is a series of
+ * consecutive operations that was taken from a queue. _Shedding_ means dropping operations under overload, because
+ * their responses would come too late.
  */
 export class ProposalQueue<Context> {
   readonly shedding: Shedding = new Shedding()
@@ -69,7 +77,7 @@ export class ProposalQueue<Context> {
     return this.internal.count + this.clients.count
   }
 
-  /** The size of the operations, without their lengths. */
+  /** The size of the operations, without the length that precedes each. */
   get bytes(): number {
     return this.internal.bytes + this.clients.bytes - lengthBytes * this.count
   }
@@ -150,6 +158,7 @@ export class ProposalQueue<Context> {
       this.drop(queue, findDropReason)
       if (queue.count === 0 || (runs.length > 0 && queue.firstOperationBytes > bytesLeft)) break
 
+      // A batch is "cut" once a part of it has been taken.
       const wasCut = queue.isFirstBatchCut
       const run = queue.take(bytesLeft, findDropReason)
       runs.push(run)
@@ -161,6 +170,7 @@ export class ProposalQueue<Context> {
     return runs
   }
 
+  /** Returns the host's preface for a new command as one run, or no run if there is none. */
   private preface(now: Milliseconds): Run<Context>[] {
     const preface = this.core.hooks.preface?.()
     if (preface === undefined) return []
@@ -182,12 +192,17 @@ export class ProposalQueue<Context> {
     this.clients.putBack(part(clientStart))
   }
 
-  /** `isReplaceable` says that shedding is active, and that later operations could fill the command instead. */
+  /**
+   * Returns undefined if the operation should stay. `isReplaceable` says that shedding is active, and that later
+   * operations could fill the command instead.
+   */
   private reasonToDrop(context: Context, waited: Milliseconds, isReplaceable: boolean): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
+    // `patience` is the request timeout. It is extended by `extraPatience` while disks are slow.
     const overdue = waited - options.proposals.patience
     if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'stale'
 
+    // An internal operation has no caller, and so no other reason to be dropped.
     const caller = hooks.callerOf?.(context)
     if (caller === undefined) return undefined
     if (waited >= freshFor && (caller.timeLeft ?? Infinity) <= 0) return 'expired'
@@ -195,6 +210,7 @@ export class ProposalQueue<Context> {
     return isReplaceable && this.shedding.isLate(caller, waited) ? 'late' : undefined
   }
 
+  /** Moves operations from the front of the queue to `dropped`, until one has no reason to be dropped. */
   private drop(queue: OperationQueue<Context>, findDropReason: Judge<Context, DropReason | undefined>): void {
     queue.dropWhile((context, arrival, bytesBehind) => {
       const reason = findDropReason(context, arrival, bytesBehind)
@@ -207,8 +223,9 @@ export class ProposalQueue<Context> {
 
   /** Drops the oldest operations if they have timed out. It is needed while no command can be proposed. */
   dropOverdue(now: Milliseconds): void {
+    const isReplaceable = false
     for (const queue of [this.internal, this.clients])
-      this.drop(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, false))
+      this.drop(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, isReplaceable))
   }
 
   dropAll(): void {
@@ -254,6 +271,7 @@ export class ProposalQueue<Context> {
     const longestWait = now - (arrivals[clientStart.index] ?? now)
     if (longestWait < freshFor) return
 
+    // Ask a sample of the callers, evenly spread. `lost` collects those that have given up.
     const step = Math.ceil((contexts.length - clientStart.index) / sampledCallers)
     const lost: Served[] = []
     let sampled = 0

@@ -15,7 +15,10 @@ export function abortedMeanwhile(signal: AbortSignal): Unknown {
   )
 }
 
-/** Returns the result of a read, or `Rejected` if the signal is aborted first. */
+/**
+ * Returns the result of `work`, or `Rejected` if the signal is aborted first. The work itself is not canceled, so use
+ * this only for work that changes nothing, such as a read. For such work, `Rejected` is true even after it was sent.
+ */
 export async function abortable<Result>(
   work: Promise<Result>,
   signal: AbortSignal | undefined,
@@ -36,6 +39,7 @@ export async function abortable<Result>(
 
 /** Like `abortable`, but throws `Rejected` instead of returning it. An error of the work is thrown too. */
 export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  // `allSettled` wraps the work's outcome in an array, so an error here can only stand for the abort.
   const outcome = await abortable(Promise.allSettled([work]), signal)
   if (isError(outcome)) throw outcome
   return work

@@ -1,5 +1,7 @@
 /**
- * Builds the member of a replica, and the parts that run inside it. Their events leave through `Signals`.
+ * Builds the member of a replica, and the parts that run inside it. The member handles the log, the disk and the peers,
+ * and the replica (replica.ts) adds what `replicate()` offers beyond that. Code runs "inside the member" if the member
+ * calls it while handling an event. Such code must not call the member back, so it reports through `Signals`.
  *
  * @module
  */
@@ -19,7 +21,9 @@ import type { Signals } from './signals.ts'
 import type { ReplicaState } from './states.ts'
 
 export interface AssembledMember {
+  /** Remembers across restarts that the state is wrong, or may be. */
   readonly quarantine: Quarantine
+  /** Checks that a command is applied or rejected alike on every member, and in every run. */
   readonly guard: OutcomeGuard
   readonly machine: ReplicatedMachine
   readonly member: MachineMember
@@ -29,14 +33,16 @@ export interface AssembledMember {
 interface Outer {
   readonly signals: Signals
   readonly state: ReplicaState
-  /** Whether calls are in flight that the member does not know of, because the leader has them. */
+  /** Whether this member has calls in flight that it has forwarded to the leader to run. They bypass its own queue. */
   readonly hasForwardedCalls: () => boolean
 }
 
 /** The parts that run inside the member. */
 type Inner = Omit<AssembledMember, 'member'>
 
-/** Opens the machine's storage, so it throws if the initial state is invalid. */
+/**
+ * Builds the member without opening it. It does open the machine's storage, and throws if the initial state is invalid.
+ */
 export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMember {
   const { signals } = outer
   const { settings, ports, code } = parts
@@ -64,7 +70,8 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
       settings: {
         ...settings,
         acknowledgesFirst: !isByzantine,
-        // Commands and the records of effects each have a lower limit, and wait instead of being rejected.
+        // Commands and the records of effects each have a lower limit of their own, at which they wait. This limit is
+        // higher, because the member rejects the operations that exceed it.
         proposals: { ...settings.proposals, operations: 12_000, operationBytes: operationBytesFor(isByzantine) },
       },
       hooks: hooksOf(parts, outer, { quarantine, guard, machine }, () => member.status.term),
@@ -74,6 +81,7 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
   signals.failed.on((reason) => member.halt(reason))
   signals.opened.on(() => guard.opened(member))
   signals.decided.on(({ index, command: { origin, bytes } }) => {
+    // A note is a message from the entry's proposer to its peers. They read it without waiting until it is applied.
     for (const note of notesIn(bytes)) signals.noteDecided.emit({ index, origin, note })
     if (isByzantineEngine(member.engine)) filter?.decided(index, origin, member.engine.membershipAt(index))
   })
@@ -123,7 +131,9 @@ function createMachine(
 }
 
 const nothing = (): void => undefined
-/** The other operations of an entry report the outcome of its inputs. */
+/**
+ * The context of an entry's `inputs` operation, whose outcome is ignored: the entry's other operations report theirs.
+ */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
 /** Returns the member's callbacks. Most of them only emit a signal. */
@@ -154,18 +164,26 @@ function hooksOf(
 
       out.reset()
       writeOperation({ type: 'inputs', time: host.wallClock(), seed: host.seed(), lineage }, rules, out)
+      // `control` is the writer's buffer.
       return { operation: out.control.subarray(0, out.length), context: inputsContext }
     },
   }
 }
 
-/** Reads what earlier runs have recorded about the state, before the member opens its journal. */
+/**
+ * Reads what earlier runs have recorded about the state, before the member opens its journal. Calls `done` with a
+ * `Halt` if the member must not start. `isSetAside` says that a repair has moved the state away, for the peers to
+ * replace.
+ */
 function loadRecords(
   { quarantine, guard, machine }: Inner,
   done: (outcome: { readonly isSetAside: boolean } | Halt) => void,
 ): void {
   quarantine.load((names) => {
+    // The argument is either a `Halt`, which has a code, or the names of the files in the data directory.
     if ('code' in names) return done(names)
+
+    // `stored` is set if the storage keeps its own files. Any other state is in snapshot files.
     const hasState = (machine.stored?.index ?? 0) > 0 || names.some((name) => /^snapshot-\d/.test(name))
 
     guard.load((failure) => {

@@ -2,7 +2,11 @@ import type { Index } from '../core/index.ts'
 import type { MachineMember } from './local-member.ts'
 import type { Signals } from './signals.ts'
 
-/** Notices when a member that has just started has applied everything that was committed before. */
+/**
+ * Notices when a member that has just started has applied everything that was committed before its start. Either of two
+ * things shows that: a read or an operation has completed, or the member has applied the first commit index that a
+ * quorum has confirmed. The signal `progressed` then lets the replica leave the state `catchingUp`.
+ */
 export class CatchUp {
   isComplete = false
   private readonly member: Pick<MachineMember, 'reads' | 'applied'>

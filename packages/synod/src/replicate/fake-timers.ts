@@ -1,6 +1,6 @@
 import { setTimeout as realSetTimeout, clearTimeout as realClearTimeout } from 'node:timers'
 
-/** Fake timers that advance by themselves do so every 20 ms by default. */
+/** How long to wait for a fake `setImmediate`. Fake timers that advance by themselves do so every 20 ms by default. */
 const timeoutMs = 250
 
 /**
@@ -11,7 +11,8 @@ export async function refuseFrozenTimers(): Promise<void> {
   if (!('clock' in setImmediate)) return
 
   const isAdvancing = await new Promise<boolean>((resolve) => {
-    // After a pause of the process, the fake clock's own timer is overdue too, and runs first.
+    // A pause of the process causes no false alarm: the real timer that advances the fake clock is then overdue too,
+    // and runs before this one.
     const timer = realSetTimeout(() => resolve(false), timeoutMs)
     setImmediate(() => {
       realClearTimeout(timer)

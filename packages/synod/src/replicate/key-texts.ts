@@ -10,6 +10,7 @@ export function readPrivateKey(pem: string): KeyObject {
   return readKey('signing.key', () => createPrivateKey(pem))
 }
 
+/** Parses the members' public keys, by name. No two members may have the same key. */
 export function readPublicKeys(given: Readonly<Record<string, string>>): Record<string, KeyObject> {
   const entries = Object.entries(given).map(
     ([name, pem]) => [name, readPublicKey(`signing.publicKeys.${name}`, pem)] as const,

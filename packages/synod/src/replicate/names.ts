@@ -25,10 +25,14 @@ export function nameIn(id: NodeId): string {
 /** A member that is to be added. */
 export interface JoiningMember {
   readonly id: NodeId
+  /** The member's name and address, in the text form that the membership stores. */
   readonly contact: string
 }
 
-/** `random` is in [0, 1). Each ID is new, because a removed member must never return under its old one. */
+/**
+ * Describes a new member, whose ID ends in 12 hexadecimal digits (48 bits) taken from `random`, a number in [0, 1).
+ * Each ID is new, because a removed member must never return under its old one.
+ */
 export function joiningMember(name: string, url: string, random: number): JoiningMember {
   const suffix = Math.floor(random * 2 ** 48).toString(16)
   return { id: `${name}-${suffix.padStart(12, '0')}`, contact: writeContact({ name, peerUrls: [url] }) }

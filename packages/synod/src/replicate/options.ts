@@ -83,6 +83,7 @@ const nothing = (): void => undefined
 /** The default for `log`. */
 export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
+/** The part of `ReplicateOptions` that `checkOptions` reads, without the machine's type parameters. */
 type Checked = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
@@ -133,11 +134,13 @@ function checkPlaceOfExecution(...places: readonly Readonly<Record<string, unkno
     throw new TypeError("`execution: 'leader'` belongs beside `commands`, in the argument of `collections` or `sqlite`")
 }
 
+/** A machine is either a `StorageMachine`, with `open` and `versions`, or a `Machine`, with `initial` and `apply`. */
 function checkMachine(machine: Readonly<Record<string, unknown>>): void {
   const { versions, snapshot, restore } = machine
 
   const isStorageMachine = !('initial' in machine) && typeof machine['open'] === 'function'
   if (isStorageMachine) {
+    // Each version exceeds the one before it. The first may be 0, provided that a higher one follows.
     const isNext = (version: number, i: number, all: number[]): boolean =>
       Number.isSafeInteger(version) && version > (all[i - 1] ?? -1)
     if (Array.isArray(versions) && versions.at(-1) > 0 && versions.every(isNext)) return
@@ -152,9 +155,12 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
     throw new TypeError('machine: pass a machine with `version` and `previous` to `versioned()` first')
 }
 
-/** Throws a `TypeError` that says what to change. */
+/**
+ * Checks the options of `replicate`, and returns the parsed addresses. Throws a `TypeError` that says what to change.
+ */
 export function checkOptions({ engine = defaultEngine, machine, ...options }: Checked): Addresses {
   checkTypes({ ...options, machine })
+  // Unknown options are otherwise ignored, but one that resembles these names is an error.
   checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
 
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
@@ -186,7 +192,8 @@ function checkByzantine(engine: EngineName, options: Omit<Checked, 'machine'>): 
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
 
-  // A joining member needs enough seeds to outvote a faulty one.
+  // A joining member learns about the cluster from the others in its list, which must be enough to outvote a faulty
+  // one. The list also includes the joining member itself.
   const least = join ? min + 1 : min
   if (names.length < least || names.length > max)
     throw new TypeError(

@@ -11,8 +11,9 @@ export function expiryOf({ certificate }: OwnCredentials): number {
 }
 
 /**
- * Logs why the peers will refuse this member's certificate, which a failed handshake reports only to them. The member
- * still starts, because it may have no peers.
+ * Logs an error if this member's certificate does not name it (`node`) or has expired, and a warning if it expires
+ * soon. Peers refuse such a certificate, but the failed handshake tells only them why. The member still starts, because
+ * it may have no peers.
  */
 export function checkOwnCertificate(credentials: OwnCredentials, node: string, log: Logger): void {
   const option = credentials.isReloadable ? 'tlsFiles.certFile' : 'tls.cert'

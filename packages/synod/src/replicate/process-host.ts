@@ -3,7 +3,7 @@ import crypto from 'node:crypto'
 import { startTimeout } from '../platform/timeout.ts'
 import type { MemberHost } from './member-host.ts'
 
-/** The host of a member in this process. `enter` calls into that member. */
+/** Gives a member the real clocks, timers and randomness of this process. `enter` calls into that member. */
 export function processHost(enter: MemberHost['enter']): MemberHost {
   // One tick applies the commands of many callers. It would inherit the `AsyncLocalStorage` context of the first, so
   // all work of the member runs in the context in which it was started.
@@ -15,7 +15,7 @@ export function processHost(enter: MemberHost['enter']): MemberHost {
     now: () => performance.now(),
     startTimer: (delay, ring) => {
       const timer = context.runInAsyncScope(startTimeout, undefined, ring, delay)
-      // The member's sockets keep the process alive for as long as it runs.
+      // This timer need not keep the process alive: the member's sockets do that for as long as it runs.
       timer.unref()
       return () => clearTimeout(timer)
     },

@@ -46,7 +46,9 @@ export class Replica {
   readonly signals: Signals = new Signals()
   readonly quarantine: Quarantine
   readonly machine: ReplicatedMachine
+  /** Handles the log, the disk and the peers. */
   readonly member: MachineMember
+  /** The interface through which the other parts use `member`. */
   readonly local: LocalMember
   readonly clock: ClusterClock
   readonly levelRaiser: LevelRaiser
@@ -59,9 +61,11 @@ export class Replica {
   readonly events: Events
   readonly subscriptions: Subscriptions
   readonly transitions: Transitions
+  /** Serves `execution: 'leader'`. Undefined if the machine has no handlers, or the engine is Byzantine. */
   private readonly onLeader: OnLeader | undefined
   private readonly end = withResolvers<Halt | undefined>()
   private haltReason: Halt | undefined
+  /** Resolves after `stopped`: with the reason for the halt, or with undefined if the member was closed. */
   readonly closed: Promise<Halt | undefined> = this.end.promise
 
   /** Each part gets only parts that were built before it. Throws if the machine's initial state is invalid. */
@@ -88,6 +92,7 @@ export class Replica {
     const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? defaultKeyRetentionMs), clockMax)
     const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
     const advertisement = new Advertisement({ ...shared, ...offer })
+    // A cluster that was restored from a backup must soon reach the level that records the restore (lineage.ts).
     const isUrgent = (): boolean => parts.isRestored === true && !machine.state.rules.lineages
     const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
     const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
@@ -150,7 +155,7 @@ export class Replica {
     this.state.enter('stopped')
   }
 
-  /** Called when the member has also released its directory and its port. */
+  /** Called after `halted`, when the member has also released its directory and its port. */
   stopped(given: Halt | undefined): void {
     // A halt also completes a `close` that is in progress, which must not hide the reason.
     const reason = this.haltReason ?? given

@@ -19,7 +19,10 @@ import type { Replica } from './replica.ts'
 import { Selections } from './calls/selections.ts'
 import type { Emitted, SubscribeOptions } from './streams/subscriptions.ts'
 
-/** How long a backup waits for a comparison. A large immutable state is compared too rarely to insist on one. */
+/**
+ * How long a backup waits for the members to compare the state that it holds. After that it is accepted with a warning,
+ * because a large immutable state is compared too rarely to insist on it.
+ */
 const backupComparisonMs = 5000
 /** How long `close` waits for a successor and for requests in flight. */
 const graceMs = 3000
@@ -73,18 +76,22 @@ export interface ReplicatedMetrics {
   readonly journalSyncSeconds: number
 }
 
+/** The metrics that the process or the simulation counts, rather than the replica. */
 export type HostCounters = Pick<ReplicatedMetrics, 'leaderChanges' | `journal${'Bytes' | 'Syncs' | 'SyncSeconds'}`>
 
 /** What the handle needs from the process or the simulation that has started its member. */
 interface ReplicatedParts {
   readonly counters: () => HostCounters
-  /** Undefined in a simulation. */
+  /** What only a real process can measure for `prometheusMetrics`, such as file sizes. Undefined in a simulation. */
   readonly figures?: ProcessFigures
   /** Transfers leadership, waits up to `graceMs` for requests in flight, saves the state, and stops the member. */
   readonly stop: (graceMs: number) => Promise<void>
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
-  /** Undefined in a simulation. */
+  /**
+   * Writes the snapshot that `open` returns, and replaces `file` with it unless `approve` throws. Undefined in a
+   * simulation.
+   */
   readonly writeBackup?: (
     file: string,
     open: (scratch: string) => Promise<SnapshotSource>,
@@ -108,7 +115,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   readonly calls: Calls
   private readonly replica: Replica
   private readonly parts: ReplicatedParts
+  /** Runs the `select` functions of reads. */
   private readonly selections: Selections
+  /** Set by the first call of `close`. Later calls wait for the same promise. */
   private closing: Promise<unknown> | undefined
 
   /** @internal Use `replicate`. */
@@ -160,7 +169,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     select: (state: State, context: ReadContext) => unknown = (state) => state,
     options: ReadOptions = {},
   ): Promise<unknown> {
-    // A stopped member serves no reads: it may have stopped because its state is wrong.
+    // `refusal` is set once the member has stopped. It then serves no reads, because its state may be wrong.
     const { refusal } = this.replica.local
     if (refusal !== undefined) throw refusal
 
@@ -169,13 +178,16 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     if (signal?.aborted === true) throw abortedBefore(signal)
 
     const { reads, local } = this.replica
+    // Only a local read can skip the wait, and only if the replica's current state allows local reads.
     if (!isLocal || !reads.servesLocally) {
       const failure = await abortable(isLocal ? reads.untilLocal() : reads.untilLinearizable(), signal)
-      // Commands may have been applied since. `select` gets the newest state, which matches the version and the position.
+      // The member may also have stopped during the wait.
       const error = failure ?? local.refusal
       if (error !== undefined) throw error
     }
 
+    // Commands may have been applied since the wait ended. `select` gets the newest state, with its version and
+    // position.
     const { position } = this.replica.machine.state
     return this.selections.run(() => select(this.state, { position }), this.version, signal)
   }
@@ -351,10 +363,12 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { machine, reads } = this.replica
     if (writeBackup === undefined) throw new TypeError('a simulated member cannot write a backup')
 
+    // The number of commands that the state in the backup includes.
     let commands = 0
     const open = async (scratch: string): Promise<SnapshotSource> => {
       const reading = reads.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
       const read = await abortable(reading, signal)
+      // `taken` is what the read's callback has returned: the snapshot, its error, or undefined after an abort.
       if (isError(read) || read.taken === undefined) throw signal?.aborted === true ? signal.reason : read
       if (isError(read.taken)) throw read.taken
 
@@ -366,8 +380,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Waits for a comparison of the state in the backup. A member that has just diverged does not know it yet, and must not
-   * replace a good backup with its state.
+   * Waits until the members have compared their states after this number of commands, and throws if the backup must be
+   * discarded. A member that has just diverged does not know it yet, and must not replace a good backup with its state.
    */
   private async approveBackup(commands: number, signal: AbortSignal | undefined): Promise<void> {
     const { local, comparison, state, transitions, parts } = this.replica
@@ -418,7 +432,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const { replica } = this
     replica.closing()
 
-    // The host closes a halted member, and may first have to save its state.
+    // If the member has already halted, the code that started it closes it, and may first have to save its state. So
+    // only wait for that.
     if (replica.local.refusal !== undefined) this.closing ??= replica.closed
     this.closing ??= this.parts.stop(graceMs).then(() => replica.stopped(undefined))
     await this.closing
@@ -445,7 +460,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 }
 
-/** Returns an error instead of throwing it, which inside the member would halt it. */
+/** Begins the snapshot for a backup. The member calls this, and an exception would halt it, so an error is returned. */
 function beginBackup(machine: { backup(scratch: string): SnapshotSource }, scratch: string): SnapshotSource | Error {
   try {
     return machine.backup(scratch)

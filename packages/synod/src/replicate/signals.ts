@@ -15,11 +15,13 @@ export class Signal<Value = void> {
 }
 
 /**
- * Wakes the parts of a replica. It exists before all of them, so a part can tell later parts of an event without
- * referring to them.
+ * The events through which the parts of a replica wake each other. This object is created before all the parts, so a
+ * part can notify those that are built after it without referring to them.
  *
- * Most signals are emitted inside the member, which must not be entered again. A listener that needs to call the member
- * therefore only sets an `Alarm`.
+ * Most signals are emitted "inside the member": while it is handling an event, and must not be called again. A listener
+ * that needs to call the member therefore only sets an `Alarm`, which runs its work afterward.
+ *
+ * A tick is one pass of the member over the events that have arrived.
  */
 export class Signals {
   // From the member
@@ -36,26 +38,36 @@ export class Signals {
   readonly healthChanged: Signal = new Signal()
   /** An entry is decided. The machine may not have applied it yet, and may even wait at an earlier one. */
   readonly decided: Signal<{ readonly index: Index; readonly command: Command }> = new Signal()
-  /** Follows `decided`, for each note in the entry. */
+  /** Follows `decided`, for each note in the entry. A note is a message from the entry's `origin` to its peers. */
   readonly noteDecided: Signal<{ readonly index: Index; readonly origin: NodeId; readonly note: Note }> = new Signal()
   /** A peer's replica has sent these bytes, which are valid only during the call. */
   readonly received: Signal<{ readonly from: NodeId; readonly bytes: Uint8Array }> = new Signal()
 
-  // From the machine. See `MachineObserver`.
+  // From the machine
 
+  /** The machine has performed some operations: a whole entry, or a part of one. */
   readonly applied: Signal = new Signal()
+  /** A command or a snapshot has changed the state. */
   readonly changed: Signal = new Signal()
+  /** With `execution: 'leader'`, a call has got its outcome, which is undefined if the call's session has expired. */
   readonly concluded: Signal<{ readonly call: CallIdentity; readonly outcome: Outcome | undefined }> = new Signal()
+  /** A PBFT client's signed batch of commands, `text`, was applied. */
   readonly batchApplied: Signal<{ readonly text: string; readonly outcomes: readonly string[] }> = new Signal()
+  /** The machine has reached a PBFT client's batch of queries, `text`, which may read the state now. */
   readonly queriesOrdered: Signal<{ readonly text: string; readonly index: Index }> = new Signal()
+  /** A command has emitted events for subscribers. */
   readonly emitted: Signal = new Signal()
   /** A snapshot has replaced the state. After `opened`, it is a peer's. */
   readonly replaced: Signal = new Signal()
+  /** The cluster level, which says which of Synod's rules are in force, has risen to this number. */
   readonly raised: Signal<number> = new Signal()
+  /** The cluster has switched to a version of the machine. `failure` is set if the migration has thrown here. */
   readonly migrated: Signal<{ readonly version: number; readonly failure: { readonly error: unknown } | undefined }> =
     new Signal()
+  /** The command of a timer was rejected. */
   readonly timerRejected: Signal<{ readonly name: string; readonly command: unknown; readonly error: Rejected }> =
     new Signal()
+  /** The failed timer with this name was dropped, because there are too many. */
   readonly timerDropped: Signal<string> = new Signal()
   /** A command has used `Date` or a random function. Emitted only with `holdUpgrade`. */
   readonly inputsUsed: Signal = new Signal()
@@ -66,9 +78,12 @@ export class Signals {
   readonly completed: Signal = new Signal()
   /** Something has changed that decides the replica's state. */
   readonly progressed: Signal = new Signal()
-  /** There may be votes to send, or new verdicts. */
+  /** Members vote on whether a command that has thrown is rejected. There may be votes to send, or new verdicts. */
   readonly votesChanged: Signal = new Signal()
-  /** The outcome of a command contradicts an earlier run, or the majority. With `isSaved`, a restart cannot help. */
+  /**
+   * The outcome of a command contradicts an earlier run, or the majority. `isSaved` says that the saved state already
+   * includes this outcome, so a restart cannot help.
+   */
   readonly contradicted: Signal<{ readonly message: string; readonly isSaved: boolean }> = new Signal()
   /** A check of the voters' clocks has ended. */
   readonly clockChecked: Signal = new Signal()

@@ -18,20 +18,26 @@ export function readKeys({ key, publicKeys: given }: ReplicateSigning, node: str
   if (publicKeys[node]?.equals(createPublicKey(privateKey)) !== true)
     throw new TypeError(`signing.key does not match signing.publicKeys.${node}`)
 
-  // The constructor rejects keys that are not Ed25519.
+  // This object is built only as a check: its constructor throws for keys that are not Ed25519.
   void new Ed25519Signatures(privateKey, publicKeys)
   return { privateKey, publicKeys }
 }
 
-/** Stores this member's own public key under its ID, which differs from its name if it was added later. */
+/**
+ * Returns the keys with this member's own public key listed under its ID (`self`) instead of its name (`node`). The two
+ * differ if the member was added later.
+ */
 export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: string, self: NodeId): SigningKeys {
   const { [node]: _, ...others } = publicKeys
   return { privateKey, publicKeys: { ...others, [self]: createPublicKey(privateKey) } }
 }
 
 /**
- * Describes a new PBFT member. Its ID is derived from its key, so that all members that consent mean the same one.
- * Throws a `TypeError` if the key is unusable. `initialKeys` has the keys of the initial members.
+ * Describes a new PBFT member. A quorum must consent to adding it, each member by a call of its own. The ID is derived
+ * from the key, so that all these calls name the same member.
+ *
+ * Throws a `TypeError` if the key is unusable. The key is checked against the current members' `contacts`, and against
+ * `initialKeys`, the keys of the initial members.
  */
 export function joiningMemberWithKey(
   name: string,
@@ -52,11 +58,12 @@ export function joiningMemberWithKey(
   }
 }
 
-/** Returns the ID of the member that is added with this name and public key. */
+/** Returns the ID of the member that is added with this name and key: the name, and 12 digits of the key's hash. */
 export function idWithKey(name: string, publicKey: string): NodeId {
   return `${name}-${sha256(encodeUtf8(signerOf(publicKey))).slice(0, 12)}`
 }
 
+/** Converts a public key from PEM to the form that a member's contact holds: DER, in base64. */
 function signerOf(publicKey: string): string {
   return readPublicKey('publicKey', publicKey).export({ type: 'spki', format: 'der' }).toString('base64')
 }

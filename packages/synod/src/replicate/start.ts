@@ -54,6 +54,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const { assembled: replica, identity } = running
 
   let listener: ClientListener | undefined
+  // Closes the member without a graceful stop: after a halt, or if the port for clients cannot be opened.
   const close = async (): Promise<void> => {
     credentials?.close()
     try {
@@ -86,6 +87,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   if (clients !== undefined) {
     const { cluster } = identity
     const admin = adminHandlers(replicated, replica, options.data)
+    // Only PBFT has signing keys. Its clients trust no single member, so a witness signs this member's answers.
     const witness = keys && new Witness(replica, keys)
     const service = createService({ cluster, replica, calls: replicated.calls, admin, witness })
     listener = new ClientListener(service, tls, log)
@@ -167,6 +169,7 @@ async function launch<State, Command, Result, Piece, Effect>(
       if (isError(names)) throw names
       checkKind(data, names, code)
 
+      // While a command runs, the clock and the random functions must return the same values on every member.
       wrapPlatform({ crypto, syncBuiltinESMExports })
       replica = new Replica({
         ...parts,
@@ -185,6 +188,7 @@ async function launch<State, Command, Result, Piece, Effect>(
           ...parts.settings,
           leaderPriority: options.leaderPriority ?? 0,
           acceptRevertedMajority: options.acceptRevertedMajority ?? false,
+          // A membership change may take as long as any other call. `learners` limits the non-voting members.
           changes: { patience: timeout, learners: 16 },
           snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },
@@ -195,6 +199,7 @@ async function launch<State, Command, Result, Piece, Effect>(
         },
       })
 
+      // Load the saved timers and idempotency keys in steps, so that the event loop is not blocked.
       while (replica.machine.loadMore()) await nextTick()
       return replica
     },
@@ -212,7 +217,7 @@ function passedOn(options: PassedOn): PassedOn {
   return { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade }
 }
 
-/** Closes a member that has halted. */
+/** Waits until the member stops. If it has halted by itself, releases its resources and reports the reason. */
 async function supervise(
   replica: Replica,
   halted: Promise<Halt>,
@@ -220,6 +225,7 @@ async function supervise(
   close: () => Promise<void>,
 ): Promise<void> {
   const reason = await Promise.race([halted, replica.closed])
+  // There is no reason if the user has closed the member, which has then released everything.
   if (reason === undefined) return
 
   await keepDiverged(replica, data, replica.parts.log)
@@ -229,6 +235,7 @@ async function supervise(
 
 /** Saves the state of a member that has just halted as diverged, because a replay might not reproduce it. */
 async function keepDiverged({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
+  // Without a verdict against its state, the member has halted for another reason.
   if (!quarantine.hasVerdict) return
   if (machine.hasHalted || !member.state.allows.saving)
     return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
@@ -249,12 +256,15 @@ async function closeOnAbort(member: { close(): Promise<void> }, signal: AbortSig
   signal?.addEventListener('abort', () => void member.close(), { once: true })
 }
 
+/** The limits for the option `snapshotEntries`. The member's defaults apply to the others. */
 function snapshotLimits(entries: number): Partial<MemberOptions['snapshots']> {
   return {
     entries,
     keepEntries: Math.min(defaultMemberOptions.snapshots.keepEntries, entries),
+    // Also take a snapshot once a restart would need this many milliseconds to replay the log.
     replayTime: 5000,
-    // `restore` receives all chunks at once, so they must fit in the heap. As JSON they may be several times larger.
+    // The largest snapshot that a PBFT member fetches. The machine's `restore` receives all chunks at once, so they
+    // must fit in the heap. As JSON they may be several times larger, so allow four times the heap, and 1 GiB more.
     fetchBytesMax: 4 * getHeapStatistics().heap_size_limit + 2 ** 30,
   }
 }

@@ -6,6 +6,10 @@
  * The member below the replica has its own life cycle and health, and takes part in consensus in every state but
  * `stopped`.
  *
+ * Members compare their machines' states to detect divergence. A member has a _doubt_ while its own may be wrong: in
+ * `disputed` and `repairing`. The _level_ says which of Synod's rules are in force in the cluster, and the _version_ is
+ * that of the user's machine.
+ *
  * @module
  */
 import { assert } from '../core/index.ts'
@@ -18,6 +22,7 @@ export type StateName =
   | 'awaitingUpgrade'
   /** It has restarted or received a snapshot, and a majority has yet to confirm its state. */
   | 'comparing'
+  /** It has caught up, and nothing holds back its work. */
   | 'serving'
   /** Its state has differed from a peer's, and no majority has decided between them. A restart does not end this. */
   | 'disputed'
@@ -28,11 +33,16 @@ export type StateName =
   /** It was closed, or has halted. */
   | 'stopped'
 
+// The causes that several transitions share. They are only documentation: `enter` checks just that a transition is
+// listed.
 const upgradeDue = 'the level or the version must change first'
 const unconfirmed = 'its state is not confirmed yet'
 const difference = 'a comparison finds a different state, and no majority for this one'
 const closed = 'as for `serving`, but `close` was called meanwhile'
-/** Builds before 467ed4c1 take no part in comparisons on request, so a doubt is ignored while one of them is a member. */
+/**
+ * Releases before commit 467ed4c1 take no part in comparisons on request. A doubt could not be resolved while one of
+ * them is a member, so it is ignored until then.
+ */
 const peersUpgraded = 'it has the file `repairing`, and the last member that could not compare has been upgraded'
 const end = 'the member has stopped'
 
@@ -92,14 +102,18 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
   stopped: {},
 }
 
+/** What a replica may do in a state. */
 export interface Allowances {
-  /** Commands and linearizable reads. Otherwise they wait, until their timeout. */
+  /** Whether it serves commands and linearizable reads. Otherwise they wait, until their timeout. */
   readonly calls: boolean
-  /** Local reads, changes and events, which need no quorum. */
+  /** Whether it serves local reads, changes and events, which need no quorum. */
   readonly localReads: boolean
-  /** The leader fires timers and starts effects. */
+  /** Whether it fires timers and starts effects, if it is the leader. */
   readonly leaderWork: boolean
-  /** Otherwise a restart with the previous code can compute the state again, if the new code turns out to be wrong. */
+  /**
+   * Whether it saves the machine's state as usual. Saving is put off while the state is unconfirmed: if new code turns
+   * out to be wrong, a restart with the previous code can then compute the state again.
+   */
   readonly saving: boolean
 }
 

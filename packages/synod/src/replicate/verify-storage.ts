@@ -5,7 +5,10 @@ import type { Signals } from './signals.ts'
 /** `StorageFiles.verify` documents this interval. */
 const verifyEveryMs = 50
 
-/** Keeps checking the files of a storage that has its own, a small part at a time. */
+/**
+ * Keeps checking a storage's files for damage, a small part at a time. It does nothing unless the storage keeps its own
+ * files, as SQLite does.
+ */
 export function verifyStorage(machine: ReplicatedMachine, member: LocalMember, signals: Signals): void {
   if (machine.stored === undefined) return
 

@@ -3,6 +3,7 @@ import type { MemberHost } from './member-host.ts'
 
 interface Wait {
   readonly condition: () => boolean
+  /** The deadline, on the host's monotonic clock. */
   readonly until: number
   readonly resolve: (holds: boolean) => void
 }
@@ -31,16 +32,21 @@ export class Waits {
     })
   }
 
-  /** Call it whenever a condition may have changed. It may be called inside the member. */
+  /**
+   * Call it whenever a condition may have changed. It only schedules the evaluation, so it is safe to call while the
+   * member is handling an event.
+   */
   readonly check = (): void => {
     if (this.waiting.size > 0) this.alarm.soon()
   }
 
+  /** Ends all current and future waits without waiting for their deadlines. */
   end(): void {
     this.hasEnded = true
     this.check()
   }
 
+  /** Resolves the waits that are over, and sets the alarm for the earliest deadline among the others. */
   private resolveDue(): void {
     const now = this.now()
     let next = Infinity

@@ -20,12 +20,14 @@ export function watchMember(member: MachineMember, signals: Signals): void {
   })
 }
 
+/** The facts about a member whose change emits `statusChanged`. */
 interface Status extends Pick<
   MachineMember['status'],
   'leader' | 'leading' | 'term' | 'membership' | 'committedMembership'
 > {
   readonly condition: string
   readonly isQuorumLost: boolean
+  /** Whether the member had data before this start, and has finished replaying it. */
   readonly hasReplayed: boolean
 }
 
@@ -44,7 +46,7 @@ function statusOf({ status, health, replay }: MachineMember): Status {
   }
 }
 
-/** It runs in every tick, so it does not loop over the fields. */
+/** Compares the fields by name, which is faster than a loop over them: this runs in every tick. */
 function isSame(a: Status, b: Status): boolean {
   const hasSameLeader = a.leader === b.leader && a.leading === b.leading && a.term === b.term
   const hasSameMembers = a.membership === b.membership && a.committedMembership === b.committedMembership

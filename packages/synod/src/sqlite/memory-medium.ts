@@ -31,6 +31,9 @@ export class MemoryMedium implements Medium {
     }
   }
 
+  /**
+   * Replaces the database with the snapshot that the sink receives. `adjust` first edits the new database, in steps.
+   */
   install(adjust: Edit): SnapshotSink {
     const chunks: Uint8Array[] = []
     return {
@@ -41,7 +44,7 @@ export class MemoryMedium implements Medium {
 
         db.exec('BEGIN')
         const steps = adjust(db)
-        while (steps.next().done !== true);
+        while (steps.next().done !== true) continue
         db.exec('COMMIT')
 
         this.db.close()

@@ -5,6 +5,7 @@ export const nothingYet: Uint8Array = new Uint8Array(0)
 
 /** Yields empty chunks until the work has ended, and then returns its result or throws its error. */
 function* awaited<Result>(work: Promise<Result>): Generator<Uint8Array, Result> {
+  // The array is empty until the work has ended, and then holds its one outcome.
   const outcomes: PromiseSettledResult<Result>[] = []
   void Promise.allSettled([work]).then((settled) => outcomes.push(...settled))
 
@@ -27,6 +28,7 @@ export class ScratchFile {
   private readonly handle: Promise<FileHandle>
 
   constructor(path: string) {
+    // Open it for reading and writing, by the owner only, and fail if it exists.
     this.handle = open(path, 'wx+', 0o600)
   }
 
@@ -51,7 +53,7 @@ export class ScratchFile {
     return buffer.subarray(0, bytesRead)
   }
 
-  /** A network file system may report a failed write only now. */
+  /** Closes the file, and throws if that fails: a network file system may report a failed write only now. */
   *close(): Generator<Uint8Array, void> {
     yield* awaited(this.handle.then(async (handle) => handle.close()))
   }

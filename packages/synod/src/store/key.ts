@@ -18,9 +18,11 @@ export interface Change {
   readonly modRevision: number
   /** The position of the change within its revision. */
   readonly position: number
+  /** The revision at which the key was created, or 0 if this change deletes it. */
   readonly createRevision: number
   /** The number of puts since the key was created, or 0 if this change deletes it. */
   readonly version: number
+  /** The ID of the lease that the key is attached to, or 0 if there is none. */
   readonly lease: bigint
   readonly value: Uint8Array
 }

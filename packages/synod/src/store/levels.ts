@@ -18,7 +18,7 @@ export type LevelRule = 'lease-checkpoints' | 'compacted-deletions'
 
 /** Describes a level. A row must not change once it is released. */
 export interface LevelRow {
-  /** The first release that supports the level. */
+  /** The first release that supports the level. The earliest releases are named by their commits. */
   readonly release: string
   /** What the level adds. It is the subject of the error "… needs the support of all members". */
   readonly adds: string
@@ -58,6 +58,7 @@ export const newestLevel: number = levels.length - 1
  */
 export const lastLegacyLevel = 2
 
+/** Whether the rule is in force at this level: it has begun at this level or a lower one. */
 export function hasRule(level: number, rule: LevelRule): boolean {
   return levels.some(({ rules }, since) => since <= level && rules?.includes(rule) === true)
 }

@@ -61,11 +61,11 @@ export interface StoreObserver extends ChangeObserver {
   granted?(lease: Lease): void
   /** A lease was revoked or has expired. */
   ended?(lease: Lease, hasExpired?: boolean): void
-  /** A member asks for a lease's remaining TTL. */
+  /** A member asks for a lease's remaining TTL. `question` is the ID of the request. */
   asked?(id: bigint, question: bigint): void
   /** A member asks the leader to renew a lease. */
   renewalAsked?(id: bigint, question: bigint): void
-  /** The leader responds to one of these two requests. */
+  /** The leader responds to one of these two requests, with the lease's TTL in `seconds`. */
   told?(question: bigint, seconds: number): void
   /**
    * A member starts a corruption check, or reports its result.
@@ -99,9 +99,13 @@ export interface StoreObserver extends ChangeObserver {
  *
  * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. One that deletes or compares many
  * keys continues in steps, through `proceed`, so that it does not block the event loop.
+ *
+ * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
+ * fills in the pairs of its result afterward, so that reading them delays no other operation.
  */
 export class Store {
   readonly table: KeyTable = new KeyTable()
+  /** Finds a key's record by its bytes, and keeps `tree` up to date. */
   readonly index: KeyIndex = new KeyIndex(this.table)
   readonly tree: KeyTree = this.index.tree
   readonly log: RevisionLog = new RevisionLog(this.table)
@@ -119,8 +123,8 @@ export class Store {
   /** The revision of the last compaction, or 0 if there was none. Earlier revisions can no longer be read. */
   compacted = 0
   /**
-   * Whether every member has all changes of the compacted revision, so that snapshots include its deletions. Below
-   * cluster level 2, a member that has loaded a snapshot lacks them.
+   * Whether every member has all changes of the compacted revision, so that snapshots include its deletions. It is
+   * false for a compaction below cluster level 2, where a member that has loaded a snapshot lacks those deletions.
    */
   sharesCompactedRevision = false
   /** Counts the keys deleted on this member, to limit the size of a step. The count is not replicated. */
@@ -158,7 +162,7 @@ export class Store {
   }
 
   /**
-   * Throws `Incompatible` if this release lacks the level.
+   * Raises the cluster level, unless it is already as high. Throws `Incompatible` if this release lacks the level.
    *
    * @internal
    */
@@ -202,7 +206,8 @@ export class Store {
 
   /**
    * Like `range` and `read`, but in steps, and leaves the pairs of ranges to `reader`. The result shows the state at
-   * the first step. The log must be held from the first pause until the reader has finished.
+   * the first step. From the first pause until the reader has finished, the caller must keep the log from being
+   * reclaimed.
    *
    * @internal
    */
@@ -237,7 +242,7 @@ export class Store {
    * Like `apply`, but only starts an operation that deletes more than `keysLeft` keys or compares many, and then
    * returns undefined. Call `proceed` to finish it.
    *
-   * `pairsMax` limits the result, as in `StoreContext`, and does not affect the state. Pass 0 if no client waits for
+   * `pairsMax` limits the number of pairs in the result, and does not affect the state. Pass 0 if no client waits for
    * the result.
    */
   begin(operation: Operation, keysLeft: number, pairsMax: number = Infinity): OperationResult | undefined {
@@ -261,7 +266,9 @@ export class Store {
     return this.run(withoutCaller(operation), keysLeft, pairsMax, reader)
   }
 
-  /** Runs the next step of the operation that `begin` started. Returns the result after the last step. */
+  /**
+   * Runs the next step of the operation that `begin` started. Returns its result, or undefined if more steps remain.
+   */
   proceed(keysPerStep: number): OperationResult | undefined {
     this.writer.beginStep(keysPerStep)
     const step = present(this.steps, 'an operation is in progress').next()
@@ -279,13 +286,15 @@ export class Store {
     return this.steps !== undefined
   }
 
-  /** Runs a short operation to its end. A long one is left to `proceed`. */
+  /**
+   * Runs a short operation to its end, and returns its result. A long one is left to `proceed`, and gives undefined.
+   */
   private start(steps: Steps<OperationResult>, isLong: boolean): OperationResult | undefined {
     this.steps = steps
     return isLong ? undefined : this.proceed(Infinity)
   }
 
-  /** Applies an operation that has passed the checks of its row in `operations/table.ts`. */
+  /** Applies an operation that has passed the checks of permissions and alarms. Returns undefined as `begin` does. */
   private run(
     operation: BareOperation,
     keysLeft: number,
@@ -316,8 +325,10 @@ export class Store {
         if (this.hasRule('lease-checkpoints')) this.leases.checkpoint(operation)
         break
       case 'upgrade':
+        // This is the older form of `raiseLevel`, for level 2 only.
         this.raiseLevel(lastLegacyLevel)
-        // A leader that was downgraded for a while has missed the first upgrade, and the checkpoints since then.
+        // A leader that ran an earlier release for a while has missed the first `upgrade`, and the checkpoints since
+        // then.
         this.leases.discardStaleCheckpoints()
         break
       case 'raiseLevel':
@@ -361,6 +372,7 @@ export class Store {
     pairBudget: PairBudget,
   ): OperationResult | undefined {
     const isLong = countKeysToDelete(this, deletion) > keysLeft
+    // The request's bytes are a view into the log entry. A long operation outlives this call, so it needs a copy.
     const request = isLong ? copyOp(deletion) : deletion
     return this.start(this.writer.deleteRange(request, pairBudget), isLong)
   }
@@ -376,6 +388,7 @@ export class Store {
     else if (keysLeft === Infinity) path = finish(choosing)
     if (path?.type === 'error') return path
 
+    // A transaction is short, and runs to its end now, if its path is known and deletes few enough keys.
     if (path !== undefined && this.keysDeletedBy(path) <= keysLeft)
       return this.start(this.transactions.run(path, pairBudget), false)
 
@@ -444,6 +457,8 @@ export class Store {
    * Records a change in the log, the tree and the leases. Every change to a key goes through here, even in a restore.
    */
   add(change: Change): Place {
+    // `before` is the key's current change, or 0 if the key does not exist. A `key` of 0 has no record in the table
+    // yet.
     const { bytes } = change
     const before = this.table.current(change.key)
     const leaseBefore = before === 0 ? 0n : this.log.pageOf(before).lease(before)
@@ -451,6 +466,7 @@ export class Store {
     const key = change.key === 0 ? this.table.add(bytes) : change.key
     const place = this.log.append(change, key)
 
+    // A change with version 0 is a deletion. The tree counts only the keys that exist.
     const existed = before !== 0
     const exists = change.version > 0
     if (change.key === 0) this.index.add(key, bytes)
@@ -463,6 +479,7 @@ export class Store {
   // Leases
 
   private reportGrant(lease: Lease | StoreError): OperationResult {
+    // Only an error has a `type`.
     if ('type' in lease) return lease
 
     this.observer?.granted?.(lease)
@@ -511,6 +528,7 @@ export class Store {
     if (revision > this.revision) return errors.futureRevision
 
     this.compacted = revision
+    // A watch may start at the compacted revision, so the log keeps all its changes, even obsolete ones.
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
 
@@ -537,8 +555,9 @@ export class Store {
   }
 
   /**
-   * The deletions of the compacted revision normally stay until the next compaction. They could keep a full store full
-   * forever: it accepts no puts, so there may never be a later revision to compact.
+   * Gives up the deletions of the compacted revision while the NOSPACE alarm is active. They normally stay until the
+   * next compaction, but a full store accepts no puts. There may never be a later revision to compact, and it would
+   * stay full.
    */
   private dropDeletionsIfFull(): void {
     if (!this.alarms.noSpace || !this.hasCompactedRevision || !this.log.hasDeletion(this.compacted)) return

@@ -5,7 +5,10 @@
  * @module
  */
 
-/** A row's index is its level, and a level includes the rules of all lower ones. A released row never changes. */
+/**
+ * The rules that each level adds. A row's index is its level, and a level includes the rules of all lower ones. A
+ * released row never changes. Releases before 0.2.0 are named by their commits.
+ */
 const levels = [
   // 0: build d088bcb2 and earlier ones.
   [],
@@ -50,8 +53,9 @@ export function rulesAt(level: number): Rules {
 /** The rules of one command, which its proposer has chosen and the log records. */
 export interface CommandRules {
   /**
-   * A strict command may contain rich values, and so may its result and effects. It is also rejected for mistakes in
-   * `apply` that the earliest builds let pass. Only a machine without a version has other commands.
+   * A strict command may contain values beyond JSON, and so may its result and effects. It is also rejected for
+   * mistakes in `apply` that the earliest builds let pass. Only a machine without a version has commands that are not
+   * strict.
    */
   readonly isStrict: boolean
   /**

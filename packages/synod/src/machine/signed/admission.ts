@@ -11,10 +11,11 @@ export interface AdmittedCall {
 }
 
 /**
- * Finds the handler for `[name, input]` in a client's batch under PBFT, and validates the input. For other clients, the
- * member that accepts the call does this. Here no single member is trusted, so all of them do it at the same place in
- * the log, with the handlers of the cluster's version. A refusal is thrown like an error of the command: see
- * `asThrowable`.
+ * Finds the handler for a call, `[name, input]`, in a batch that a PBFT client has signed, and validates the input.
+ *
+ * For other clients, the member that accepts the call does this. A signing client trusts no single member, so all
+ * members do it at the same place in the log, with the handlers of the cluster's version. If the call is refused, this
+ * throws an error that the caller treats like one that the command itself has thrown.
  */
 export function admit(handlers: Handlers | undefined, kind: 'commands' | 'queries', call: unknown): AdmittedCall {
   const [given, input] = call as readonly unknown[]

@@ -21,9 +21,10 @@ export interface Attempt {
   conclude(outcome: Outcome): Outcome
 }
 
+/** The text for a command that was applied, but whose result was not stored. */
 const forgotten = '!{"type":"forgotten"}'
 
-/** A result that is too long to be stored is written as forgotten. */
+/** A result that is longer than `writtenAnswerMax` is written as `forgotten`. */
 export function outcomeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return `!${encodeValue(shortened(outcome), 'outcome')}`
 
@@ -31,10 +32,11 @@ export function outcomeText(outcome: Outcome): string {
   if (answer === undefined) return ''
 
   try {
+    // For plain JSON values, `JSON.stringify` gives the same text as `encodeValue`.
     if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
     return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : forgotten
   } catch {
-    // A getter has thrown. The command is already applied, and must not stop every member.
+    // A getter in the result has thrown. The command is already applied, and this error must not stop every member.
     return forgotten
   }
 }
@@ -44,13 +46,14 @@ export function answerText(answer: unknown): string {
   return answer === undefined ? '' : encodeValue(answer, 'result')
 }
 
+/** Cuts the name and the message of a thrown error to the length that may be stored. */
 function shortened(outcome: Outcome): Outcome {
   return outcome.type === 'thrown'
     ? { ...outcome, name: shortText(outcome.name), message: shortText(outcome.message) }
     : outcome
 }
 
-/** A program can assign anything to the fields of an error. */
+/** The value may not be a string, because a program can assign anything to the fields of an error. */
 function shortText(value: unknown): string {
   return typeof value === 'string' ? value.slice(0, writtenAnswerMax) : ''
 }

@@ -10,7 +10,9 @@ const pageLengthMax = 1950
 export interface Paged {
   /** Returns the current IDs and texts, in the same order on every member. */
   all(): { readonly ids: readonly number[]; readonly texts: readonly string[] }
-  /** Returns the pages that have changed since the last call. Undefined stands for a deleted page. */
+  /**
+   * Returns the ID and text of each page that has changed since the last call. The text of a deleted page is undefined.
+   */
   takeUnsaved(): (readonly [number, string | undefined])[]
 }
 
@@ -27,6 +29,7 @@ export class Pages implements Paged {
   /** The pages that have changed since the last save. Only a storage with its own files tracks them. */
   private readonly unsaved: Set<number> | undefined
 
+  /** `isSaved` says that a storage saves the changed pages in its own files, so that `takeUnsaved` must track them. */
   constructor(isSaved: boolean) {
     this.unsaved = isSaved ? new Set() : undefined
   }
@@ -54,7 +57,7 @@ export class Pages implements Paged {
     return this.last
   }
 
-  /** Adds a stored page, and returns its number. Pages must be loaded in ascending order. */
+  /** Adds a stored page, and returns its number. Pages must be loaded in ascending order. Throws `Malformed`. */
   load(id: string, text: string): number {
     const page = Number(id)
     const isNext = Number.isSafeInteger(page) && page >= this.last && !this.texts.has(page)
@@ -78,10 +81,14 @@ export class Pages implements Paged {
   }
 }
 
-/** A 32-bit hash of a part of a text. Positions and digests depend on it, so it must never change. */
+/**
+ * A 32-bit hash of the text from `start` to `end`. Event positions and state digests depend on it, so it must never
+ * change.
+ */
 export function hashOf(seed: number, text: string, start = 0, end: number = text.length): number {
   let hash = seed
   for (let at = start; at < end; at++) {
+    // The multiplier is the usual prime near 2^32 divided by the golden ratio.
     hash = Math.imul(hash + text.charCodeAt(at), 0x9e37_79b1)
     hash ^= hash >>> 15
   }

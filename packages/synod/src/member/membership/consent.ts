@@ -9,12 +9,14 @@
 import type { MembershipChange } from '../../core/index.ts'
 import { isContact } from './contact.ts'
 
-/** Returns the contact patch that consents to this change. It replaces any earlier consent. */
+/**
+ * Returns the fields to merge into a member's contact, so that it consents to this change instead of any earlier one.
+ */
 export function writeConsent(change: MembershipChange): string {
   return JSON.stringify({ v: 1, consent: change })
 }
 
-/** Returns the change that this contact consents to. */
+/** Returns the change that this contact consents to, or undefined if it names no valid one. */
 export function consentIn(contact: string): MembershipChange | undefined {
   const consent = fieldIn(contact, 'consent')
   return isChange(consent) ? consent : undefined
@@ -25,13 +27,15 @@ export function writeContactWithKey(peerUrls: readonly string[], signer: string)
   return JSON.stringify({ v: 1, peerUrls, signer })
 }
 
-/** Returns a member's public key. The contacts of initial members may have none. */
+/**
+ * Returns the public key in a member's contact, or undefined if there is none, as may be the case for initial members.
+ */
 export function signerIn(contact: string | undefined): string | undefined {
   const signer = contact === undefined ? undefined : fieldIn(contact, 'signer')
   return typeof signer === 'string' ? signer : undefined
 }
 
-/** Whether a member may replace its contact with this text. The text must be readable, and keep the same key. */
+/** Whether a member may replace its contact, `known`, with `text`. The text must be readable, and keep the same key. */
 export function mayReplaceContact(text: string, known: string | undefined): boolean {
   return isContact(text) && signerIn(text) === signerIn(known)
 }
@@ -41,7 +45,7 @@ function fieldIn(contact: string, name: string): unknown {
   return (JSON.parse(contact) as Readonly<Record<string, unknown>>)[name]
 }
 
-/** A faulty member may publish anything in this field. */
+/** Checks the field `consent`, in which a faulty member may publish anything. */
 function isChange(value: unknown): value is MembershipChange {
   if (typeof value !== 'object' || value === null) return false
 

@@ -15,13 +15,14 @@ export interface RestoredMember<Durable> {
   /** An empty directory. */
   readonly disk: Disk
   readonly checksum: Checksum
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
   readonly segmentBytes: number
   /** It must name a new cluster, since the restored members cannot know what the old cluster's members have decided. */
   readonly identity: Identity
   /** The result of `restoredSnapshot`. */
   readonly snapshot: SnapshotId
+  /** The data with which the cluster begins. */
   readonly state: SnapshotSource
   readonly codec: Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>
   /** The engine's record of a log that begins after the snapshot, with no vote or promise given since. */
@@ -35,8 +36,8 @@ export function restoredSnapshot(membership: Membership): SnapshotId {
 
 /**
  * Writes the data directory, and calls `done` when it is durable. The identity is written last, so a member never
- * starts on a partial directory. As after any first start, the member participates once the others have accepted its
- * disk.
+ * starts on a partial directory. As after any first start, the member takes part in the cluster only once the others
+ * have accepted the ID of its disk.
  */
 export function writeRestored<Durable>(
   member: RestoredMember<Durable>,
@@ -48,7 +49,7 @@ export function writeRestored<Durable>(
   })
 }
 
-/** The rest of `writeRestored`, for a caller that has written and synced the snapshot's file. */
+/** Writes the journal and the identity. This is the rest of `writeRestored`, once the snapshot's file is synced. */
 export function formatRestored<Durable>(
   member: Omit<RestoredMember<Durable>, 'state'>,
   done: (error: DiskError | undefined) => void,
@@ -62,11 +63,15 @@ export function formatRestored<Durable>(
   })
 }
 
-/** A journal that is only formatted has no events. */
+/**
+ * The callbacks that `Journal` requires. This journal is only formatted and never appended to, so they are
+ * placeholders.
+ */
 function ignoredEvents<Durable>(record: Durable): ConstructorParameters<typeof Journal<Durable>>[3] {
   return { checkpoint: () => ({ record, index: 1 }), durable: () => {}, failed: () => {}, room: () => {} }
 }
 
+/** Writes and syncs the snapshot's file. */
 function writeState(
   { disk, checksum, snapshot, state }: RestoredMember<unknown>,
   done: (error: DiskError | undefined) => void,

@@ -26,14 +26,17 @@ export function incrementName({ index, term }: Position, before: Position): stri
 const wholeFile = /^snapshot-(\d+)-(\d+)$/
 const incrementFile = /^increment-(\d+-\d+)-(\d+-\d+)$/
 
+/** Whether this is the name of a full snapshot's file, as opposed to an incremental one or any other file. */
 export function isSnapshot(name: string): boolean {
   return wholeFile.test(name)
 }
 
-/** An incremental snapshot's file. Each state is written as the name of its full snapshot. */
+/** An incremental snapshot's file. A state is identified by the name that its full snapshot would have. */
 interface Increment {
   readonly name: string
+  /** The state that the file produces. */
   readonly state: string
+  /** The state that the file starts from. */
   readonly before: string
 }
 
@@ -90,6 +93,7 @@ export class SnapshotFiles {
     return [...this.names].map((name) => positionOf(name))
   }
 
+  /** Whether there is a full file for this state. */
   isWhole(snapshot: Position): boolean {
     return this.names.has(snapshotName(snapshot))
   }
@@ -111,6 +115,9 @@ export class SnapshotFiles {
     return this.gapBefore(increment.before) ?? `the file that precedes ${increment.name} is missing`
   }
 
+  /**
+   * Returns a complete chain of files that produces this state, beginning with a full one, or undefined if none exists.
+   */
   private filesOf(state: string): string[] | undefined {
     if (this.names.has(state)) return [state]
     for (const { name, before } of this.increments.get(state) ?? []) {
@@ -132,7 +139,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Returns the files that are not needed for `newest`, for a later snapshot, or for an incremental one after `saved`.
+   * Returns the files that may be deleted. It keeps the files of `newest`, all files with a later index, and the files
+   * of `saved`, on which the next incremental snapshot will build.
    */
   superseded(newest: Position, saved: Position | undefined): string[] {
     const newestFiles = this.of(newest) ?? []

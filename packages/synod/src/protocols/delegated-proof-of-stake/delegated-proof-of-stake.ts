@@ -53,6 +53,7 @@ export class DelegatedProofOfStake
     this.options = options
     this.state = initialState(options)
 
+    // Computes the state of a branch after a block. Undefined marks the block as invalid.
     const derive = (block: Block, parent: Entry): Branch | undefined =>
       this.isValid(block, parent) ? extend(this, parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -66,6 +67,7 @@ export class DelegatedProofOfStake
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
       choices.every((choice) => isSigned(state.ledger.chain, choice, env)) &&
+      // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(state.ledger.chain, equivocation, env))
     )
   }
@@ -75,8 +77,10 @@ export class DelegatedProofOfStake
   }
 
   start(): void {
+    // Fix the slot from which this node applies the safe election rules (`activation.ts`).
     activate(this)
 
+    // The blocks that were decided before a restart are reported to the host again.
     const decided = this.state.decided.length
     followBestBranch(this)
     for (let height = 1; height <= decided; height++) reportDecided(this, height)
@@ -110,7 +114,7 @@ export class DelegatedProofOfStake
     this.onTurn()
   }
 
-  /** Runs at the start of each turn, or earlier if the clock was set back. */
+  /** Runs at the start of each slot, or earlier if the clock was set back. */
   private onTurn(): void {
     const { env, options, chain } = this
     const elapsed = env.date() - this.startOf(0)
@@ -122,7 +126,7 @@ export class DelegatedProofOfStake
     resendChoices(this)
     if (!this.abstains) produce(this, slot)
 
-    // A clock that is before the genesis may be corrected at any time, so no wait is longer than a turn.
+    // A clock that shows a time before the genesis may be corrected at any moment, so no wait is longer than a slot.
     const untilNextSlot = this.startOf(slot + 1) - env.date()
     const wait = Math.max(1, Math.min(untilNextSlot, options.blockInterval))
     env.setTimer('turn', wait, wait)
@@ -139,6 +143,7 @@ export class DelegatedProofOfStake
     else onExchange(this, message, from)
   }
 
+  /** Called for each block that arrives. Returns true if the block was added to the tree. */
   take(block: Block): boolean {
     const { state, env, options, chain } = this
 
@@ -146,6 +151,7 @@ export class DelegatedProofOfStake
     const isDue = env.date() + options.blockInterval / 3 >= this.startOf(block.slot)
     if (!isDue || chain.tree.has(block.id) || !isMadeByProducer(state.ledger.chain, block, env)) return false
 
+    // `open` lists the blocks that are not irreversible yet, and `placeBlock` appends to it.
     const openBefore = state.open.length
     if (!placeBlock(this, block)) return false
 

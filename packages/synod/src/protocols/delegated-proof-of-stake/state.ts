@@ -52,6 +52,7 @@ export function initialState(options: DelegatedProofOfStakeOptions): DelegatedPr
 export function genesisOf({ genesis }: DelegatedProofOfStakeOptions): Block {
   const { time, balances, stakes, schedule } = genesis
   const sorted = [balances, stakes].map((amounts) => Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  // The genesis has no parent, so that field holds a hash of the initial state instead.
   const parent = sha256(encodeUtf8(JSON.stringify([time, ...sorted, schedule])))
   const content = { parent, producer: '', slot: 0, confirmsFrom: 0, payments: [], choices: [], equivocations: [] }
   return { ...content, id: delegatedProofOfStakeBlocks.idOf(content), signature: new Uint8Array() }

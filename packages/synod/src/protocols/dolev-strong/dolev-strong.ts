@@ -29,6 +29,7 @@ export interface DolevStrongState {
   readonly relay: readonly SignedValue[]
 }
 
+/** Two different values already prove that the sender is faulty. */
 const extractedMax = 2
 
 /**
@@ -43,6 +44,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   private readonly env: SigningEnvironment
   private readonly nodes: readonly NodeId[]
   private readonly sender: NodeId
+  /** Is signed with each value, so that a signature is valid only in this broadcast. */
   private readonly scope: Scope
 
   /** `nodes` lists all nodes, including this one. */
@@ -93,6 +95,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
     return extracted.length === 1 ? extracted[0] : undefined
   }
 
+  /** The most messages that an honest node sends to another in one round: one for each extracted value. */
   mostMessages(): number {
     return extractedMax
   }

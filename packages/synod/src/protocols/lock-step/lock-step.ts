@@ -40,6 +40,7 @@ export class LockStep<State, Message> implements Protocol<
   private readonly nodes: readonly NodeId[]
   private readonly algorithm: Synchronous<State, Message>
   private readonly options: LockStepOptions
+  /** The length of a round. */
   private readonly length: Milliseconds
 
   /** `nodes` lists all nodes, including this one. */
@@ -60,6 +61,8 @@ export class LockStep<State, Message> implements Protocol<
     const { state } = this
     if (instance !== this.options.instance) return
     state.joined = true
+    // A record without a decision was written when the node joined. In a later record, null stands for the default
+    // value, which the state represents as undefined.
     if (decision === undefined) return
 
     state.round = this.algorithm.rounds + 1
@@ -88,6 +91,7 @@ export class LockStep<State, Message> implements Protocol<
   receive(message: LockStepMessage<Message>, from: NodeId): void {
     if (message.instance !== this.options.instance) return
     if (!this.state.joined) this.begin(undefined)
+    // `said` carries a message of the algorithm. The other type, `begin`, only makes the receiver join.
     if (message.type === 'said') this.buffer(message, from)
   }
 
@@ -124,6 +128,7 @@ export class LockStep<State, Message> implements Protocol<
     this.env.decide(1, this.algorithm.rounds, decision === undefined ? undefined : commandOf(decision))
   }
 
+  /** Joins the agreement, and starts round 1. `value` is undefined if another node's message has caused this. */
   private begin(value: Value | undefined): void {
     const { state, env, options } = this
     const { instance } = options
@@ -147,8 +152,10 @@ export class LockStep<State, Message> implements Protocol<
   /** Keeps early messages until their round. Drops late ones: this node could not forward them in time. */
   private buffer({ round, message }: Said<Message>, from: NodeId): void {
     const { state, algorithm } = this
+    // Round 0 means that this node is not taking part.
     if (state.round === 0 || round < state.round || round > algorithm.rounds) return
 
+    // Keep no more messages than an honest node sends, so that a faulty one cannot fill the buffer.
     const before = state.heard.filter((received) => received.round === round && received.from === from)
     if (before.length < algorithm.mostMessages(round)) state.heard.push({ round, from, message })
   }
@@ -163,6 +170,7 @@ export class LockStep<State, Message> implements Protocol<
   }
 }
 
+/** Wraps a value in the form in which hosts take decisions. No client has proposed it, so it has no origin. */
 function commandOf(value: Value): Command {
   const bytes = encodeUtf8(value)
   return { origin: '', sequence: 0, checksum: crc32(bytes), bytes }

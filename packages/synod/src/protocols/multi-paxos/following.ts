@@ -7,7 +7,11 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 // The transitions that elections, acceptors and learners share: setting the election timer, making a promise, and
 // becoming or remaining a follower.
 
-/** Sets a random timeout (by default in [T, 2T)), so that dueling candidates are rare and resolved quickly. */
+/**
+ * Restarts the election timer. The timeout is random, by default between one and two times `electionTimeoutMin`, so
+ * that dueling candidates are rare. It is shorter while `earlyRetriesLeft` is set, after the leader was suspected to
+ * have failed.
+ */
 export function awaitElection(paxos: MultiPaxosContext): void {
   const { earlyRetriesLeft, activeMembership } = paxos.state
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(paxos.env, activeMembership.membership.voters)
@@ -16,7 +20,7 @@ export function awaitElection(paxos: MultiPaxosContext): void {
   if (paxos.state.isSendingPromise === true) paxos.state.isSendingPromise = undefined
 }
 
-/** An election that is in progress also gets the time that slow disks need for the promises. */
+/** Like `awaitElection`, for an election in progress. It adds the time that slow disks need to store the promises. */
 export function awaitPromises(paxos: MultiPaxosContext): void {
   awaitElection(paxos)
   paxos.env.allowForSyncs?.('election', electionSyncs)
@@ -36,7 +40,8 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
   if (leader === undefined) state.heardFromLeader = false
 
   if (state.learnBackoff !== undefined) {
-    // An election must not wait for a long timeout.
+    // The timeout of the request for missing slots has been doubled. Cancel it, so that an election need not wait for
+    // it.
     state.learnBackoff = undefined
     state.learning = false
     env.clearTimer('learn')
@@ -59,6 +64,7 @@ export function promise(paxos: MultiPaxosContext, ballot: Ballot): void {
   assert(!isLower(ballot, state.promised), 'an acceptor never goes back to a lower ballot')
 
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
+  // A `hard` record holds only the state that every record has: the promise and the decided slot.
   if (!isSame(ballot, state.promised)) record(paxos, { type: 'hard', ...hardState(state), promised: ballot })
 }
 
@@ -78,6 +84,7 @@ export function recognizeLeader(paxos: MultiPaxosContext, ballot: Ballot, leader
   state.earlyRetriesLeft = undefined
   state.heardFromLeader = true
   awaitElection(paxos)
+  // This timer clears `heardFromLeader`.
   env.setTimer('lease', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 

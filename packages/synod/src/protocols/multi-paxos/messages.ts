@@ -1,6 +1,10 @@
 import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../../core/index.ts'
 
 // The messages that Multi-Paxos members exchange, followed by the records that they write to their journals.
+//
+// A slot is a position in the log. A value is "chosen" once a quorum has accepted it, and a member has "decided" a slot
+// once it knows the chosen values of that slot and all earlier ones. In every message, `decided` is the sender's last
+// decided slot.
 
 /**
  * Ballots are totally ordered, by round and then by server ID. A ballot is never reused, even after a restart ("Paxos
@@ -62,6 +66,7 @@ export interface Support {
   /** The round that the candidate named. */
   readonly round: Term
   readonly granted: boolean
+  /** The highest ballot that the sender has promised. */
   readonly promised: Ballot
   readonly decided: Index
 }
@@ -93,7 +98,7 @@ export interface Accept {
   readonly ballot: Ballot
   readonly proposals: readonly Proposal[]
   readonly decided: Index
-  /** A quorum of the newest membership has decided up to here. */
+  /** A quorum of the newest membership has decided the slots up to this one. */
   readonly stable: Index
   /**
    * Counts the leader's heartbeats, unlike `ballot.round`. The response echoes it, so that the leader can match the
@@ -108,6 +113,7 @@ export interface AcceptedSlots {
   readonly ballot: Ballot
   readonly slots: readonly Index[]
   readonly decided: Index
+  /** The `round` of the `Accept` to which this responds. */
   readonly round: number
 }
 
@@ -162,7 +168,7 @@ export interface TellPromise {
   readonly memberships: readonly PlacedMembers[]
 }
 
-/** The members, starting at a slot. */
+/** The IDs of the members, according to the membership at the slot `index`. */
 export interface PlacedMembers {
   readonly index: Index
   readonly members: readonly NodeId[]

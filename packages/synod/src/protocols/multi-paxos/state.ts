@@ -16,7 +16,10 @@ export interface PromiseProgress {
   readonly complete: boolean
 }
 
-/** The leader's view of one member, which may be itself. */
+/**
+ * The leader's view of one member, which may be itself. A "round" here is a heartbeat round (`MultiPaxosState.round`),
+ * not the round of a ballot.
+ */
 export interface Progress {
   /** Whether the member has responded since the last quorum check. */
   recentActive: boolean
@@ -53,6 +56,7 @@ interface RemovedPeer {
 export interface OpenSlot {
   /** The members that have durably accepted it in the leader's ballot. */
   readonly accepted: NodeId[]
+  /** Whether a quorum has accepted it. The slot stays open until all earlier ones are decided too. */
   chosen: boolean
   readonly bytes: number
   /** The leader's round when the value was last sent. */
@@ -77,6 +81,7 @@ export interface MultiPaxosState {
   promised: Ballot
   /** The accepted value for each slot after `compacted`, or undefined if the slot has none. */
   log: (Accepted | undefined)[]
+  /** The last slot that was removed from `log`, because a snapshot covers it. */
   compacted: Index
   /** The latest snapshot that is durable on this member. */
   snapshot: SnapshotId | undefined
@@ -136,6 +141,7 @@ export interface MultiPaxosState {
 
   // Volatile, on candidates and leaders, reset in each ballot.
 
+  /** How much of each member's promise has arrived. A large promise comes in several messages. */
   promises: Record<NodeId, PromiseProgress>
   /** The highest-ballot value that phase 1 found for each slot that has not been proposed again yet. */
   adopted: Record<Index, Accepted>
@@ -143,6 +149,7 @@ export interface MultiPaxosState {
   // Volatile, on leaders, reset in each ballot.
 
   progress: Record<NodeId, Progress>
+  /** The slots that are proposed but not decided. */
   open: Record<Index, OpenSlot>
   /** The slot of the next proposal. */
   nextSlot: Index

@@ -3,11 +3,16 @@ import { isLower, noBallot, type Ballot, type Durable, type Proposal } from './m
 
 /** The state of a `Paxos` node, in its roles as proposer, acceptor and learner. */
 export interface PaxosState {
-  // Acceptor, durable
+  // Acceptor
+
+  /** The highest ballot that this node has promised. Durable. */
   promised: Ballot
+  /** The last proposal that this node has accepted. Durable. */
   accepted: Proposal | undefined
 
-  // Proposer. Durable: the last round that it began.
+  // Proposer
+
+  /** The last round that this node began. Durable. */
   round: number
   /** The value that this node was asked to propose. */
   wish: Command | undefined

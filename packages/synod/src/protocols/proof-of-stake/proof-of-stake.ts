@@ -39,6 +39,8 @@ const partsPerSlot = 3
  * Time is divided into slots, and slots are grouped into epochs. In each slot, one validator produces a block
  * (`producing.ts`). Each validator votes once per epoch (`voting.ts`). The votes select the head (`head.ts`), and
  * finalize checkpoints (`branch.ts`). A block is reported as decided once it is final.
+ *
+ * The head is the last block of the branch that the node follows. A checkpoint is the block at which an epoch begins.
  */
 export class ProofOfStake
   implements Protocol<ProofOfStakeState, Message, Durable>, Validator, Exchanges<Block, Branch>
@@ -60,6 +62,7 @@ export class ProofOfStake
     this.options = options
     this.state = initialState(options)
 
+    // Computes the state of a branch after a block. Undefined marks the block as invalid.
     const derive = (block: Block, parent: TreeEntry<Block, Branch>): Branch | undefined =>
       this.isValid(block, parent) ? branchAfter(parent, block, options) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -73,7 +76,9 @@ export class ProofOfStake
       parent.height >= state.decided.length &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
+      // A proof is a pair of conflicting votes. A vote that the node already knows has been verified before.
       [...votes, ...proofs.flat()].every((cast) => isKnown(this, cast) || isSigned(chainId, cast, env)) &&
+      // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(chainId, equivocation, env))
     )
   }
@@ -125,6 +130,7 @@ export class ProofOfStake
     const decided = this.state.decided.length
     this.state.awaitsCheckpoint = false
 
+    // `follow` reports the blocks that it newly decides. Those from before a restart are reported again afterward.
     this.checkClock()
     follow(this)
     for (let height = 1; height <= decided; height++) reportDecided(this, height)
@@ -178,7 +184,10 @@ export class ProofOfStake
     return !this.state.awaitsCheckpoint && hasFinalizedBlock(this)
   }
 
-  /** The node may only seem to have been away, because its clock was ahead when it started. */
+  /**
+   * Runs in each slot while the node awaits a checkpoint. It may only seem to have been away, because its clock was
+   * ahead when it started. If the clock has been set back far enough since, it needs no checkpoint.
+   */
   private onSlotWhileWaiting(): void {
     const { state, env, options } = this
     const before = state.slot
@@ -215,6 +224,7 @@ export class ProofOfStake
     confirmBySignatures(this)
     dropFutureBlocks(this)
 
+    // `timely` is the block that has the proposer boost. It must not keep it if its slot now lies in the future.
     const { state } = this
     if (state.timely !== undefined && state.timely.slot > state.slot + 1) state.timely = undefined
   }
@@ -234,6 +244,7 @@ export class ProofOfStake
     else onExchange(this, message, from)
   }
 
+  /** Called for each block that arrives. Returns true if the block was added to the tree. */
   take(block: Block): boolean {
     const { state, env, options, chain } = this
     // Clocks differ, so a block may arrive slightly before its slot. A block from the future may become valid later.
@@ -253,7 +264,10 @@ export class ProofOfStake
     return true
   }
 
-  /** The first block of the current slot gets the proposer boost if it arrives before the validators vote. */
+  /**
+   * The first block of the current slot gets the proposer boost, extra weight in the choice of the head, if it arrives
+   * before the validators vote.
+   */
   private boost({ slot, id }: Block): void {
     const { state, env, options } = this
     const isTimely = env.date() < beginningOf(slot, options) + options.blockInterval / partsPerSlot

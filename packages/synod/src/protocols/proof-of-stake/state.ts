@@ -18,7 +18,9 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   slot: number
   /** The latest finalized checkpoint. The node never adopts a branch that conflicts with it. */
   finalized: Checkpoint
-  /** The current slot's first block, if it arrived in time for the proposer boost. */
+  /**
+   * The current slot's first block, if it arrived before the validators voted. It has extra weight in the fork choice.
+   */
   timely: { readonly slot: number; readonly root: BlockId } | undefined
   /** Each validator's votes in recent epochs, ordered by target. They are kept to detect conflicting votes. */
   votes: Record<NodeId, readonly Vote[]>
@@ -26,7 +28,7 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   readonly latest: Record<NodeId, LatestVote>
   /** Evidence against validators that cast conflicting votes. They no longer count in the fork choice. */
   readonly proofs: Record<NodeId, Proof>
-  /** An index of the open blocks for the fork choice. It is rebuilt if it is missing. */
+  /** An index of the blocks that are not final yet, for the fork choice. It is rebuilt if it is missing. */
   candidates?: Candidates | undefined
   /** The evidence against which the node checks its clock. */
   time?: TimeEvidence
@@ -43,7 +45,7 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   awaitsCheckpoint: boolean
 }
 
-/** The blocks among which the fork choice searches: the base and its descendants. */
+/** The blocks among which the fork choice searches for the head: the block `base` and its descendants. */
 export interface Candidates extends Strands {
   readonly base: BlockId
   /** No branch that leaves out the base has justified a later epoch. */
@@ -83,6 +85,7 @@ export function initialState(options: ProofOfStakeOptions): ProofOfStakeState {
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances and stakes. */
 export function genesisOf({ genesis: { time, balances, stakes } }: ProofOfStakeOptions): Block {
   const sorted = [balances, stakes].map((amounts) => Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  // The genesis has no parent, so that field holds a hash of the initial state instead.
   const parent = sha256(encodeUtf8(JSON.stringify([time, ...sorted])))
   const content = { parent, producer: '', slot: 0, payments: [], votes: [], proofs: [], equivocations: [] }
   return { ...content, id: proofOfStakeBlocks.idOf(content), signature: new Uint8Array() }

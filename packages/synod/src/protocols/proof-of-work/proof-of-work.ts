@@ -73,6 +73,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     this.nodes = nodes
     this.options = options
     this.state = initialState(options)
+    // Computes the total work of a branch after a block. Undefined marks the block as invalid.
     const derive = (block: Block, parent: Branch): Branch | undefined =>
       this.isValid(block) ? branchAfter(parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -85,6 +86,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     return (
       parent !== undefined &&
       isNodeId(block.producer) &&
+      // `bits` encodes the target, which the block's hash must not exceed.
       block.bits === nextBits(parent, chain.tree, options) &&
       block.time > medianTime(parent, chain.tree) &&
       block.payments.length <= options.paymentsMax &&
@@ -104,6 +106,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   }
 
   start(): void {
+    // After a restart, report the restored chain and its decided blocks to the host again.
     if (this.state.applied.length > 0) reportAdopted(this, 0)
     for (let height = 1; height <= this.state.decided.length; height++) reportDecided(this, height)
     decideConfirmed(this)
@@ -126,10 +129,12 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
       return
     }
 
+    // The node handles its own block as if a peer had sent it.
     const block = minedBlock(this)
     onBlocks(this, { type: 'blocks', blocks: [block], wanted: block.id })
   }
 
+  /** Announces the head and the pending payments to the peers, and sets the timer to do so again. */
   private repeatHead(): void {
     const { env, chain, options } = this
     tellOthers(this, { type: 'head', id: chain.head })
@@ -188,8 +193,9 @@ function take(miner: Miner, block: Block): boolean {
 }
 
 /**
- * Makes a new block the head if its branch has more work than the current chain. This has no effects outside the state,
- * so recovery uses it to rebuild the same chain from the journal.
+ * Makes a new block the head if its branch has more work than the current chain. Returns how the chain has changed, or
+ * undefined if it has not. This has no effects outside the state, so recovery uses it to rebuild the same chain from
+ * the journal.
  */
 function follow({ chain }: Pick<Miner, 'chain'>, entry: TreeEntry<Block, Branch>): Reorganization<Block> | undefined {
   const head = present(chain.tree.get(chain.head), 'the head is in the tree')
@@ -207,6 +213,7 @@ function decideConfirmed(miner: Miner): void {
  */
 function mine({ state, env, options, chain }: Miner): void {
   const head = present(chain.tree.get(chain.head), 'the head is in the tree')
+  // A block's time is in seconds, and must be later than the median time of the blocks before it.
   const time = Math.max(Math.floor(env.date() / 1000), medianTime(head, chain.tree) + 1)
   const bits = nextBits(head, chain.tree, options)
   const payments = state.pool.payments.slice(0, options.paymentsMax)

@@ -19,11 +19,13 @@ export function initialState(options: ProofOfWorkOptions): ProofOfWorkState {
 /** The genesis block needs no proof of work, because all nodes have it. Its hash depends on the initial balances. */
 export function genesisOf({ genesis: { time, bits, balances } }: ProofOfWorkOptions): Block {
   const accounts = Object.entries(balances).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  // The genesis has no parent, so that field holds a hash of the initial balances instead.
   const parent = sha256(encodeUtf8(JSON.stringify(accounts)))
-  return blockOf({ parent, producer: '', payments: [], time, bits }, 0)
+  const nonce = 0
+  return blockOf({ parent, producer: '', payments: [], time, bits }, nonce)
 }
 
-/** Adds the block's work to its branch. */
+/** Adds the block's work to its branch. The work follows from the block's target, which `bits` encodes. */
 export function branchAfter(parent: Branch, { bits }: Block): Branch {
   return { work: parent.work + workOf(present(targetOf(bits), 'a block in the tree has a target')) }
 }

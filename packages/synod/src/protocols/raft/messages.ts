@@ -25,12 +25,13 @@ export interface PlacedMembership {
   readonly membership: Membership
 }
 
-/** RequestVote RPC (§5.2), and the pre-vote, for the term after the sender's own (Ongaro §9.6). */
+/** RequestVote RPC (§5.2). */
 export interface RequestVote {
   readonly type: 'requestVote'
   readonly term: Term
   readonly lastLogIndex: Index
   readonly lastLogTerm: Term
+  /** A pre-vote only asks whether the receiver would vote in `term`, the one after the sender's own (Ongaro §9.6). */
   readonly preVote: boolean
   /** The leader requested this election (Ongaro §3.10), so voters consider it even though they have a leader. */
   readonly transfer: boolean
@@ -55,7 +56,10 @@ export interface AppendEntries {
   readonly prevLogTerm: Term
   readonly entries: readonly Entry[]
   readonly leaderCommit: Index
-  /** Numbers the leader's rounds within its term. The response echoes it, so that the leader can match the two. */
+  /**
+   * The leader numbers its rounds of messages within its term. The response echoes the number, which shows that the
+   * follower still recognized the leader after that round began.
+   */
   readonly round: number
 }
 
@@ -78,6 +82,7 @@ export interface Appended {
   readonly type: 'appended'
   readonly term: Term
   readonly matchIndex: Index
+  /** Undefined if the request was accepted. */
   readonly rejection: Rejection | undefined
   readonly round: number
 }
@@ -110,7 +115,7 @@ export interface TellTerm {
   readonly memberships: readonly PlacedMembers[]
 }
 
-/** The members according to the entry at an index. */
+/** The IDs of the members, according to the membership entry at `index`. */
 export interface PlacedMembers {
   readonly index: Index
   readonly members: readonly NodeId[]
@@ -123,11 +128,14 @@ export type Message = RequestVote | Vote | AppendEntries | Appended | TimeoutNow
 export interface HardState {
   readonly currentTerm: Term
   readonly votedFor: NodeId | undefined
-  /** The writer had lost records, so this record proves nothing about the ones before it. */
+  /** Set if the member wrote this record during a repair. It then proves nothing about the records before it. */
   readonly repairing?: true
 }
 
-/** The state of a repair: part of the log is unreadable, and has not been recovered from peers yet. */
+/**
+ * The state of a repair. Damage has left a gap of unreadable records in the member's journal, so it may have forgotten
+ * entries, its term or its vote. The repair recovers them from its peers.
+ */
 export interface Repair {
   /** The log is known to have reached this far. */
   readonly through: Index
@@ -138,7 +146,10 @@ export interface Repair {
   readonly bounded: boolean
   /** Whether the latest term and vote are known from a readable record after the gap, or can no longer matter. */
   readonly hardState: boolean
-  /** No later term can have a leader that counts a forgotten vote or acknowledgement. Undefined until startup ends. */
+  /**
+   * No leader of a term after this one can have counted a vote or an acknowledgement that this member has forgotten.
+   * Undefined until startup ends.
+   */
   readonly term: Term | undefined
   /**
    * Whether recovery has recorded the gap and the member has run since. Records written after that prove nothing about

@@ -3,7 +3,7 @@ import { OneAtATime, withResolvers } from '../../runtime/index.ts'
 import { abortable } from '../abort.ts'
 import { writeBackup } from './backup-file.ts'
 
-/** All members of a process share libuv's thread pool, so they share this too. */
+/** One queue serves all members of a process, because their file operations share one thread pool (libuv's). */
 const queue = new OneAtATime()
 
 /**

@@ -4,6 +4,7 @@ const emptySlotsMin = 1024
 /** A first-in, first-out queue. `Array.shift` would copy a long array on each call. */
 export class Queue<Item> {
   private items: (Item | undefined)[] = []
+  /** The index of the first item. The slots before it are empty. */
   private start = 0
 
   get first(): Item | undefined {
@@ -14,7 +15,7 @@ export class Queue<Item> {
     return this.items.length - this.start
   }
 
-  /** The queue must not be changed meanwhile. */
+  /** Yields the items, oldest first. The queue must not be changed during the iteration. */
   *[Symbol.iterator](): Generator<Item> {
     for (let at = this.start; at < this.items.length; at++) yield this.items[at] as Item
   }

@@ -4,17 +4,25 @@ import type { CommandOperation, MachineContext } from '../../machine/index.ts'
 export interface SentCommand extends MachineContext {
   readonly session: number
   readonly sequence: number
-  /** It is not sent, or sent again, after this time. */
+  /** The deadline. After this time the command is not sent, or sent again. */
   readonly until: number
-  /** The encoded command before its schema has seen it. Undefined if no schema may check it again. */
+  /**
+   * The encoded command as the caller gave it, before validation, so that the leader can check it with its own schema.
+   * Undefined if no schema may check it again.
+   */
   readonly unvalidated: string | undefined
 }
 
 /** A way to get commands into the state: `OnEveryMember` or `OnLeader`. README.md compares the two. */
 export interface Execution {
-  /** Returns about how many bytes the command takes. Call it inside the member. */
+  /**
+   * Sends a command, whose outcome goes to `sent`. Returns about how many bytes it takes. Call it inside the member.
+   */
   send(command: CommandOperation, sent: SentCommand): number
-  /** Whether a command that was sent will never be applied if its caller gives up now. */
+  /**
+   * Whether the command still waits in this member's queue, so that it will never be applied if its caller gives up
+   * now.
+   */
   isQueued(sent: SentCommand): boolean
   /** On the leader: fires up to this many of the timers that are due. Resolves with false if that has failed. */
   fire(count: number): Promise<boolean>

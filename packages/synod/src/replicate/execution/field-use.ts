@@ -1,6 +1,8 @@
 /**
- * During a deployment, a member may accept a field of an input that the leader's code does not know. Both describe what
- * their code does with the input's fields, and the leader refuses the call if it would do less.
+ * During a deployment, members run different code. The member that accepts a call may know a field of its input that
+ * the leader's code does not, and the leader, which runs the command, would ignore that field. So each of the two
+ * describes what its code does with the input's fields, as a `FieldUse`. The leader refuses the call if its own code
+ * uses fewer.
  *
  * A schema says exactly which fields the code knows. For a field that no schema declares, the only evidence is whether
  * the command's function mentions it, so a fix that starts or ceases to mention it looks like a new field.
@@ -17,7 +19,7 @@ export interface FieldUse {
   readonly named: readonly string[]
 }
 
-/** `given` is the input before its validation. */
+/** Describes what this member's code does with an input. `given` is the input before its validation. */
 export function fieldUseOf(handler: Handler, given: unknown, validated: unknown): FieldUse {
   const dropped = new Set<string>()
   if (given !== validated) findDropped(given, validated, '', dropped)

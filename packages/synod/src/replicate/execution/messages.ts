@@ -1,6 +1,7 @@
 /**
- * What a member and the leader tell each other about commands. A command's outcome is in no message: it is in the log. See
- * "Forwarded commands" in docs/contribute/formats.md.
+ * With `execution: 'leader'`, a member forwards its commands to the leader as `Requests`, and the leader may respond
+ * with a `Refusal`. No message carries a command's outcome: the member reads that from the log. See "Forwarded
+ * commands" in docs/contribute/formats.md.
  *
  * @module
  */
@@ -13,9 +14,9 @@ export interface Requests {
   readonly type: 'requests'
   /** Only the leader of this term may run or refuse them. */
   readonly term: Term
-  /** It rises with each message of the sender's process, and is the number of each request's attempt. */
+  /** Numbers the messages of the sender's process. A refusal repeats it, to say which attempt of a call it refuses. */
   readonly attempt: number
-  /** The newest version that the sender's code has. */
+  /** The newest version of the machine that the sender's code has. */
   readonly codeVersion: number
   readonly requests: readonly Request[]
 }
@@ -24,7 +25,9 @@ export interface Request {
   readonly command: CommandOperation
   /** For how many more milliseconds the caller waits. */
   readonly timeLeft: number
-  /** See `SentCommand`. */
+  /**
+   * The encoded command before its validation, for the leader's own schema. Undefined if no schema may check it again.
+   */
   readonly unvalidated: string | undefined
   /** What the sender's code does with the input. Undefined if it lacks the command. */
   readonly use: FieldUse | undefined
@@ -41,10 +44,13 @@ export interface Refusal {
 
 const kinds = { requests: 1, refusal: 2 } as const
 
-/** Says whether a request has the command from before its validation. */
+/** How a request encodes `unvalidated`: it has none, it is the same as the command's text, or its own text follows. */
 const unvalidatedForms = { none: 0, same: 1, follows: 2 } as const
 
-/** The requests follow, each from `writeRequest`, until the message ends. */
+/**
+ * Writes the beginning of a `Requests` message. Add each request with `writeRequest`: they fill the rest of the
+ * message.
+ */
 export function beginRequests(out: Writer, { term, attempt, codeVersion }: Omit<Requests, 'type' | 'requests'>): void {
   out.u8(kinds.requests)
   out.u53(term)

@@ -28,8 +28,10 @@ export class OnEveryMember implements Execution {
   }
 
   /**
-   * Fires due timers. The operation names no timer: each member takes the earliest one that is due at the operation's
-   * time, so a repeated or late operation is harmless.
+   * Fires up to `count` due timers, with one operation each. Resolves with false if any operation has failed.
+   *
+   * The operation names no timer: each member takes the earliest one that is due at the operation's time, so a repeated
+   * or late operation is harmless.
    */
   async fire(count: number): Promise<boolean> {
     const operation = this.fireOperation()
@@ -40,8 +42,11 @@ export class OnEveryMember implements Execution {
 
   private fireOperation(): Operation {
     const { member, machine, clock } = this.parts
+    // `isAmongDialects` records that the members' libraries are known to behave differently. The storage then rejects
+    // a command whose result would differ between them.
     const fields = { time: clock.reading, isAmongDialects: hasDialects(member.status.membership) }
 
+    // The older operation, `fire`, is used until the cluster's level has the rule `keptTimers`.
     if (!machine.rules.keptTimers) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }
   }

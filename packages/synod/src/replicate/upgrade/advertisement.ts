@@ -19,6 +19,9 @@ interface AdvertisementParts {
 /**
  * Publishes in this member's metadata what its Synod release and its code support, and which upgrades it consents to.
  * `LevelRaiser` and `VersionSwitch` decide from what all members have published.
+ *
+ * There are two kinds of upgrade. The cluster's _level_ selects Synod's own formats and rules, and the _version_ is
+ * that of the user's machine. What a member publishes about them is a list of strings, its _features_.
  */
 export class Advertisement {
   /** The versions of the machine to which this member would switch. */
@@ -42,7 +45,7 @@ export class Advertisement {
     parts.signals.statusChanged.on(this.alarm.soon)
   }
 
-  /** Withdraws this version and all later ones. */
+  /** Stops offering to switch to this version and all later ones. */
   withdraw(version: number): void {
     this.versions = this.versions.filter((offered) => offered < version)
     this.alarm.soon()
@@ -55,6 +58,8 @@ export class Advertisement {
 
   private publish(): void {
     const { member, code, description, runtime, keyRetention } = this.parts
+    // Unless it is holding, the member consents to the highest level that all its peers support. 0 consents to no
+    // raise.
     const consentedLevel = this.isHolding ? 0 : commonLevelOf(member.status.membership, member.self)
     const features = featuresOf(code, { versions: this.versions, consentedLevel, runtime, keyRetention })
     if (features.join() === this.published) return

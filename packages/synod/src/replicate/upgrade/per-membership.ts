@@ -1,7 +1,10 @@
 import type { Membership } from '../../core/index.ts'
 
-/** Computes a result once for each membership, because commands and reads ask for it. */
+/**
+ * Wraps `compute` so that it runs once for each membership object. Use it for results that every command or read needs.
+ */
 export function perMembership<Result>(compute: (membership: Membership) => Result): (membership: Membership) => Result {
+  // Each result is wrapped in an object, because it may itself be undefined.
   const results = new WeakMap<Membership, { readonly result: Result }>()
 
   return (membership) => {

@@ -3,11 +3,13 @@ import type { Permission, Role, Session, User } from './user-records.ts'
 import type { Users } from './users.ts'
 
 /*
- * The body of the part `users` in a snapshot: flag enabled, revision (u53); then three lists, each after its length (u32).
+ * Writes and reads the body of the `users` part of a store snapshot. It has the flag `enabled`, the auth revision
+ * (u53), and then three lists. Every list begins with its length (u32).
  *
- *     user       name, password's hash, flag without a password, since (u53), roles (u32 and names); by name
- *     role       name, permissions (u32, and type u8, key, range end each); by name
- *     session    id, user, until (u53); in the order of their last renewal
+ *     users      sorted by name. Each has its name, the hash of its password, the flag `noPassword`, the auth revision
+ *                at which the password was set (`since`, u53), and a list of role names.
+ *     roles      sorted by name. Each has its name, and a list of permissions: type (u8), key and range end.
+ *     sessions   in the order of their last renewal. Each has its ID, its user's name, and its expiry (`until`, u53).
  */
 
 /** Appends the body of the `users` part. */

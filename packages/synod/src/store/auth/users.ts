@@ -26,8 +26,10 @@ interface Rights {
 
 /**
  * The users, their roles and sessions, and whether authentication is enabled. This is part of the store's replicated
- * state: the `Store` calls `change` and `keep` when it applies an operation, and `permissions.ts` checks requests
- * against it.
+ * state: the `Store` calls `change` for a change to users or roles, and `keep` to create or renew a session.
+ * `permissions.ts` checks requests against it.
+ *
+ * A method that returns `StoreError | undefined` returns undefined if it has succeeded.
  */
 export class Users {
   enabled = false
@@ -39,6 +41,7 @@ export class Users {
   readonly sessions: Map<string, Session> = new Map()
   /** A cache of each user's permissions, filled on demand and cleared at every change. */
   private readonly rights = new Map<string, Rights>()
+  /** The size of the permissions in that cache. */
   private permissionBytes = 0
 
   /** Whether there has never been a user, role or session. Snapshots then omit this part. */
@@ -159,7 +162,10 @@ export class Users {
     }
   }
 
-  /** Stores a user with a new password. The password is copied, because an operation is a view into the log. */
+  /**
+   * Stores a user with a new password, and records in `since` the auth revision at which it was set. The password is
+   * copied, because an operation's bytes are a view into the log.
+   */
   private setUser(user: Omit<User, 'since'>): undefined {
     this.revision++
     this.users.set(user.name, { ...user, password: user.password.slice(), since: this.revision })
@@ -210,7 +216,11 @@ export class Users {
 
   // Sessions
 
-  /** Creates or renews a session, provided that the password has not changed since it was checked. */
+  /**
+   * Creates or renews a session that lasts until the time `until`. `since` identifies the password that the proposer
+   * has checked, and the session is refused if that has changed. `now` is the proposer's time, which is the same on all
+   * members.
+   */
   keep({ id, user, since, until, now }: SessionOperation): StoreError | undefined {
     if (!this.enabled) return errors.authOff
     if (this.users.get(user)?.since !== since) return errors.wrongPassword

@@ -8,7 +8,10 @@ import type { Interval, KeyText } from '../mvcc/key-text.ts'
 import type { KeyId } from '../key.ts'
 import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 
-/** Checking this many keys is fast, so smaller leases cache nothing. There may be a million of them. */
+/**
+ * A lease with at most this many keys has no `cover`. Checking so few keys is fast, and there may be a million such
+ * leases.
+ */
 const fewKeys = 16
 
 /** A granted lease and the keys attached to it. Only the leader knows its remaining TTL. */
@@ -24,14 +27,18 @@ export class Lease {
   /** The sequence number of the lease's end, or undefined while it is active. */
   endedAt: number | undefined
   /**
-   * A new leader counts the lease as idle from this lease time on. A time in the future allows the current leader to
-   * renew it without writing to the log. It is undefined until the first checkpoint after the grant.
+   * The latest lease time (see `Leases.time`) at which the lease may have been renewed. A new leader counts it as idle
+   * from then on. A time in the future allows the current leader to renew it without writing to the log. It is
+   * undefined until the first checkpoint after the grant.
    */
   renewedBy: number | undefined = undefined
   readonly attached: Set<KeyId>
   /** The total length of the attached keys. */
   keyBytes: number
-  /** Intervals that contain all attached keys, once there are more than a few. They are not replicated. */
+  /**
+   * Intervals that contain all attached keys, so that `isWithin` need not visit each key. It is a cache, which is not
+   * replicated, and is undefined until there are more than `fewKeys` keys.
+   */
   private cover: KeyRanges | undefined
   private readonly table: KeyTable
 
@@ -65,8 +72,8 @@ export class Lease {
   }
 
   /**
-   * Whether all attached keys are in `ranges`. Every put by a user calls this. The keys are scanned only if `cover`
-   * extends beyond the ranges, and a successful scan narrows it.
+   * Whether all attached keys are in `ranges`, the keys that a user may write. Every put by a user calls this. The keys
+   * are scanned only if `cover` extends beyond the ranges, and a successful scan narrows it.
    */
   isWithin(ranges: KeyRanges): boolean {
     if (this.cover !== undefined && ranges.hasAll(this.cover)) return true
@@ -87,7 +94,10 @@ export class Lease {
     return Array.from(finish(this.keysInOrder()), (key) => ({ key, text: this.table.text(key) }))
   }
 
-  /** The keys that are attached at the first step, in order. The store must keep its revisions until they are read. */
+  /**
+   * Sorts, in steps, the keys that are attached at the first step. The store must not reclaim revisions until the
+   * caller has read those keys, because the ID of a removed key is reused.
+   */
   *keysInOrder(): Steps<Uint32Array> {
     const keys = new Uint32Array(this.attached.size)
     let count = 0
@@ -177,7 +187,11 @@ export class Leases {
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 
-  /** A leader that has written no checkpoint may run an earlier release, which renews leases without a record. */
+  /**
+   * Forgets all checkpoints unless the leader of `term` has written one. A leader that has written none may run an
+   * earlier release, which renews leases without recording it. The older checkpoints would then overstate their idle
+   * time.
+   */
   discardStaleCheckpoints(): void {
     if (this.checkpointTerm === undefined || this.checkpointTerm === this.term) return
 
@@ -186,14 +200,19 @@ export class Leases {
     for (const lease of this.active.values()) lease.renewedBy = undefined
   }
 
-  /** Checkpoints of one term may be applied in any order, or not at all, without shortening a lease. */
+  /**
+   * Applies the leader's report that lease time has reached `time`. The leases up to `grantedThrough` were granted
+   * before then, and the leader may renew those in `renewed` until `renewableUntil`.
+   *
+   * Checkpoints of one term may be applied in any order, or not at all, without shortening a lease.
+   */
   checkpoint({ term, time, grantedThrough, renewed, renewableUntil }: LeaseCheckpointOperation): void {
     if (term !== this.term) return
 
     this.checkpointTerm = term
     this.time = Math.max(this.time, time)
 
-    // The leases that have no time yet are the newest ones.
+    // Give a time to the leases that have none yet. They are the newest ones, so stop at the first that has one.
     for (let at = this.granted.length - 1; at >= 0; at--) {
       const lease = this.granted[at]
       if (lease === undefined || lease.endedAt !== undefined || lease.grantedAt > grantedThrough) continue

@@ -3,11 +3,15 @@ import type { Operation } from '../operations/operation-types.ts'
 import type { StoreContext } from '../replicated-store.ts'
 import type { Store } from '../store.ts'
 
+// What a `Lessor` needs from the member and the platform. The lessor is the part of a member that times and renews
+// leases, and that proposes their expiration while the member leads.
+
 /** Asks the leader to renew a lease, or only for its remaining time. */
 export interface LeaseQuery {
   readonly lease: bigint
+  /** False if the query only asks for the remaining time. */
   readonly renews: boolean
-  /** Since the client's request, the sender has completed a linearizable read and checked the client's permissions. */
+  /** True if, since the client's request, the sender has completed a linearizable read and checked its permissions. */
   readonly followsRead: boolean
 }
 
@@ -33,9 +37,12 @@ export interface LessorMember {
   readonly store: Store
   readonly replica: {
     readonly status: Pick<EngineStatus, 'leader' | 'leading' | 'term' | 'decided'>
+    /** Undefined if queries can reach the leader only through the log. */
     readonly leaseQueries?: LeaseQueryLink
+    /** Starts a linearizable read, whose outcome goes to `context`. */
     read(context: StoreContext): void
   }
+  /** Proposes an operation, whose outcome goes to `context`. */
   submit(operation: Operation, context: StoreContext): void
 }
 

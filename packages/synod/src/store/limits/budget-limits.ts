@@ -14,8 +14,9 @@ import { copiedBy, type StoreState } from './work.ts'
 const mebibyte = 1024 * 1024
 
 /**
- * The limits of a store that has a budget. They are not configurable: members with different limits would apply
- * different operations, and so would a member that replays its log after the limits changed.
+ * The limits of a store in Byzantine mode, where a faulty member may propose anything. They are not configurable:
+ * members with different limits would apply different operations, and so would a member that replays its log after the
+ * limits changed.
  */
 export const budgetLimits: Readonly<
   Record<
@@ -27,9 +28,10 @@ export const budgetLimits: Readonly<
   storeBytes: 2048 * mebibyte,
   /** The maximum key length. At startup, keys are sorted in steps with a fixed number of keys each. */
   keyBytes: 16 * 1024,
-  /** Per command. An honest member batches at most half as many. */
+  /** The operations in one command, which is one log entry. An honest member batches at most half as many. */
   operations: 10_000,
   leases: 1_000_000,
+  /** The number of keys that are attached to leases. */
   leasedKeys: entriesMax,
   alarms: 256,
   /** The total size of all users, roles and permissions. */
@@ -40,6 +42,7 @@ export const budgetLimits: Readonly<
 
 export type BudgetLimits = typeof budgetLimits
 
+/** The error that rejects an operation, or undefined if it is within the limits. */
 type Refusal = StoreError | undefined
 
 // Each `limit…` function is named in an operation's row in `operations/table.ts`. In Byzantine mode, `Budget` calls it
@@ -49,14 +52,16 @@ export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetL
   if (longestKey(request) > limits.keyBytes) return errors.keyTooLong
   if (store.leases.keyCount >= limits.leasedKeys && spaceOf(request) > 0) return errors.noSpace
 
+  // A put with `ignore_value` also copies the key's existing value.
   const addedBytes = spaceOf(request) + copiedBy(store, request)
   return hasSpaceFor(store, addedBytes, limits) ? undefined : errors.noSpace
 }
 
 function hasSpaceFor({ log, compacted }: StoreState, bytes: number, limits: BudgetLimits): boolean {
-  const most = limits.storeBytes - bytes
-  // `log.size` differs between members, but it is an upper bound on the readable size, which is slow to compute.
-  return bytes === 0 || log.size <= most || log.readableSize(compacted) <= most
+  const sizeAllowed = limits.storeBytes - bytes
+  // The limit applies to the readable size, which is equal on all members but slow to compute. `log.size` differs
+  // between members, but is an upper bound on it, so it settles most cases.
+  return bytes === 0 || log.size <= sizeAllowed || log.readableSize(compacted) <= sizeAllowed
 }
 
 /** The length of the longest key that the operation puts. */

@@ -6,8 +6,9 @@ import type { RevisionLog } from './revisions.ts'
 
 /** A description of a key at the time it was looked up. */
 export interface Key {
+  /** The key's bytes, as a string with one character per byte. */
   readonly text: KeyText
-  /** Its newest change. */
+  /** The position of its newest change in the log. */
   readonly newest: Place
   /** Whether the key exists, meaning that its newest change is not a deletion. */
   readonly exists: boolean
@@ -39,6 +40,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
   }
 
   has(text: KeyText): boolean {
+    // The key ID 0 means that the tree has no such key.
     return this.tree.find(text) !== 0
   }
 
@@ -70,6 +72,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
   /** A sorted copy of the current keys. */
   private all(): Map<KeyText, Key> {
     const all = new Map<KeyText, Key>()
+    // Scan all keys: from the empty one, with no upper bound. Returning true continues the scan.
     this.tree.scan('', undefined, (key) => {
       all.set(this.table.text(key), this.describe(key))
       return true
@@ -83,6 +86,7 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
     const described = { text: table.text(key), newest, exists: table.exists(key), current: table.current(key) }
 
     const last: Key['last'] = (isBefore) => {
+      // Follow the key's changes from newer to older, for as long as the log still has them.
       for (let place = newest, page = log.find(place); page !== undefined; page = log.find(place)) {
         if (isBefore(place)) return place
         place = page.older(place)

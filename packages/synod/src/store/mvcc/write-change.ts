@@ -5,6 +5,7 @@ import type { LogReader } from './revisions.ts'
 export function writeId(out: Writer, id: bigint): void {
   // Most keys have no lease, and arithmetic on a bigint allocates.
   if (id === 0n) {
+    // This writes eight zero bytes, as the two calls below would.
     out.u53(0)
     return
   }

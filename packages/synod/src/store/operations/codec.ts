@@ -12,11 +12,14 @@ const firstExtendedKind = 14
 /** A `caller` operation has no row. It wraps another operation, and names the user who requested it. */
 const callerCode = [14, 1] as const
 
-/** A put has call sites of its own, so that V8 can inline its row's functions. */
+/** Puts are the most frequent operation. They bypass the table lookup, so that V8 can inline their row's functions. */
 const putRow = rowOf({ type: 'put' })
 const [putKind] = putRow.code
 
-/** Returns the index of a code in `byCode`. The kinds without a subkind come first, then 16 slots for each subkind. */
+/**
+ * Returns the index of a code in `byCode`. The slots come in groups of 16, one slot for each kind. The first group is
+ * for codes without a subkind, the second for subkind 0, and so on.
+ */
 function slotOf(kind: number, subkind = -1): number {
   return 16 * (subkind + 1) + kind
 }
@@ -79,6 +82,7 @@ function readCaller(input: Reader): CallerOperation {
   return { type: 'caller', user, revision, operation }
 }
 
+/** Reads an operation's code, and returns its row. Throws `Malformed` if the code is unknown. */
 function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
   const kind = readKind(input)
   if (kind < firstExtendedKind) return byCode[kind] ?? throwUnknown(kind)
@@ -89,7 +93,8 @@ function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
   const row = byCode[slotOf(kind, subkind)]
   if (row !== undefined) return row
 
-  // A row without a subkind covers the remaining subkinds of its kind, and reads that byte itself.
+  // A row without a subkind, such as `users`, covers the remaining subkinds of its kind. It reads that byte itself, so
+  // step back.
   input.at--
   return byCode[kind] ?? throwUnknown(kind, subkind)
 }

@@ -24,6 +24,9 @@ import { readUsersChange, writeUsersChange } from './users-codec.ts'
 // encoding (`code`, `write`, `read`), the cluster level that it needs, and three checks that may reject it: the
 // caller's `permission`, an active `alarm`, and the work `budget` in Byzantine mode. The helpers below are common
 // values for those three columns.
+//
+// A `code` is a kind, or a kind and a subkind. A check returns an error, or undefined to allow the operation. A release
+// skips an operation whose code it does not know, so "earlier releases" below are those from before that operation.
 
 /** Permission: only members propose the operation, after their own checks. */
 const unchecked = (): undefined => undefined
@@ -76,8 +79,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     read: readDeleteRange,
     permission: refuseRequest,
     alarm: needsIntactData,
-    // The store deletes in steps, and each key only once. With prev_kv the keys still count, because members of every
-    // release must reject the same operations.
+    // The store deletes in steps, and each key only once, so a deletion counts as no work. With prev_kv its keys do
+    // count, because earlier releases count them, and members of every release must reject the same operations.
     budget: { work: (store, request) => (request.prevKv ? keysIn(store, request) : 0) },
   },
   txn: {
@@ -320,12 +323,17 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
 
 export const operationRows: readonly OperationRow<BareOperation>[] = Object.values(table)
 
-/** Pass only the same operation to the row's functions. */
+/**
+ * Returns the row for an operation's type. The row's functions accept only that type, which the compiler cannot check.
+ */
 export function rowOf({ type }: Pick<BareOperation, 'type'>): OperationRow<BareOperation> {
   return table[type]
 }
 
-/** Releases before 0.2.0 support the legacy levels, but would skip this way to reach them. */
+/**
+ * Reads the level of a `raiseLevel`, which must be above `lastLegacyLevel`. Releases before 0.2.0 support the levels up
+ * to that one, but skip `raiseLevel`, so they would stay at a lower level than their peers.
+ */
 function readRaisedLevel(input: Reader): number {
   const level = input.u32()
   if (level <= lastLegacyLevel) throw new Malformed(`'raiseLevel' is not allowed for level ${level}`)

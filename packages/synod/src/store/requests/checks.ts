@@ -41,6 +41,7 @@ function isOneOf(value: number, numbers: Readonly<Record<string, number>>): bool
 /** Checks a range request without looking at the state. Returns undefined if it is valid. */
 export function checkRange(request: RangeRequest): StoreError | undefined {
   if (request.key.length === 0) return errors.emptyKey
+  // Most requests have the default order, and need no further check.
   if (request.sortOrder === 0 && request.sortTarget === 0) return undefined
 
   const sortable = isOneOf(request.sortOrder, sortOrders) && isOneOf(request.sortTarget, sortTargets)
@@ -74,6 +75,7 @@ export function checkTxn(
   if (refused !== undefined) return refused
   if (overlaps(request)) return errors.duplicateKey
 
+  // The lowest revision that etcd lets a transaction name: see `readsBelow`.
   const oldestRevision = compacted === 0 ? -1 : 0
   return readsBelow(request, oldestRevision) ? errors.compacted : undefined
 }
@@ -169,6 +171,7 @@ export function takesSpace(request: SpaceRequest): boolean {
   return spaceOf(request) > 0
 }
 
+/** The space that a lease is assumed to take. */
 const leaseBytes = 64
 
 /** Estimates the bytes that the request adds. For a transaction, the larger branch counts at each level. */

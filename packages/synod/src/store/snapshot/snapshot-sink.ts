@@ -25,19 +25,22 @@ export class StoreSink implements SnapshotSink {
   /** Buffered bytes that do not yet form a complete part. */
   private pending = new Uint8Array(4 * 1024)
   private view = new DataView(this.pending.buffer)
+  /** The number of bytes in `pending` that are in use. */
   private length = 0
   /** The checksum of the current snapshot's bytes so far. */
   private sum = 0
+  /** What comes next: the header, or parts. In `end` a snapshot is complete, and an incremental one may follow. */
   private state: 'head' | 'parts' | 'end' = 'head'
-  /** The kind of the last part. The next part must not be of an earlier kind. */
+  /** The earliest kind that the next part may have. It starts at `alarm`, unless the header allows a users part. */
   private kind: number = partKinds.alarm
-  /** The revision that was read last. */
+  /** The revision and position of the change that was read last. */
   private last = { modRevision: 0, position: 0 }
-  /** The number of keys whose latest change so far refers to an inactive lease. */
+  /** The number of keys whose latest change so far refers to a lease that does not exist. It must be 0 at the end. */
   private detached = 0
   /** The leases as they were before the current incremental snapshot. Undefined while the full snapshot is read. */
   private leasesBefore: ReadonlyMap<bigint, Lease> | undefined
   private failure: Malformed | Incompatible | undefined
+  /** The steps of sorting the keys, which is put off until all of them have arrived. */
   private readonly ordering: Iterator<void>
 
   constructor(checksum: Checksum, restored: (store: Store) => void) {
@@ -64,8 +67,10 @@ export class StoreSink implements SnapshotSink {
     return this.failure === undefined && this.ordering.next().done !== true
   }
 
+  /** Hands the store to `restored`. Throws if the snapshot is invalid or incomplete. */
   finish(): void {
     if (this.failure !== undefined) throw this.failure
+    // Bytes that follow a complete snapshot were taken for an incremental one, but do not even make up a header.
     if (this.state === 'head' && this.leasesBefore !== undefined)
       refuse(`there are ${this.length} extra bytes after its end`)
     if (this.state !== 'end') refuse(`it is truncated after ${this.counts.revisions} revisions`)
@@ -110,7 +115,7 @@ export class StoreSink implements SnapshotSink {
     this.length = needed
   }
 
-  /** The size of the part at this offset, or 0 if it has not arrived completely. */
+  /** The size of the part or header at this offset, or 0 if it has not arrived completely. */
   private completePartSize(at: number): number {
     const available = this.length - at
     if (this.state === 'end' && available > 0) this.beginIncrement()
@@ -125,6 +130,7 @@ export class StoreSink implements SnapshotSink {
   }
 
   private completeHeadSize(at: number, available: number): number {
+    // The header's size depends on its format. Wait for the smallest header, which includes that field.
     if (available < headBytesOf(snapshotFormat)) return 0
     const size = headBytesOf(this.view.getUint32(at + snapshotMagic.length, true))
     return available >= size ? size : 0
@@ -136,11 +142,13 @@ export class StoreSink implements SnapshotSink {
     this.state = 'head'
     this.kind = partKinds.alarm
     Object.assign(this.counts, { alarms: 0, leases: 0, revisions: 0 })
+    // The next change must belong to a later revision than any in the previous snapshot.
     this.last = { modRevision: store.revision, position: Infinity }
 
     store.users.clear()
     for (const alarm of store.alarms.list) store.alarms.clear(alarm)
     this.leasesBefore = store.leases.clear()
+    // All keys with a lease count as detached, until `readLeasePart` finds their lease again.
     for (const { attached } of this.leasesBefore.values()) this.detached += attached.size
   }
 
@@ -173,6 +181,7 @@ export class StoreSink implements SnapshotSink {
     const format = input.u32()
     if (format < snapshotFormat || format > formatWithLevel)
       refuse(`it has format ${format}, but this version reads formats ${snapshotFormat} to ${formatWithLevel}`)
+    // Formats 3, 4 and 5 stand for the levels 0, 1 and 2. Format 6 states its level.
     const level = format === formatWithLevel ? input.u32() : format - snapshotFormat
     if (format >= formatWithUsers) this.kind = partKinds.users
 
@@ -254,13 +263,15 @@ export class StoreSink implements SnapshotSink {
     const isInOrder = modRevision > last.modRevision || (modRevision === last.modRevision && position > last.position)
     if (!isInOrder || modRevision > store.revision) refuse(`revision ${modRevision}.${position} is out of order`)
 
+    // `key` is 0 if the store does not know the key. `before` is the key's current change, or 0 if it does not exist.
     const key = store.find(bytes)
     const before = store.table.current(key)
     last.modRevision = modRevision
     last.position = position
     this.counts.revisions++
 
-    // Skip the obsolete deletion of a key that was both created and deleted after the previous snapshot.
+    // A change with version 0 is a deletion. An incremental snapshot may have the obsolete deletion of a key that was
+    // both created and deleted after the previous snapshot. Skip it.
     const deletesAbsentKey = version === 0 && before === 0
     if (this.leasesBefore !== undefined && deletesAbsentKey && modRevision <= store.log.wholeAfter) return
 
@@ -282,6 +293,7 @@ export class StoreSink implements SnapshotSink {
       return (before !== 0 || isFirstKept) && lease === 0n && createRevision === 0
     }
 
+    // Compaction may have removed earlier puts: before a key's first change, or between two snapshots.
     const mayLackPredecessor = modRevision <= this.store.compacted && (key === 0 || this.leasesBefore !== undefined)
     if (mayLackPredecessor) return createRevision <= modRevision
 
@@ -308,12 +320,14 @@ export class StoreSink implements SnapshotSink {
   }
 }
 
+/** Reads an optional number: a flag, and a number that is present either way. */
 function readMaybe(input: Reader): number | undefined {
   const isGiven = input.flag()
   const value = input.u53()
   return isGiven ? value : undefined
 }
 
+/** Reads an unsigned 64-bit ID. */
 function readId(input: Reader): bigint {
   const low = input.u32()
   const high = input.u32()

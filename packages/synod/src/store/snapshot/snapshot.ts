@@ -15,7 +15,7 @@ import { writeUsers } from '../auth/users-snapshot.ts'
  * the body. Numbers are little-endian. Equal states give equal bytes, regardless of their history and of how much has
  * been reclaimed.
  *
- *     head         "SYNODKV\n", format (u32), in format 6: cluster level (u32),
+ *     header       "SYNODKV\n", format (u32), in format 6: cluster level (u32),
  *                  revision, compacted, leases' clock, leases' term (u53 each),
  *                  from format 5: has the compacted revision (flag), lease time (u53), term of the last checkpoint (maybe),
  *                  checksum (u32)
@@ -25,7 +25,9 @@ import { writeUsers } from '../auth/users-snapshot.ts'
  *     revision     mod (u53), position (u32), create, version (u53 each), lease (u64), key, value; in their order
  *     end          how many alarms, leases and revisions (u53 each), checksum (u32) of all bytes before this one
  *
- * "Maybe" is a flag and a u53, which is 0 if the flag is not set.
+ * "Maybe" is a flag and a u53, which is 0 if the flag is not set. A "revision" part holds one change to one key.
+ *
+ * The bytes are handed out in pieces of a fixed size, whose boundaries are unrelated to those of the parts.
  *
  * Formats 3, 4 and 5 stand for the cluster levels 0, 1 and 2. Every later level has format 6, and puts any new state in
  * parts. The header must not change, because a release that lacks the level has to read it.
@@ -60,6 +62,7 @@ const partsPerCall = 32_768
  */
 export class StoreSnapshot implements SnapshotSource {
   private readonly checksum: Checksum
+  /** The revision of the store's last compaction. */
   private readonly compacted: number
   /** Revisions after this one are written with all their changes. */
   private readonly wholeAfter: number
@@ -69,16 +72,20 @@ export class StoreSnapshot implements SnapshotSource {
   /** The alarms that have not been written yet. */
   private readonly alarms: Alarm[]
   private readonly leases: LeaseReader
-  /** Copied for each lease, since checkpoints change it. Undefined below level 2. */
+  /** Each lease's `renewedBy`, in grant order. It is a copy, because checkpoints change it. Undefined below level 2. */
   private readonly renewedBy: readonly (number | undefined)[] | undefined
   private readonly revisions: LogReader
+  /** The encoded header. */
   private readonly head: Uint8Array
   private readonly counts = { alarms: 0, leases: 0, revisions: 0 }
-  /** Grows on demand to a little more than one piece. Most stores in simulations are far smaller. */
+  /**
+   * The encoded parts, whose bytes are in `out.control`. It grows on demand to a little more than one piece, because
+   * most stores in simulations are far smaller.
+   */
   private readonly out = new Writer()
-  /** The offset in `out` up to which bytes were yielded. */
+  /** The offset in `out` up to which `next` has returned the bytes. */
   private yielded = 0
-  /** The checksum of all bytes before the offset `summed` in `out`. */
+  /** The checksum of the snapshot so far, up to the offset `summed` in `out`. */
   private sum = 0
   private summed = 0
   /** In the state `rest`, all parts are in `out`, and only remain to be returned. */
@@ -101,7 +108,10 @@ export class StoreSnapshot implements SnapshotSource {
     this.head = snapshotHead(store)
   }
 
-  /** Returns the next piece, or undefined after the last. An empty piece means that the caller must call again. */
+  /**
+   * Returns the next piece, or undefined after the last. An empty piece means that the caller must call again. With
+   * `isBorrowed`, the piece is a view into the buffer, and is valid only until the next call.
+   */
   next(isBorrowed = false): Uint8Array | undefined {
     if (this.state === 'head') {
       this.state = 'parts'
@@ -197,6 +207,7 @@ export class StoreSnapshot implements SnapshotSource {
     return this.writeNextChange()
   }
 
+  /** Writes or skips the next change in the log. Returns false if none is left. */
   private writeNextChange(): boolean {
     const { revisions } = this
     if (!revisions.next()) return false
@@ -209,6 +220,7 @@ export class StoreSnapshot implements SnapshotSource {
     return true
   }
 
+  /** Whether the reader's current change is left out of the snapshot, because compaction has made it obsolete. */
   private isNeedless({ page, place }: LogReader): boolean {
     const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.wholeAfter
     if (!isReclaimable) return false
@@ -231,6 +243,7 @@ export class StoreSnapshot implements SnapshotSource {
     const { out } = this
     const start = out.length
     out.u8(kind)
+    // A placeholder for the length.
     out.u32(0)
     body(out)
 
@@ -240,9 +253,12 @@ export class StoreSnapshot implements SnapshotSource {
   }
 }
 
-/** The approximate size of a full snapshot: the keys and values, plus 58 bytes for each change. */
+/** The bytes that a change takes in a snapshot, apart from its key and value. */
+const snapshotBytesPerChange = 58
+
+/** The approximate size of a full snapshot. `log.size` counts a different overhead for each change. */
 export function wholeBytes({ log }: Store): number {
-  return log.size - (changeOverhead - 58) * log.count
+  return log.size - (changeOverhead - snapshotBytesPerChange) * log.count
 }
 
 function bodyOfUsers({ users }: Store): Uint8Array {
@@ -262,8 +278,9 @@ function formatOf({ level }: Store): number {
 
 /** The size of the header in a format. An unknown format has the smallest size, so that it is refused at once. */
 export function headBytesOf(format: number): number {
-  // The magic bytes, the format, four numbers and the checksum. Format 5 adds a flag, the lease time and a "maybe".
+  // The magic bytes, the format, four numbers and the checksum.
   const common = 8 + 4 + 4 * 8 + 4
+  // Format 5 adds a flag, the lease time and a "maybe". Format 6 also adds the level, in 4 bytes.
   const leaseCheckpoints = 1 + 8 + 9
 
   if (format === formatWithLevel) return common + leaseCheckpoints + 4

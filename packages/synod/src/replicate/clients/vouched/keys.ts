@@ -15,8 +15,9 @@ export interface ClientSigning {
 
 export interface ClientKeys {
   readonly privateKey: KeyObject
-  /** The client's public key, as a result of `keyTextOf`. */
+  /** The client's public key, in the text form that its commands get as `context.signer`. */
   readonly signer: string
+  /** The name of each voting member, by its public key. */
   readonly voters: Voters
 }
 
@@ -27,7 +28,7 @@ export function readClientKeys(signing: ClientSigning, addresses: readonly strin
   checkOptions('signing', signing, rules)
   const privateKey = readPrivateKey(signing.key)
   const publicKeys = readPublicKeys(signing.publicKeys ?? {})
-  // The constructor rejects keys that are not Ed25519.
+  // This object is built only as a check: its constructor throws for keys that are not Ed25519.
   void new Ed25519Signatures(privateKey, publicKeys)
 
   const voters = new Map(Object.entries(publicKeys).map(([name, key]) => [keyTextOf(key), name]))

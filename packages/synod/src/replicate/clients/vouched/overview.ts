@@ -1,6 +1,6 @@
 /**
- * What the members know of their cluster at one place in the log. A `VouchedClient` asks for it with `overviewQuery`
- * before it signs commands, and to follow changes of the membership.
+ * What the members know of their cluster at one place in the log. A `VouchedClient`, the PBFT client that trusts no
+ * single member, asks for it with `overviewQuery` before it signs commands, and to follow changes of the membership.
  */
 export interface Overview {
   readonly cluster: string
@@ -15,10 +15,11 @@ export interface Overview {
 
 export interface Voter {
   readonly name: string
+  /** The member's public key. */
   readonly key: string
   /** The address that the member has published for clients, if any. */
   readonly address?: string | undefined
 }
 
-/** The encoded `[name, input]` of the built-in query. It has no name, so no declared query can clash with it. */
+/** A query is encoded as `[name, input]`. This built-in one has neither, so no declared query can clash with it. */
 export const overviewQuery = '[]'

@@ -1,16 +1,21 @@
-/** Both limits allow for the batches of several seconds. */
+/**
+ * The limits on the number of batches and on their outcomes' total length. Both allow for several seconds of traffic.
+ */
 const batchesMax = 16_384
 const lengthMax = 32 * 2 ** 20
 
 /**
- * A `Witness`'s cache of the outcomes of the latest batches, by digest. A batch may be applied before its client's request
- * has reached this member, and the replicated table keeps neither queries nor long results.
+ * Caches the outcomes of the latest batches that PBFT clients have signed, by the batch's digest. The member's
+ * `Witness` answers clients from it. A batch may be applied before its client's request has reached this member, and
+ * the replicated table of outcomes keeps neither those of queries nor long results.
  */
 export class RecentOutcomes {
   private readonly outcomes = new Map<string, readonly string[]>()
   /** The digests in the order of their arrival, in a ring. */
   private readonly digests: string[] = []
+  /** How many batches were ever added. Modulo `batchesMax`, it is the next position in the ring. */
   private added = 0
+  /** The total length of the cached outcomes. */
   private length = 0
 
   get(digest: string): readonly string[] | undefined {

@@ -1,5 +1,6 @@
 /**
- * Counts the members' signed answers for a `VouchedClient`, which accepts only what f + 1 voters report.
+ * Counts the members' signed answers for a `VouchedClient`, the PBFT client that trusts no single member. Up to f
+ * voters may be faulty, so it accepts only what f + 1 of them report.
  *
  * @module
  */
