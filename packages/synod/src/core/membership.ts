@@ -2,6 +2,9 @@ import { isSameBytes, Malformed, Writer, type Reader } from './codec.ts'
 import type { Membership, NodeId } from './contract.ts'
 
 // Creating, validating and encoding a `Membership`, which contract.ts describes.
+//
+// While the voters change, a membership is "joint" and has two halves: the new `voters`, and the old ones in
+// `outgoing`. Learners get the log, but do not vote. A contact is a member's metadata, such as its addresses.
 
 /** Creates a membership with these voters, given in any order, and no learners. Contacts of other nodes are ignored. */
 export function simpleMembership(
@@ -20,7 +23,10 @@ export function simpleMembership(
   }
 }
 
-/** Whether the membership is between C_old,new and C_new (Ongaro §4.3). */
+/**
+ * Whether a change of voters is under way, so that decisions need a majority of both halves (Ongaro's dissertation,
+ * §4.3).
+ */
 export function isJoint({ outgoing }: Membership): boolean {
   return outgoing.length > 0
 }
@@ -115,6 +121,7 @@ const recentMax = 8
 
 /** Throws `Malformed` for a membership that is not valid. */
 export function readMembership(input: Reader): Membership {
+  // `skip` consumes these bytes and returns true only if they come next in the input.
   for (const { bytes, membership } of recent) if (input.skip(bytes)) return membership
 
   const from = input.at
@@ -132,7 +139,7 @@ function decode(input: Reader): Membership {
   const joining = input.nodes()
   const autoLeave = input.flag()
 
-  // Each contact has at least the two lengths of its ID and its text.
+  // Each contact takes at least 8 bytes: the lengths of its ID and of its text.
   const known: [NodeId, string][] = []
   for (let left = input.count(8); left > 0; left--) known.push([input.text(), input.text()])
   const misplaced = firstOutOfOrder(known.map(([id]) => id))

@@ -66,6 +66,9 @@ export function checkReleasedOptions(where: string, options: object, rules: Rule
   check(where, options, rules, advice, warnOnce)
 }
 
+/**
+ * Passes each unknown option to `report`, which may throw or warn. An invalid value of a known option always throws.
+ */
 function check(
   where: string,
   options: object,
@@ -140,7 +143,8 @@ function stem(name: string): string {
 }
 
 /**
- * Whether one letter was added, dropped, replaced or swapped. Short words must be equal, because many are that close.
+ * Whether the words differ by at most one letter that was added, dropped, replaced or swapped with the next. Short
+ * words must be equal, because many unrelated ones are that close.
  */
 function resembles(a: string, b: string): boolean {
   if (a === b) return true

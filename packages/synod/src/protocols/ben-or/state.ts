@@ -55,13 +55,16 @@ export function receivedVotes(state: BenOrState, round: number): Heard {
   return fresh
 }
 
-/** The votes received in this round, counting earlier decisions as votes. */
+/**
+ * The votes received for an exchange of the current round. A node that has decided in an earlier round counts as voting
+ * for its decision, unless it has sent a vote.
+ */
 export function votesOf(state: BenOrState, exchange: Exchange): Choice[] {
   const votes = state.heard.find(({ round }) => round === state.round)?.[exchange] ?? {}
 
-  const rest: Bit[] = []
+  const impliedVotes: Bit[] = []
   for (const [id, decided] of Object.entries(state.deciders)) {
-    if (!(id in votes) && decided.round < state.round) rest.push(decided.value)
+    if (!(id in votes) && decided.round < state.round) impliedVotes.push(decided.value)
   }
-  return [...Object.values(votes), ...rest]
+  return [...Object.values(votes), ...impliedVotes]
 }

@@ -16,7 +16,10 @@ interface OfRound {
 
 /** A message between `ChandraToueg` nodes (figure 6 in the paper). */
 export type Message =
-  /** Phase 1, to the coordinator: the value that the sender would decide, and the round in which it adopted it. */
+  /**
+   * Phase 1, to the coordinator: the value that the sender would decide, and the round (`timestamp`) in which it
+   * adopted it.
+   */
   | ({ readonly type: 'estimate'; readonly estimate: Command | undefined; readonly timestamp: Round } & OfRound)
   /** Phase 2, from the coordinator. */
   | ({ readonly type: 'proposal'; readonly value: Command } & OfRound)
@@ -30,7 +33,7 @@ export type Message =
   | { readonly type: 'broadcast'; readonly message: BroadcastMessage }
   | { readonly type: 'detector'; readonly message: DetectorMessage }
 
-/** The node's round and estimate, which are made durable before any message refers to them. */
+/** Where the node stands: its round and estimate, which are made durable before any message refers to them. */
 export interface StandRecord {
   readonly type: 'stand'
   readonly round: Round
@@ -38,7 +41,7 @@ export interface StandRecord {
   readonly timestamp: Round
 }
 
-/** A journal record of `ChandraToueg`. */
+/** A journal record of `ChandraToueg`. `Life` holds the incarnation number, which tells its runs apart. */
 export type Durable = Life | StandRecord | { readonly type: 'decided'; readonly value: Command }
 
 /** Proposed values, by proposer. A missing entry means that its value is not known yet (⊥). */

@@ -3,6 +3,7 @@ import { initialDetection, type Detection } from '../failure-detectors/index.ts'
 import type { Round, Values } from './messages.ts'
 import { initialBroadcastState, type BroadcastState } from './reliable-broadcast.ts'
 
+/** A value that a participant would decide, and the round in which it adopted that value. */
 export interface Estimate {
   readonly estimate: Command | undefined
   readonly timestamp: Round
@@ -11,6 +12,7 @@ export interface Estimate {
 /** The state of a `ChandraToueg` node. */
 export interface ChandraTouegState {
   // On disk
+  /** Distinguishes this run of the node from those before a restart. */
   incarnation: number
   /** The current round, or 0 if the node knows no value yet. */
   round: Round

@@ -7,6 +7,9 @@ import { checkpointStatement, isPhaseSignedBy, isViewChangeSigned } from './stat
 
 // Certificates are proofs that any replica can verify, regardless of who sent them. Each must have exactly the required
 // number of signatures.
+//
+// `state.replicas` lists the voters of the current configuration, which is the period since the voters last changed.
+// Each configuration has its own range of view numbers. "§4.2" cites the PBFT paper.
 
 /** Whether there are exactly `count` valid signatures, all from different replicas. */
 function areSignedBy(

@@ -1,5 +1,11 @@
 import type { Command, Digest, Membership, NodeId, ReadId, Signature, SnapshotId } from '../../core/index.ts'
 
+// The messages that PBFT replicas exchange, followed by the records that they write to their journals. "§4" cites the
+// paper by Castro and Liskov.
+//
+// In each view, one replica is the primary and the others are backups. Up to f replicas may be faulty. A configuration
+// is a period with one set of voters. The null request is a no-op that fills a sequence number.
+
 /** A period with one primary, which is replica number `view` mod n (§4). */
 export type View = number
 /** A request's position in the total order, starting at 1. */
@@ -116,6 +122,7 @@ export interface Status {
   readonly view: View
   /** Whether the sender is waiting for `view` to start. It may only suspect the previous primary so far. */
   readonly changing: boolean
+  /** The sequence numbers of the sender's last decided request, and of its stable checkpoint. */
   readonly decided: Sequence
   readonly stable: Sequence
 }
@@ -191,7 +198,10 @@ export interface ExecutedState {
   readonly since: StableCheckpoint
   /** The next configuration's voters, which take over after the checkpoint `at`. */
   readonly next: NextVoters | undefined
-  /** An idle primary orders null requests up to this number, because a membership change needs a checkpoint. */
+  /**
+   * An idle primary orders null requests up to this sequence number, to reach the checkpoint that a membership change
+   * needs.
+   */
   readonly filled: Sequence
 }
 
@@ -282,7 +292,10 @@ export type Durable =
   /** The snapshot is on disk, and the decided requests up to `through` have been discarded. */
   | { readonly type: 'snapshot'; readonly snapshot: Snapshot; readonly through: Sequence }
   | Head
-  /** A segment head written during a repair. If `isAnew`, the repair starts here and earlier records are void. */
+  /**
+   * The first record of a segment during a repair. If `isAnew`, the repair starts here, and earlier records are
+   * ignored.
+   */
   | ({ readonly type: 'repairing'; readonly head: Head; readonly isAnew: boolean } & KnownVoters)
   | { readonly type: 'repaired' }
   /** Has no effect. It is the last record in the journal while the replica is idle. */
@@ -294,10 +307,13 @@ export interface Head {
   /** The voters. For a joining member, the voters that it was given in `introduced`. */
   readonly replicas: readonly NodeId[]
   readonly view: View
+  /** The replica's view-change message for `view`, or undefined once that view has started. */
   readonly changing: ViewChange | undefined
   readonly newView: NewView | undefined
   readonly stable: StableCheckpoint
+  /** The final stable checkpoints of earlier configurations, for replicas that missed a membership change. */
   readonly seals: readonly StableCheckpoint[]
+  /** The replica's own checkpoint vote. */
   readonly checkpoint: Checkpoint | undefined
   readonly snapshot: Snapshot | undefined
   readonly decided: Sequence
@@ -315,6 +331,7 @@ export interface KnownVoters {
   readonly configuration: number
 }
 
+/** What a `Head` keeps of one undecided sequence number. */
 export interface HeadSlot {
   readonly sequence: Sequence
   readonly accepted: PrePrepare | undefined

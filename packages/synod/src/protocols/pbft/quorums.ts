@@ -8,6 +8,7 @@ export interface Group {
 
 /** f: the number of faulty replicas that the group tolerates (§3). */
 export function faultsOf({ replicas }: Group): number {
+  // `witnesses` is f + 1.
   return byzantineFaults.witnesses(replicas.length) - 1
 }
 
@@ -24,6 +25,7 @@ export function weakQuorumOf(group: Group): number {
   return faultsOf(group) + 1
 }
 
+/** The primary of a view. The replicas take turns. */
 export function primaryOf({ replicas }: Group, view: View): NodeId {
   return present(replicas[view % replicas.length], 'every view must have a primary')
 }

@@ -27,14 +27,15 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
       const details = typeof fields['name'] === 'string' ? { name: fields['name'].slice(0, 200) } : {}
       log.info(`an administrator asks to ${description}`, details)
 
-      // The previous command may have gone to another member. This also rejects the change if there is no quorum.
+      // The administrator's previous request may have gone to another member, so catch up with a linearizable read.
+      // This also rejects the change if there is no quorum.
       const read = await replica.local.read(() => undefined)
       if (isError(read)) throw new Rejected(`no quorum responds: ${read.message}`, { code: 'no-leader' })
 
       try {
         return await perform(fields)
       } catch (error) {
-        // Arguments are checked before anything is proposed.
+        // A `TypeError` means invalid arguments. They are checked before anything is proposed, so it is a rejection.
         throw isInstance(error, TypeError) ? new Rejected(error.message, { code: 'malformed' }) : error
       }
     }

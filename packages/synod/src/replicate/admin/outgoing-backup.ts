@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Rejected } from '../../core/index.ts'
 
 const mebibyte = 2 ** 20
-/** Left free for the journal. */
+/** The disk space that a backup must leave free for the journal. */
 const reserveBytes = 64 * mebibyte
 
 type Backup = (file: string, options: { readonly signal: AbortSignal }) => Promise<void>
@@ -46,7 +46,10 @@ export class OutgoingBackup {
     }
   }
 
-  /** The directory's files bound the size of the state. A database is copied twice, because it is compacted first. */
+  /**
+   * Throws `Rejected` unless the disk has room for a backup. The state is at most as large as the directory's files.
+   * Twice that is needed, because a database is first compacted into a temporary copy.
+   */
   private checkSpace(): void {
     const sizes = readdirSync(this.data).map(
       (name) => statSync(join(this.data, name), { throwIfNoEntry: false })?.size ?? 0,

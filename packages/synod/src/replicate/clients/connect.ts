@@ -121,11 +121,13 @@ function checkArguments(addresses: readonly string[], options: ConnectOptions): 
   checkOptions('connect', options, connectRules)
 }
 
+/** Creates what carries the calls: a `VouchedClient` if the client trusts no single member, or else a `Dispatcher`. */
 function createTransport(
   addresses: readonly string[],
   { cluster, timeout, signing }: ConnectOptions,
   tls: RouterOptions['tls'],
 ): Transport {
+  // A random ID, by which the members recognize this client on all its connections.
   const client = Buffer.from(crypto.getRandomValues(new Uint8Array(12))).toString('base64url')
   const options = { addresses: [...addresses], tls, client, cluster, firstContactMs: timeout ?? 3000 }
   const callTimeout = timeout ?? 30_000
@@ -134,6 +136,7 @@ function createTransport(
   return new VouchedClient(options, readClientKeys(signing, addresses), callTimeout)
 }
 
+/** Describes a call of a command, apart from its input. Throws `Rejected` if its idempotency key is invalid. */
 function commandIntent(name: string, options: CommandOptions | undefined): Intent {
   const key = options?.key
   if (key !== undefined && (typeof key !== 'string' || key === '' || key.length > 256))
@@ -143,7 +146,10 @@ function commandIntent(name: string, options: CommandOptions | undefined): Inten
 
 type Options = CommandOptions & ReadOptions
 
-/** A client has only the machine's type, so it has a method for every name. The member checks the name. */
+/**
+ * Returns the object behind `commands` or `queries`. A client has only the machine's type, so the object has a method
+ * for every name, and the member checks the name.
+ */
 function methods(
   transport: Transport,
   rules: Readonly<Record<string, Rule>>,
@@ -159,7 +165,8 @@ function methods(
       transport.start(intentOf(name, options), text, resolve, reject, options?.signal)
     })
 
-  // `await` and `JSON.stringify` look for these two, so no machine may declare them.
+  // `await` looks for `then`, and `JSON.stringify` for `toJSON`. They must not find methods, so no machine may declare
+  // them.
   const isName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
   return new Proxy({}, { get: (_, name) => (typeof name === 'string' && isName(name) ? method(name) : undefined) })
 }

@@ -16,7 +16,8 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'repairing', 'stoppin
 
 /** Whether the same call may succeed later, or on another member. */
 export function isTransient({ detail }: Failure): boolean {
-  // Another attempt would have even less time, and would take the place of a call that can still succeed.
+  // The call was rejected for lack of time. Another attempt would have even less, and would take the place of a call
+  // that can still succeed.
   if (detail.code === 'overloaded' && detail.limit === 'deadline') return false
   return transientCodes.has(detail.code)
 }
@@ -32,7 +33,7 @@ function fieldsOf(object: object): object {
   return Object.fromEntries(Object.entries(object).filter(([name, value]) => name !== 'stack' && isEncodable(value)))
 }
 
-/** Throws `Malformed`. */
+/** Decodes the result of `writeFailure`. Throws `Malformed`. */
 export function readFailure(text: string): Failure {
   const failure = readValue(text)
   const { name, message, detail, cause } = isRecord(failure) ? failure : {}
@@ -45,7 +46,10 @@ export function readFailure(text: string): Failure {
     : new Unknown(message, detail, thrown)
 }
 
-/** A faulty member may send any fields, so none is converted, and none may replace the prototype. */
+/**
+ * Rebuilds a failure's cause. A faulty member may send any fields, so none is converted, and none may replace the
+ * prototype.
+ */
 function errorWith(fields: object): Error {
   const ordinary = Object.entries(fields).filter(([name]) => name !== '__proto__')
   return Object.assign(new Error('unknown error'), Object.fromEntries(ordinary))

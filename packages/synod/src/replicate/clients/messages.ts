@@ -14,7 +14,7 @@ export const valueLengthMax: number = 20 * 2 ** 20
 export const headLengthMax: number = 64 * 1024
 /** A client's newest command is less than this far ahead of its oldest unfinished one. */
 export const sequenceWindow = 4096
-/** A stream pauses while the client has not consumed this much of it. */
+/** A stream pauses while this much of it, in code units, has been sent but not yet reported as `consumed`. */
 export const streamWindow: number = 2 ** 20
 
 /** What a member tells its clients about itself and its cluster. */
@@ -23,7 +23,7 @@ export interface MemberStatus {
   readonly leader?: string | undefined
   /** Why the member cannot serve commands now. */
   readonly problem?: string | undefined
-  /** It rises with each recovery from a reverted majority. Earlier releases do not send it. */
+  /** It rises each time the cluster recovers after a majority has lost records. Earlier releases do not send it. */
   readonly generation?: number | undefined
   /** Set if the leader runs a command before it is in the log. Earlier releases do not send it. */
   readonly runsOnLeader?: true | undefined
@@ -31,13 +31,19 @@ export interface MemberStatus {
   readonly addresses: Readonly<Record<string, string>>
 }
 
-/** See `ClientCall` for the numbers. */
+/**
+ * Calls a command. The client may send the same call through several members, and its numbers let them apply it once.
+ */
 export interface CommandRequest {
   readonly type: 'command'
   readonly name: string
+  /** The idempotency key, if the caller has given one. */
   readonly key: string | undefined
+  /** Numbers the client's commands, from 1. */
   readonly sequence: number
+  /** The client no longer waits for any command with a lower sequence number. */
   readonly lowest: number
+  /** A count of the cluster's commands that the client saw before it first sent this call. */
   readonly since: number
   /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
   readonly timeLeft?: number
@@ -46,7 +52,10 @@ export interface CommandRequest {
 const subjects = ['commands', 'queries', 'events'] as const
 export type Subject = (typeof subjects)[number]
 
-/** Asks for a signed answer to the question in the message's value. See vouched/README.md. */
+/**
+ * Asks a PBFT member for a signed answer to the question in the message's value: a batch of commands or queries, or a
+ * request for events. See vouched/README.md.
+ */
 export interface VouchRequest {
   readonly type: 'vouch'
   readonly about: Subject
@@ -58,15 +67,18 @@ export interface VouchRequest {
 export type Request =
   | CommandRequest
   | VouchRequest
+  /** Asks for the position of the newest event. */
   | { readonly type: 'position' }
   | { readonly type: 'query'; readonly name: string; readonly local: boolean }
   | { readonly type: 'subscribe'; readonly after: string }
   | { readonly type: 'admin'; readonly name: string }
 
+/** `id` identifies a call within its connection. */
 export type ClientMessage =
   | { readonly type: 'hello'; readonly version: number; readonly client: string }
   | { readonly type: 'ping' }
   | (Request & { readonly id: number })
+  /** The client has read items of this total length from a stream. */
   | { readonly type: 'consumed'; readonly id: number; readonly length: number }
   | { readonly type: 'cancel'; readonly id: number }
 
@@ -82,6 +94,7 @@ export type MemberMessage =
   | Welcome
   | { readonly type: 'refused'; readonly reason: string; readonly permanent: boolean }
   | ({ readonly type: 'status' } & MemberStatus)
+  /** The response to `ping`. `commands` is the number of commands that the member has applied. */
   | { readonly type: 'alive'; readonly commands: number }
   | { readonly type: 'item' | 'result' | 'error'; readonly id: number }
 

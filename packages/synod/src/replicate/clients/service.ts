@@ -20,7 +20,7 @@ interface ServiceParts {
   readonly witness: Witness | undefined
 }
 
-/** An event as a result of `encodeValue`. */
+/** An event for a subscriber. `event` is the text from `encodeValue`. */
 export interface EncodedEvent {
   readonly position: string
   readonly event: string
@@ -34,13 +34,16 @@ export interface Service {
   readonly commands: number
   /** Returns the same object until something changes. */
   status(): MemberStatus
+  /** Proposes a command for the client with this ID. `admit` may hold it back just before it is proposed. */
   command(request: CommandRequest, client: string, input: unknown, caller: Caller, admit: Admit): Promise<unknown>
+  /** Runs a query. `step` wraps the moment at which it reads the state. */
   query(name: string, input: unknown, isLocal: boolean, step: QueryStep): Promise<unknown>
+  /** Returns the position at which a new subscription begins. */
   position(): Promise<string>
   /** Yields `EncodedEvent`s. */
   subscribe(after: string, signal: AbortSignal): AsyncIterable<unknown>
   admin(name: string, input: unknown, signal: AbortSignal): unknown
-  /** Returns a signed answer. */
+  /** Returns this member's signed answer to the question of a PBFT client that trusts no single member. */
   vouch(request: VouchRequest, question: string, signal: AbortSignal): Promise<string>
 }
 
@@ -60,6 +63,7 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
     query: (name, input, isLocal, step) =>
       calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
     position: () => replica.subscriptions.start(),
+    // The events are passed on as encoded text, without decoding them.
     subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (text) => text),
     admin: (name, input, signal) => {
       if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)
@@ -72,7 +76,10 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
   }
 }
 
-/** A schema may turn an input into a value that cannot be proposed. */
+/**
+ * Turns the error for a value that cannot be encoded into `Rejected`. A schema may turn a valid input into such a
+ * value.
+ */
 function rejectUnencodable(error: unknown): never {
   throw error instanceof NotPlain ? new Rejected(error.message, { code: 'malformed' }, error) : error
 }

@@ -10,7 +10,10 @@ type Method = (values?: Record<string, unknown>) => unknown
 type Path = readonly string[]
 type RelationalQuery = BuildRelationalQueryResult<SQLiteTable, SQLiteColumn>
 
-/** A reference to a pending column, whose name was replaced with a number between two NUL characters. */
+/**
+ * Matches a marker in SQL text: a quoted number between two NUL characters, which stands for a pending column. The
+ * quoted name of its table may precede it.
+ */
 // oxlint-disable-next-line no-control-regex -- no SQL contains them
 const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
 
@@ -24,7 +27,10 @@ const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
  * which `sqlToQuery` replaces with the default.
  */
 export class RolloutDialect extends SQLiteSyncDialect {
-  /** A program may keep its Drizzle database beyond the switch, so this is called for each statement. */
+  /**
+   * Returns the pending columns, or undefined after the switch. A program may keep its Drizzle database beyond the
+   * switch, so this is called for each statement.
+   */
   private readonly pending: () => PendingColumns | undefined
   private readonly names: CasingCache
   /** The SQL of the default for each marker, by its number. */
@@ -48,6 +54,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
       return `\0${this.fallbacks.length - 1}\0`
     }
 
+    // Replace the base class's casing cache, which is not part of its public type.
     Object.assign(this, { casing: { getColumnCasing } })
   }
 
@@ -63,6 +70,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     return this.fallbackOf(field) !== undefined
   }
 
+  /** Returns a view of the table without its pending columns, or the table itself if it has none. */
   private withoutPending(table: SQLiteTable): SQLiteTable {
     const all = Object.entries(getTableColumns(table))
     const columns = all.filter(([, column]) => !this.isPending(column))
@@ -74,7 +82,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
 
   override sqlToQuery(given: SQL): QueryWithTypings {
     const query = super.sqlToQuery(given)
-    // In ORDER BY, a bare integer would mean the position of a column.
+    // `coalesce` makes the default an expression. In ORDER BY, a bare integer would mean the position of a column.
     const text = query.sql.replaceAll(marked, (_, at) => `coalesce(${this.fallbacks[Number(at)]}, NULL)`)
     return { ...query, sql: text }
   }
@@ -91,6 +99,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
       )
 
     const source = sql`with selected_rows(${namesOf(config.table)}) as (${config.values.getSQL()})`
+    // Without a WHERE clause, SQLite could mistake a following ON CONFLICT for the ON of a join.
     const values = sql`${source} select ${namesOf(table)} from selected_rows where true`
     return super.buildInsertQuery({ ...config, table, values })
   }
@@ -103,7 +112,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     // An update that names no column at all must fail, as it does with the old code.
     if (assignments.queryChunks.length > 0 || !setsPending) return assignments
 
-    // SQL requires an assignment, so one column gets its own value.
+    // Only pending columns were set. SQL requires an assignment, so assign one existing column to itself.
     return super.buildUpdateSet(existing, Object.fromEntries(writableColumns(existing).slice(-1)))
   }
 
@@ -124,7 +133,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     }))
   }
 
-  /** Makes a statement fail after the switch if it would go on ignoring a new column. */
+  /** Makes a statement that has ignored a pending column throw if it runs after the switch, when that column exists. */
   untilSwitch<Statement extends Record<'run' | 'all' | 'get' | 'values', Method>>(statement: Statement): Statement {
     if (!this.hasMetPending) return statement
 
@@ -150,6 +159,7 @@ export class RolloutDialect extends SQLiteSyncDialect {
     statement: Statement,
     fields: SelectedFieldsOrdered | undefined,
   ): Statement {
+    // A relational query has no `fields`. Its selection was recorded when it was built.
     const paths =
       fields?.filter(({ field }) => this.isPending(field)).map(({ path }) => path) ?? this.pathsIn(this.selection)
     this.selection = []

@@ -50,18 +50,23 @@ export function drizzle(
   const relations = schema && relationsOf(schema)
 
   // Drizzle's session for better-sqlite3 does not load that package, and needs only these few of its methods.
-  const client = { prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, true) }) }
+  const returnArrays = true
+  const client = {
+    prepare: (sql: string) => ({ ...statementOf(db, sql), raw: () => statementOf(db, sql, returnArrays) }),
+  }
   const options = loggingOptions(logger)
   const session = new BetterSQLiteSession<AnySchema, TablesRelationalConfig>(client, dialect, relations, options)
 
   session.transaction = (work) => new Transaction(writable(db), 'sync', dialect, session, relations).transaction(work)
-  // Drizzle would wrap an error in its own, and the caller would lose the constraint's code.
+  // Drizzle's own `run` would wrap SQLite's error in another, and the caller would lose the violated constraint's code.
   session.run = (sql): unknown => session.prepareOneTimeQuery(dialect.sqlToQuery(sql), undefined, 'run', false).run()
 
   if (dialect instanceof RolloutDialect) {
     const prepare = session.prepareQuery.bind(session)
     session.prepareQuery = (query, fields, ...rest) => {
       const statement = dialect.untilSwitch(prepare<never>(query, fields && dialect.asExpressions(fields), ...rest))
+      // Only a command's database has `transaction`. Its rows must look the same on members with the old code, so the
+      // columns that the database still lacks are hidden in them.
       return 'transaction' in db ? dialect.hidingPending(statement, fields) : statement
     }
   }

@@ -23,7 +23,10 @@ export function writable(db: Pick<ReadonlyDatabase, 'prepare'> | Database): Data
   throw new Error('a read cannot write: propose a command instead')
 }
 
-/** A query builder cannot pass `readBigInts`, so an integer is a `bigint` only if a number would lose digits. */
+/**
+ * Wraps one SQL statement. With `returnArrays`, each row is an array instead of an object. A query builder cannot ask
+ * for `bigint`s, so an integer is returned as one only if a number would lose digits.
+ */
 export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, returnArrays = false): BuiltStatement {
   const query = (): Query<SqlRow> => db.prepare(sql, { readBigInts: true, returnArrays })
   return {
@@ -45,7 +48,8 @@ export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, 
 function convertRow(row: SqlRow): unknown {
   for (const [column, value] of Object.entries(row)) {
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
-    // Custom column types are written for better-sqlite3, and `toString` of a plain Uint8Array lists its numbers.
+    // Custom column types are written for better-sqlite3, and expect a blob to be a `Buffer`. They may call `toString`,
+    // which for a plain `Uint8Array` lists its numbers instead of decoding it.
     if (isInstance(value, Uint8Array)) row[column] = Buffer.from(value.buffer, value.byteOffset, value.length)
   }
   return row

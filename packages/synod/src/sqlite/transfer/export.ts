@@ -12,7 +12,7 @@ import { withDatabase } from '../node-sqlite.ts'
  * so do not call it in a member's process. Throws if `database` exists.
  */
 export async function exportDatabase(backup: string, database: string): Promise<void> {
-  // SQLite would apply another database's journal to the new file.
+  // A leftover WAL or journal at that path is refused too, because SQLite would apply it to the new file.
   const found = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
   if (found !== undefined)
     throw new Error(`cannot export ${backup}: ${found} exists. Remove it, or choose another path`)
@@ -49,6 +49,7 @@ async function extract(backup: string, path: string): Promise<void> {
 
 /** Copies a database without Synod's tables and checksum. */
 function writePlain(from: string, to: string): void {
+  // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
   const file = openSync(to, 'wx', 0o600)
   try {
     withDatabase(from, (db) => {

@@ -47,7 +47,7 @@ export async function backupFromDatabase(options: DatabaseBackupOptions, file: s
   })
 }
 
-/** Checks the copy, adds Synod's tables, and returns its version. */
+/** Checks the copy, and adds Synod's tables. Returns its version, which is the number of migrations that it has had. */
 function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): number {
   const { length } = machine.migrations
   if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: use `backup` or `backupFromDirectory`')
@@ -69,6 +69,7 @@ function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): n
   checkSchema(db, migrations)
   checkData(db)
 
+  // The bookmark is Synod's own record in the database. It names the migrations that have run.
   writeBookmark(db, { ...emptyBookmark, migrations: migrations.map(fingerprintOf) })
   return version
 }
@@ -99,8 +100,8 @@ function valueOf(db: DatabaseSync, sql: string): unknown {
 }
 
 /**
- * Returns Synod's own state for the backup. The import counts as a command, because a cluster without any takes its
- * state for empty.
+ * Returns Synod's own state for the backup, with no sessions or effects. The import counts as one command, because a
+ * cluster that has applied no command assumes that its state is empty.
  */
 function headAt(version: number): Head {
   const empty = { lastSession: 0, sessions: [], lastEffect: 0, effects: [], clock: 0 }

@@ -28,12 +28,17 @@ const parts = `
   UNION ALL SELECT owner, 'foreign key ' || owner || '.' || "from" || ' to ' || "table" || ' on delete ' || on_delete
     FROM tables, pragma_foreign_key_list(owner)`
 
-/** Matches the tables in which other tools record their migrations. The file may have them in addition. */
+/**
+ * Matches the tables in which other tools record their migrations. The file may have them, although the migrations do
+ * not.
+ */
 const bookkeeping = /migration/i
+/** An error message lists at most this many differences of each kind. */
 const listedMax = 5
 
 /** Throws unless the migrations create this database's schema, and Synod can replicate it. */
 export function checkSchema(db: DatabaseSync, migrations: readonly string[]): void {
+  // The preview is an empty in-memory database on which the migrations have run.
   const preview = previewOf(migrations, migrations.length).db
   const expected = partsOf(preview)
   const found = partsOf(db)
@@ -61,7 +66,9 @@ function listed(label: string, items: readonly string[]): string {
   return items.length === 0 ? '' : `${label}: ${items.slice(0, listedMax).join(', ')}${more}. `
 }
 
-/** Runs the file's own definitions under the rules for migrations. */
+/**
+ * Throws if the file's schema uses SQL that a migration may not use. To find out, it runs the schema as one migration.
+ */
 function checkRules(db: DatabaseSync): void {
   const definitions = db.prepare(`${objects} ORDER BY rowid`).all()
   const script = definitions.map(({ sql }) => String(sql)).join('\n;')

@@ -15,11 +15,15 @@ import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind,
 // Encodes the fields of puts, deletions, ranges and transactions for the replicated log. A request has the same
 // encoding on its own and inside a transaction. This is Synod's format, not the protobuf that clients send.
 
-/** A range is valid only inside a transaction. */
+/**
+ * The codes of the requests. The other numbers belong to other operations. A range is valid only inside a transaction.
+ */
 export const requestKinds = { put: 1, deleteRange: 2, txn: 3, range: 9 } as const
 
+/** The bits in the first byte of a put or a deletion. `lease` says that a lease ID follows. */
 const flags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
 const rangeFlags = { serializable: 1, keysOnly: 2, countOnly: 4 } as const
+/** The byte that says which field a comparison's operand is for. */
 const operands = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
 
 /** A comparison takes at least this many bytes. `Reader.count` uses it to reject an impossible count. */
@@ -103,6 +107,7 @@ function writeOp(out: Writer, op: RequestOp): void {
   else writeTxn(out, op)
 }
 
+/** Reads a byte of flags. Throws `Malformed` if it has a bit that `known` lacks. */
 function readFlags(input: Reader, known: number): number {
   const given = input.u8()
   if ((given & ~known) !== 0) throw new Malformed(`unknown flags ${given & ~known}`)
@@ -194,6 +199,7 @@ export function readTxn(input: Reader, depth = 0): TxnRequest {
 
 function readBranch(input: Reader, depth: number): RequestOp[] {
   const ops: RequestOp[] = []
+  // Each operation takes at least one byte.
   for (let left = input.count(1); left > 0; left--) ops.push(readOp(input, depth + 1))
   return ops
 }

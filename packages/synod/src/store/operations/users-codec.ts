@@ -1,7 +1,10 @@
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import type { UsersChange } from './operation-types.ts'
 
-/** The subkinds of the operation `users`. 1 is `caller`, and 2 is `session`. A number is never reused. */
+/**
+ * In the log, a change to users or roles is an operation of kind 14, and its next byte is one of these subkinds.
+ * Subkinds 1 and 2 belong to the operations `caller` and `session`. A number is never reused.
+ */
 const subkinds = {
   enable: 3,
   disable: 4,
