@@ -1,6 +1,9 @@
 import { Histogram } from '../core/index.ts'
 
-/** Every limit that a connection or a call can reach, by the name under which it is counted. */
+/**
+ * Every limit that a connection or a call can reach, by the name under which it is counted. A comment also covers the
+ * names below it that have none. "Code 8" is gRPC's status RESOURCE_EXHAUSTED.
+ */
 export const limitNames = [
   /** A connection was refused because the server is at its limit, in total or for that address. */
   'connections',
@@ -46,7 +49,7 @@ export interface MethodCounters {
   readonly path: string
   readonly kind: 'unary' | 'stream'
   readonly started: number
-  /** The number of calls that ended with each gRPC status code, 0 to 16. Canceled and lost calls count as code 1. */
+  /** The number of calls that ended with each gRPC status code, by code. Canceled and lost calls count as CANCELLED. */
   readonly handled: readonly number[]
   readonly messagesReceived: number
   readonly messagesSent: number
@@ -61,7 +64,7 @@ const handlingBounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 
 export interface ServerCounters {
   readonly limitHits: Readonly<Record<LimitName, number>>
   readonly connectionsAccepted: number
-  /** The open connections, including those whose protocol is not known yet and those that were handed over. */
+  /** The open connections, including those whose protocol is not known yet or is not HTTP/2. */
   readonly connectionsOpen: number
   /** TLS handshakes that failed. */
   readonly handshakesFailed: number
@@ -122,8 +125,8 @@ export class Counts implements ServerCounters {
 }
 
 /**
- * Converts a time to tenths of a millisecond, as a 32-bit integer. Every call stores one, and V8 does not need to
- * allocate such a number.
+ * Converts a time to tenths of a millisecond, as a 32-bit integer. Every call stores its start time, and V8 stores a
+ * small integer without the allocation that a fraction would need.
  */
 export function tenthsOf(milliseconds: number): number {
   return (milliseconds * 10) | 0

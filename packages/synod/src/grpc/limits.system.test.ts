@@ -1,5 +1,7 @@
 // Tests of the server's connection limits, path matching, protocol detection and counters. `dial` opens a raw socket,
-// to which a test writes HTTP/2 frames; `hello` is a client's preface and SETTINGS.
+// to which a test writes HTTP/2 frames: `hello` is a client's preface and SETTINGS, `request(1)` is a whole call on
+// stream 1, and `open(1, path)` is only its headers. `start(limits, options)` starts a server with the method
+// `/t.T/Echo`, and `expectServed` checks that a new client gets a response from it.
 import { createServer as createHttpServer, request as httpRequest } from 'node:http'
 import { afterEach, describe, expect, test } from 'vitest'
 import { Flag, FrameType } from './http2/frames.ts'
@@ -46,11 +48,13 @@ describe('connections', () => {
   })
 
   test('a connection that was handed over counts while it is open', async () => {
+    // The option `other` takes over the connections that are not HTTP/2.
     const { server, port } = await start({ connectionsMax: 1 }, { other: (socket) => void socket.resume() })
     const other = dial(port)
     other.socket.write('GET / HTTP/1.1\r\n\r\n')
     await eventually(() => server.counters.connectionsOpen === 1)
 
+    // That connection holds the only place, so the server closes the next one.
     await dial(port).untilClosed()
 
     other.socket.end()
@@ -74,16 +78,17 @@ describe('paths', () => {
     const { server, port } = await start()
     const wire = dial(port)
 
-    wire.socket.write(Buffer.concat([hello, open(1, path), frame(FrameType.ping, 0, 0, Buffer.alloc(8))]))
+    const ping = frame(FrameType.ping, 0, 0, Buffer.alloc(8))
+    wire.socket.write(Buffer.concat([hello, open(1, path), ping]))
     // The response must precede the acknowledgment of the PING, although no body was sent.
     const frames = await wire.until((seen) => seen.some(({ type }) => type === FrameType.ping))
 
     const answer = frames.find(({ type }) => type === FrameType.headers)?.payload.toString('latin1')
-    expect(answer).toContain('12')
+    expect(answer).toContain(String(Code.unimplemented))
     expect(answer).toContain(text)
     // The last entry counts all unknown paths.
     expect(server.counters.methods.at(-1)).toMatchObject({ path: '', started: 1 })
-    expect(server.counters.methods.at(-1)?.handled[12]).toBe(1)
+    expect(server.counters.methods.at(-1)?.handled[Code.unimplemented]).toBe(1)
   })
 
   test('an unknown path is reported before an invalid deadline', async () => {
@@ -127,6 +132,7 @@ describe('the first bytes', () => {
     const { port } = await startWithHttp()
     const rawRequest = 'PUT /v3/kv HTTP/1.1\r\nhost: x\r\ncontent-length: 5\r\nconnection: close\r\n\r\nhello'
 
+    // The HTTP/2 preface starts with "PRI", so after the cut at 1, the server cannot tell the protocol yet.
     for (const cut of [1, 2, 3, 10, rawRequest.length - 2]) {
       const wire = dial(port)
       wire.socket.write(rawRequest.slice(0, cut))
@@ -173,6 +179,7 @@ test('bytes, streams, messages and status codes are counted', async () => {
   const [echo] = counters.methods
   expect(echo).toMatchObject({ path: '/t.T/Echo', started: 10, messagesReceived: 10, messagesSent: 10 })
   expect(echo?.handled[Code.ok]).toBe(10)
+  // The last entry counts all unknown paths.
   expect(counters.methods.at(-1)?.handled[Code.unimplemented]).toBe(1)
   expect(Object.values(counters.limitHits).every((hits) => hits === 0)).toBe(true)
 })

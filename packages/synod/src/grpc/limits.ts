@@ -12,7 +12,8 @@ export interface Limits extends ConnectionLimits {
   readonly concurrentStreamsMax: number
   /**
    * The memory limit in bytes for the open calls of all connections. Each call counts as 4 KiB plus its headers, and
-   * one connection may use half of what the others leave free. Further calls fail with `Code.resourceExhausted`.
+   * one connection may use half of what the other connections leave free. Further calls fail with
+   * `Code.resourceExhausted`.
    * Defaults to a quarter of V8's heap limit.
    */
   readonly openCallBytesMax?: number

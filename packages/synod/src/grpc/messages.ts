@@ -19,13 +19,14 @@ export function viewOf(bytes: Buffer, from: number, to: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from)
 }
 
-/** Checks a message's prefix. `compressed` is its first byte. */
+/** Checks a message's prefix, whose first byte is `compressed`. Returns undefined if the message is acceptable. */
 function faultOfPrefix(
   compressed: number | undefined,
   length: number,
   encoding: string,
   messageBytesMax: number,
 ): MessageFault | undefined {
+  // No compression is supported. The encoding 'identity' means that the peer has not announced any.
   if (compressed === 1) {
     if (encoding === 'identity')
       return { code: Code.internal, message: 'grpc: compressed flag set with identity or empty encoding' }
@@ -41,7 +42,8 @@ function faultOfPrefix(
 
 /**
  * Checks the prefix of a unary request. `announced` is the length according to the prefix, and `arrived` is the number
- * of bytes received. Both include the prefix, whose first byte is `compressed`.
+ * of bytes received. Both include the prefix, whose first byte is `compressed`. Returns undefined if nothing is wrong
+ * so far: the request may still be incomplete.
  */
 export function faultOfUnary(
   { encoding }: { readonly encoding: string },
@@ -57,7 +59,8 @@ export function faultOfUnary(
 
 /**
  * The base class for client and server streams. It splits incoming bytes into messages, and delivers them at the
- * receiver's pace. Bytes that are held back are not credited to the peer's window, so the peer stops sending.
+ * receiver's pace. While delivery is paused, the buffered bytes count as `held`. The connection sends no window update
+ * for those, so flow control makes the peer stop sending.
  *
  * On the wire, a message is a prefix (a compressed flag of one byte and a length of four) and that many bytes. DATA
  * frames may split it anywhere. The connection passes each frame to `arrive`, and the subclass gets the `on…` calls.
@@ -136,7 +139,10 @@ export abstract class MessageStream extends Stream {
     if (pending.length > keptBytes) this.pending = undefined
   }
 
-  /** Delivers complete messages, and returns the offset of the first undelivered one. */
+  /**
+   * Delivers the complete messages in `bytes[from, to)`, and returns the offset of the first undelivered byte. After a
+   * fault it returns `to`, which discards the rest.
+   */
   private deliver(bytes: Buffer, from: number, to: number): number {
     let at = from
     this.isDelivering = true
@@ -168,7 +174,8 @@ export abstract class MessageStream extends Stream {
     }
 
     const pendingLength = this.pendingTo - this.pendingFrom
-    // An incomplete message must not hold back the window that the rest of it needs.
+    // Unless delivery is paused, the pending bytes are an incomplete message. They do not count as held, because the
+    // peer needs more window to send the rest of that message.
     this.held = this.isPaused ? pendingLength : 0
 
     if (!this.remoteClosed || this.isPaused || this.isEndReported) return

@@ -15,14 +15,20 @@ export const Code = {
 const permissionDenied = 7
 const unauthenticated = 16
 
+const space = 0x20
+const percentSign = 0x25
+const digitZero = 0x30
+const tilde = 0x7e
+
 /** Encodes `grpc-message` as UTF-8, with %XX for the percent sign and every byte that is not printable ASCII. */
 export function encodeMessage(message: string): string {
+  // The two ranges are printable ASCII, from the space to the tilde, without the percent sign.
   const needsNoEscapes = /^[ -$&-~]*$/.test(message)
   if (needsNoEscapes) return message
 
   let text = ''
   for (const byte of Buffer.from(message, 'utf8')) {
-    const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25
+    const plain = byte >= space && byte <= tilde && byte !== percentSign
     text += plain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
   }
   return text
@@ -45,6 +51,7 @@ export function decodeMessage(text: string): string {
   return Buffer.from(bytes).toString('utf8')
 }
 
+/** The milliseconds in each unit of `grpc-timeout`: hours, minutes, seconds, and milli-, micro- and nanoseconds. */
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 0.001, n: 0.000_001 }
 
 /** Parses `grpc-timeout` (up to eight digits and a unit) as milliseconds. Returns undefined if it is malformed. */
@@ -53,17 +60,18 @@ export function decodeTimeout(text: string): number | undefined {
   const unit = unitMs[text.charAt(digits)]
   if (unit === undefined || digits < 1 || digits > 8) return undefined
 
-  // Go clients send a new timeout with every call, and a regular expression would be a tenth of a refusal's cost.
+  // Go clients send a new timeout with every call, so this runs even for each call that an overloaded server refuses.
+  // A regular expression would account for a tenth of the cost of such a refusal.
   let count = 0
   for (let i = 0; i < digits; i++) {
-    const digit = text.charCodeAt(i) - 0x30
+    const digit = text.charCodeAt(i) - digitZero
     if (digit < 0 || digit > 9) return undefined
     count = 10 * count + digit
   }
   return count * unit
 }
 
-/** Uses the finest unit for which eight digits are enough. The result is never shorter than `timeoutMs`. */
+/** Formats `grpc-timeout` in the finest unit for which eight digits are enough. It rounds up. */
 export function encodeTimeout(timeoutMs: number): string {
   for (const unit of ['u', 'm', 'S', 'M'] as const) {
     const count = Math.max(1, Math.ceil(timeoutMs / (unitMs[unit] ?? 1)))

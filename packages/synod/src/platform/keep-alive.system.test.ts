@@ -9,12 +9,15 @@ import { eventually } from '../../test/fixtures/transport/eventually.ts'
 // from Linux's TCP table.
 
 const table = '/proc/net/tcp'
-/** In the table's unit, a hundredth of a second. */
-const delay = keepAlive.keepAliveInitialDelay / 10
+/** How long a socket is idle before its first keepalive probe, in the table's unit: a hundredth of a second. */
+const probeDelay = keepAlive.keepAliveInitialDelay / 10
 
 /** The table's codes for an established connection, and for a running keepalive timer. */
 const established = '01'
 const keepAliveTimer = '02'
+
+/** Both ends of each connection are on this machine. */
+const socketsPerConnection = 2
 
 afterEach(cleanUp)
 
@@ -37,6 +40,7 @@ function timesUntilProbe(port: number): (number | undefined)[] {
   return times
 }
 
+/** Checks that exactly this many sockets use the port, and that each will send a probe within `probeDelay`. */
 async function expectKeptAlive(port: number, sockets: number): Promise<void> {
   const timesLeft = await eventually(() => {
     const times = timesUntilProbe(port)
@@ -44,16 +48,17 @@ async function expectKeptAlive(port: number, sockets: number): Promise<void> {
     expect(times).not.toContain(undefined)
     return times
   })
-  for (const timeLeft of timesLeft) expect(timeLeft).toBeLessThanOrEqual(delay)
+  for (const timeLeft of timesLeft) expect(timeLeft).toBeLessThanOrEqual(probeDelay)
 }
 
 test.runIf(existsSync(table))('connections of peers are kept alive on both sides', async () => {
+  // Start the transports of two members. Member a opens one connection to b for each of its channels.
+  const channels = 3
   const b = await start('b')
   await start('a', { b: b.port })
-  await eventually(() => expect(b.recorder.greetings).toHaveLength(3))
+  await eventually(() => expect(b.recorder.greetings).toHaveLength(channels))
 
-  // Each of the three channels has two sockets.
-  await expectKeptAlive(b.port, 6)
+  await expectKeptAlive(b.port, channels * socketsPerConnection)
 })
 
 test.runIf(existsSync(table))('connections of clients are kept alive on both sides', async () => {
@@ -62,7 +67,7 @@ test.runIf(existsSync(table))('connections of clients are kept alive on both sid
   const { port } = await server.listen('127.0.0.1', 0)
   const channel = connect('127.0.0.1', port)
 
-  await expectKeptAlive(port, 2)
+  await expectKeptAlive(port, socketsPerConnection)
 
   channel.close()
   await server.close()

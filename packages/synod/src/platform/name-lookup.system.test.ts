@@ -61,7 +61,8 @@ test('the last known address is used while the name server is silent or failing'
   const second = startLookup('peer')
   expect(queries).toHaveLength(2)
   queries[1]?.done(timedOut, [])
-  expect([first, second]).toEqual([['10.0.0.1'], ['10.0.0.1']])
+  expect(first).toEqual(['10.0.0.1'])
+  expect(second).toEqual(['10.0.0.1'])
   expect(vi.getTimerCount()).toBe(0)
 })
 
@@ -83,6 +84,7 @@ test.each([true, false])('a socket connects through the resolver (autoSelectFami
   const socket = connect({ host: 'peer.test', port, lookup: lookups.lookup, autoSelectFamily })
   expect(queriedNames()).toEqual(['peer.test'])
 
+  // With `autoSelectFamily`, the socket asks for all addresses and tries each. The server listens only on IPv4.
   const ipv6 = autoSelectFamily ? [{ address: '::1', family: 6 }] : []
   queries[0]?.done(null, [...ipv6, ...found('127.0.0.1')])
   await once(socket, 'connect')

@@ -41,9 +41,11 @@ export class NameLookup {
   readonly lookup: LookupFunction = (name, options, callback) => {
     this.find(name, (error, found) => {
       const family = familyNumberOf(options.family)
+      // Family 0 means either IPv4 or IPv6.
       const fitting = family === 0 ? found : found.filter((address) => address.family === family)
 
       const [first] = fitting
+      // If the lookup has failed but earlier addresses are known, they are used and the error is ignored.
       if (first === undefined) callback(error ?? noAddress(name, family), '')
       else if (options.all === true) callback(null, [...fitting])
       else callback(null, first.address, first.family)
@@ -101,7 +103,10 @@ function noAddress(name: string, family: number): NodeJS.ErrnoException {
   return Object.assign(new Error(`${name} has no IPv${family} address`), { code: 'ENOTFOUND' })
 }
 
-/** The hints of `net.connect`. On Windows, they would leave out an address that only this machine can reach. */
+/**
+ * The same `getaddrinfo` flags as `net.connect` uses. ADDRCONFIG omits the address families that this machine has not
+ * configured. On Windows, it would also omit an address that only this machine can reach.
+ */
 const hints = process.platform === 'win32' ? 0 : ADDRCONFIG
 
 const shared = new NameLookup((name, done) => askSystem(name, { all: true, hints }, done))

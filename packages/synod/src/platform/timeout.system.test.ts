@@ -2,7 +2,8 @@ import { Socket } from 'node:net'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { limitIdleTime, longestDelay, startInterval, startTimeout } from './timeout.ts'
 
-// Goal: a timeout beyond the limit of Node.js's timers fires on time, and never immediately. Method: a fake clock.
+// Goal: a timeout beyond the limit of Node.js's timers (`longestDelay`) fires on time, and never immediately, as it
+// would with `setTimeout`. Method: a fake clock.
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -62,6 +63,7 @@ test('a socket accepts any idle timeout, including an infinite one', () => {
     return socket.timeout
   })
 
+  // A timeout of 0 is none at all.
   expect(limits).toEqual([0, 100, longestDelay, 0])
   socket.destroy()
 })

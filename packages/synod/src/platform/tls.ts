@@ -20,7 +20,8 @@ export function setServerCertificates(server: Server, options: SecureContextOpti
   const secureOptions = (options.secureOptions ?? 0) | (verifiesClients ? constants.SSL_OP_NO_TICKET : 0)
   server.setSecureContext({ ...options, secureOptions })
 
-  // A server ignores `allowPartialTrustChain`. On a runtime without this field, `ca` must include the root.
+  // A server ignores the option `allowPartialTrustChain`, so it is set through an undocumented field of the server. On
+  // a runtime without that field, `ca` must include the root certificate.
   const shared = Reflect.get(server, '_sharedCreds') as { context?: { setAllowPartialTrustChain?(): void } } | undefined
   if (options.ca !== undefined) shared?.context?.setAllowPartialTrustChain?.()
 }
@@ -28,8 +29,9 @@ export function setServerCertificates(server: Server, options: SecureContextOpti
 const verified = new WeakMap<TLSSocket, X509Certificate | undefined>()
 
 /**
- * Returns the other side's certificate if it was verified. `issuerCertificate` links all others that it sent, whether
- * or not they are issuers. The result is cached, because Node.js 20 and 22 return those only once.
+ * Returns the other side's certificate if it was verified, and otherwise undefined. Its `issuerCertificate` chain has
+ * all further certificates that the other side sent, whether or not they are its issuers. The result is cached, because
+ * Node.js 20 and 22 return that chain only on the first call.
  */
 export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefined {
   if (!socket.authorized) return undefined
@@ -37,7 +39,10 @@ export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefi
   return verified.get(socket)
 }
 
-/** The address of a client, also after a failed handshake has closed its socket. The TCP socket remembers it. */
+/**
+ * The address of a client, even after a failed handshake has closed its TLS socket. The underlying TCP socket, in the
+ * undocumented field `_parent`, still knows it.
+ */
 export function clientAddressOf(socket: TLSSocket): string | undefined {
   const tcpSocket = Reflect.get(socket, '_parent') as TLSSocket | null | undefined
   const address = socket.remoteAddress ?? tcpSocket?.remoteAddress
@@ -45,7 +50,10 @@ export function clientAddressOf(socket: TLSSocket): string | undefined {
   return address?.replace(/^::ffff:/, '')
 }
 
-/** Of several common names, the last is the most specific, as in `CN=Users, CN=alice`. */
+/**
+ * Returns the subject's common name, or undefined if it has none. Of several, it returns the last, which is the most
+ * specific, as in `CN=Users, CN=alice`.
+ */
 export function lastCommonName({ subject }: Partial<PeerCertificate>): string | undefined {
   const name = [subject?.CN].flat().at(-1)
   return name === '' ? undefined : name
@@ -57,12 +65,15 @@ export function hasDnsName(certificate: X509Certificate, host: string): boolean 
   const matches = (name: string): boolean => certificate.checkHost(name, { subject: 'never' }) !== undefined
   if (matches(host) || matches(withoutTrailingDot)) return true
 
-  // OpenSSL and Node.js require two labels after a wildcard, so `*.etcd` is looked up literally.
+  // OpenSSL and Node.js require two labels after a wildcard, so `*.etcd` would not match `a.etcd`. To accept it,
+  // replace the host's first label with `*`, and look for that text literally.
   const wildcard = withoutTrailingDot.replace(/^[^.]+\./, '*.')
   return certificate.checkHost(wildcard, { subject: 'never', wildcards: false }) !== undefined
 }
 
-/** A `checkServerIdentity` that also accepts the names that `hasDnsName` does. */
+/**
+ * Like Node.js's `checkServerIdentity`, but also accepts the names that `hasDnsName` does. Undefined means accepted.
+ */
 export function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
   const crypto = process.getBuiltinModule('node:crypto')
   const error = process.getBuiltinModule('node:tls').checkServerIdentity(host, certificate)

@@ -4,7 +4,7 @@ import type { NodeId, Signature, Signs } from '../core/index.ts'
 import { signerIn } from '../member/index.ts'
 import { Ed25519Verifier } from './signatures.ts'
 
-/** Each member's metadata in the membership, as text. That of an added member contains its public key. */
+/** Each member's contact: its metadata in the membership, as text. That of an added member contains its public key. */
 type Contacts = Readonly<Record<NodeId, string>>
 
 /**
@@ -23,15 +23,15 @@ export class AddedMemberKeys implements Pick<Signs, 'verify'> {
     return this.verifierOf(signer)?.verify(signer, statement, signature) === true
   }
 
-  /** A member's key never changes, so it is read once. */
+  /** Returns undefined if the signer's contact has no key. A member's key never changes, so it is read only once. */
   private verifierOf(signer: NodeId): Ed25519Verifier | undefined {
     const known = this.verifiers.get(signer)
     if (known !== undefined) return known
 
-    const key = signerIn(this.contacts()[signer])
-    if (key === undefined) return undefined
+    const keyInBase64 = signerIn(this.contacts()[signer])
+    if (keyInBase64 === undefined) return undefined
 
-    const verifier = new Ed25519Verifier({ [signer]: publicKeyIn(key) })
+    const verifier = new Ed25519Verifier({ [signer]: publicKeyIn(keyInBase64) })
     this.verifiers.set(signer, verifier)
     return verifier
   }
@@ -53,8 +53,8 @@ export function addedKeyProblem(
     void new Ed25519Verifier({ added: publicKey })
 
     // Keys are compared after parsing, because several texts in base64 can encode the same key.
-    const addedTexts = Object.values(contacts).flatMap((contact) => signerIn(contact) ?? [])
-    const keysInUse = [...initialKeys, ...addedTexts.map(publicKeyIn)]
+    const addedKeysInBase64 = Object.values(contacts).flatMap((contact) => signerIn(contact) ?? [])
+    const keysInUse = [...initialKeys, ...addedKeysInBase64.map(publicKeyIn)]
     const isTaken = keysInUse.some((other) => other.equals(publicKey))
     return isTaken ? 'another member already uses this key: each member needs its own' : undefined
   } catch (error) {

@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { expect, inject, test } from 'vitest'
 import { Ed25519Verifier } from './signatures.ts'
 
-// Goal: pitfall M17, a single verdict on the signatures about which verifiers disagree. Method: the twelve cases of
-// Chalkias, Garillot and Nikolaenko, "Taming the many EdDSAs". Only case 3 has neither a point of small order nor a
+// Goal: every Node.js release gives the same verdict on the signatures about which Ed25519 verifiers disagree (M17 in
+// the list of pitfalls). Method: the twelve published cases of Chalkias, Garillot and Nikolaenko, "Taming the many
+// EdDSAs". Counting from 0, only case 3 must be accepted: it alone has neither a point of small order nor a
 // non-canonical encoding, and is valid without the cofactor.
 
 type Case = Readonly<Record<'message' | 'pub_key' | 'signature', string>>
@@ -16,15 +17,18 @@ function isAccepted({ message, pub_key, signature }: Case): boolean {
   try {
     return new Ed25519Verifier({ a: key }).verify('a', Buffer.from(message, 'hex'), Buffer.from(signature, 'hex'))
   } catch (error) {
+    // The constructor rejects a weak key, which counts as rejecting its signature.
     if (error instanceof TypeError && error.message.includes('small order')) return false
     throw error
   }
 }
 
 test('pitfall M17: of the twelve edge cases, one is accepted', () => {
+  // The test setup provides the directory with the published cases.
   const file = join(inject('published')['ed25519'] ?? '', 'ed25519-speccheck/cases.json')
   const cases = JSON.parse(readFileSync(file, 'utf8')) as Case[]
 
+  // V is a valid signature, and X a rejected one.
   const verdicts = cases.map((edgeCase) => (isAccepted(edgeCase) ? 'V' : 'X'))
 
   expect(verdicts.join('')).toBe('XXXVXXXXXXXX')

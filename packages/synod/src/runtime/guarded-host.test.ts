@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { assert, type Halt, type Host } from '../core/index.ts'
 import { GuardedHost } from './guarded-host.ts'
 
+// `GuardedHost` stands between a member and everything that calls it. It halts the member if a call throws, and drops
+// all calls from then on.
+
 /** Guards a fake member that records its calls, and that runs `flush` when it is flushed. */
 function guardFakeMember(flush: (guard: GuardedHost) => void): { guard: GuardedHost; halts: Halt[]; calls: string[] } {
   const halts: Halt[] = []

@@ -30,7 +30,7 @@ export class GuardedHost implements Host {
     this.onFrame = onFrame
   }
 
-  /** Called after the constructor: the member needs its ports first, and these need this object. */
+  /** Sets the member. The constructor cannot take it: the member is built from its ports, which need this object. */
   bind(host: Host): void {
     this.host = host
   }
@@ -40,6 +40,7 @@ export class GuardedHost implements Host {
     this.closed = true
   }
 
+  /** Stops all further calls, and reports the reason. Only the first halt is reported, and none after `close`. */
   halt(reason: Halt): void {
     if (this.closed) return
     this.close()
@@ -60,6 +61,8 @@ export class GuardedHost implements Host {
       this.isInsideCall = false
     }
   }
+
+  // The methods of `Host`, each passed on through `enter`. After a halt, those with a result return undefined.
 
   alarm(): void {
     this.enter(() => this.bound().alarm())

@@ -8,7 +8,7 @@ export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, er
 
 /**
  * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. The log cannot report its own
- * failure, so the 1st, 10th, 100th and so on become process warnings.
+ * failure, so the 1st, 10th, 100th failure and so on become process warnings.
  *
  * A message may quote what a client or a peer has sent, so its control characters are escaped.
  */

@@ -2,7 +2,8 @@ import { afterEach, expect, test } from 'vitest'
 import { hashOf, isSolved } from '../protocols/proof-of-work/index.ts'
 import { HashSearch } from './hash-search.ts'
 
-// Goal: a search finds a nonce that the protocol accepts, and yields to the event loop meanwhile.
+// Goal: a search for a proof of work finds a nonce that the protocol accepts, and yields to the event loop meanwhile.
+// `mine(name, header, target)` searches for a nonce with which the header's hash is at most the target.
 
 /** Targets for a hash of 256 bits. One hash in 256 meets the easy one. */
 const easy = 1n << 248n
@@ -25,6 +26,7 @@ function startSearch(hashRate?: number) {
   return { search, found: promise }
 }
 
+// The rate is in hashes per second. Undefined means no limit.
 test.each([undefined, 100_000])('finds the first nonce that the protocol accepts, at a rate of %s', async (rate) => {
   const { search, found } = startSearch(rate)
 
@@ -41,6 +43,7 @@ test('a search lets timers run, and another search can replace it', async () => 
   const { search, found } = startSearch()
 
   search.mine('never', header(1), impossible)
+  // These timers fire although the search never ends.
   for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setTimeout(resolve, 1))
 
   search.mine('mined', header(2), easy)

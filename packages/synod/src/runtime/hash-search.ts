@@ -3,7 +3,7 @@ import { assert, isSameBytes, present, type Milliseconds, type Mines, type Timer
 import { startTimeout } from '../platform/index.ts'
 
 export interface HashSearchOptions {
-  /** Called in its own tick when the current search has found a nonce. */
+  /** Called in its own tick when the current search has found a nonce. It gets the name that was passed to `mine`. */
   readonly found: (timer: TimerName) => void
   /** How many hashes it tries in a second. Default: as many as it can. */
   readonly hashRate?: number | undefined
@@ -11,6 +11,7 @@ export interface HashSearchOptions {
 
 /** The search for a nonce with which the header's hash is at most the target. */
 interface Search {
+  /** The protocol learns of a solution as if its timer with this name had fired. */
   readonly timer: TimerName
   readonly header: Uint8Array
   readonly target: bigint
@@ -27,6 +28,9 @@ const sliceMax: Milliseconds = 5
 const restMax: Milliseconds = 20
 /** How many hashes are tried between two readings of the clock. They take a fraction of a millisecond. */
 const batch = 100
+/** With a limited rate, a late slice makes up for at most this much time. */
+const creditedTimeMax: Milliseconds = 10 * restMax
+/** A nonce has 32 bits. */
 const nonceCount = 2 ** 32
 
 /**
@@ -53,9 +57,10 @@ export class HashSearch implements Mines {
     this.startSearching()
   }
 
+  /** Replaces the current search with one for this header and target. */
   mine(timer: TimerName, header: Uint8Array, target: bigint): void {
     const { search } = this
-    // The nonces that were tried need not be tried again.
+    // The same search continues where it is, so that no nonce is tried twice.
     if (search !== undefined && search.target === target && isSameBytes(search.header, header)) return
 
     this.search = { timer, header: header.slice(), target, limit: wordsOf(target), nonce: 0, solved: false }
@@ -63,6 +68,7 @@ export class HashSearch implements Mines {
     this.startSearching()
   }
 
+  /** Returns the solution. Call it only after `found`, with the header and target of that search. */
   minedNonce(header: Uint8Array, target: bigint): number {
     const search = present(this.search, 'a search has found a nonce')
     assert(
@@ -97,7 +103,7 @@ export class HashSearch implements Mines {
 
     const beganAt = performance.now()
     const { hashRate = Infinity } = options
-    const creditedTime = Math.min(beganAt - this.lastSliceAt, 10 * restMax)
+    const creditedTime = Math.min(beganAt - this.lastSliceAt, creditedTimeMax)
     let hashesLeft = (hashRate * creditedTime) / 1000
     this.lastSliceAt = beganAt
 
@@ -114,6 +120,7 @@ export class HashSearch implements Mines {
     this.scheduleSlice()
   }
 
+  /** Tries the next `count` nonces. Returns true if one is a solution, which `search.nonce` then holds. */
   private tryNonces(search: Search, count: number): boolean {
     const { hasher } = this
     const end = Math.min(nonceCount, search.nonce + count)
@@ -131,6 +138,7 @@ function wordsOf(target: bigint): Uint32Array {
   return Uint32Array.from({ length: 8 }, (_, i) => Number((target >> BigInt(32 * (7 - i))) & 0xffff_ffffn))
 }
 
+/** Compares two 256-bit numbers word by word. The hash's words are signed, so `>>> 0` reads them as unsigned. */
 function isAtMost(hash: Int32Array, limit: Uint32Array): boolean {
   for (let i = 0; i < 8; i++) {
     const hashWord = (hash[i] ?? 0) >>> 0

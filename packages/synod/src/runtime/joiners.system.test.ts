@@ -17,9 +17,11 @@ import { freePorts } from '../../../../verify/free-ports.ts'
 // real disks and sockets, and a protocol that only relays texts. A joiner is a node beside the founding members: an
 // observer by default, or a signer, which may vote and whose disk the members therefore remember.
 
+/** Forwards each new text to all nodes that it knows. `state` has the texts that it has seen. */
 class Gossip implements Protocol<string[], string, never> {
   state: string[] = []
   admitsJoiners = true
+  /** Whether `runParticipant` has told it not to vote, as it does for an observer. */
   abstains = false
   readonly nodes: readonly NodeId[]
   private readonly env: MachineEnvironment<string, never>
@@ -68,6 +70,7 @@ afterEach(async () => {
   rmSync(root, { recursive: true })
 })
 
+/** One of the test's six ports. The founders have 0 to 2, and joiners use the later ones. */
 function addressAt(offset: number): string {
   return `127.0.0.1:${firstPort + offset}`
 }
@@ -123,7 +126,9 @@ async function untilWarned(text: string): Promise<void> {
   await eventually(() => expect(warnings.join('\n')).toContain(text))
 }
 
-/** A message is lost while a link reconnects, so each attempt sends a new one. */
+/**
+ * Checks that a text from one node gets to another. It may be lost while a link reconnects, so each attempt sends anew.
+ */
 async function expectToReach(from: NodeId, to: NodeId): Promise<void> {
   const before = gossipOf(to)?.state.length ?? 0
   await eventually(() => {
@@ -167,6 +172,7 @@ test('a signer needs a majority at first, and is refused with an empty disk', as
   await stop('b')
   await stop('c')
 
+  // Only a is up, which is not a majority. It connects to e, but e is not admitted.
   await start('e', signer)
   await eventually(() => expect(running.get('a')?.call(({ nodes }) => nodes)).toContain('e'))
   await untilWarned('no connection to b')
@@ -176,7 +182,8 @@ test('a signer needs a majority at first, and is refused with an empty disk', as
   await untilAdmitted('e')
   expect(gossipOf('e')?.abstains).toBe(false)
 
-  // The second majority is b and c. Only b has met the first disk, and it has restarted since.
+  // Now e returns with an empty disk, to a majority of b and c. Only b has met e's first disk, and it restarts, so it
+  // must have stored that.
   await wipe('e')
   await stop('a')
   await stop('b')
@@ -217,6 +224,7 @@ test('a joiner waits while the members are full', async () => {
   await expectToReach('a', 'f')
 })
 
+// Each case has a name, the options of the members, those of the joiner, and the reason that the joiner reports.
 test.each([
   ['of a protocol with fixed participants', fixedGroup, {}, 'admits no joiners'],
   ['with joinersMax 0', { joinersMax: 0 }, {}, 'admits no joiners'],

@@ -14,14 +14,17 @@ export interface SigningKeys {
   readonly publicKeys: Readonly<Record<NodeId, KeyObject>>
 }
 
-/** The parts of a member that come from its process. */
+/** What `assemble` gets from the process: its clock, disk and links (the ports), its settings and its cryptography. */
 export type ProcessParts = Pick<AssemblyParts<never, never, never>, 'ports' | 'settings' | 'signatures' | 'digests'>
 
 interface WithMember {
   readonly member: Member<unknown, unknown, unknown>
 }
 
-/** The callbacks are called once each, in this order, while the directory is locked. Any of them may throw. */
+/**
+ * The four functions below are called once each, in the order in which they are listed, while the directory is locked.
+ * Any of them may throw.
+ */
 export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartMemberOptions, 'open'> {
   /** The cluster's election timeout, from which the member's other timeouts are derived. */
   readonly electionTimeout: Milliseconds
@@ -57,6 +60,8 @@ export async function launchMember<Assembled extends WithMember>(
   options: LaunchOptions<Assembled>,
 ): Promise<LaunchedMember<Assembled>> {
   const { electionTimeout } = options
+
+  // `open` below resolves `created`, which passes its results out to this function.
   const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const halted = withResolvers<'stopped'>()
 
@@ -70,8 +75,10 @@ export async function launchMember<Assembled extends WithMember>(
     open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)
-      // This is called only when a signature is verified, by which time `member` exists.
+      // A contact is a member's published metadata. `introducers` are the contacts that were known when this member
+      // joined. This function is called only when a signature is verified, by which time `member` exists.
       const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
+      // The random ID is used only if the directory is new.
       const diskId = randomBytes(16).toString('hex')
       const parts = {
         ports,
@@ -101,14 +108,15 @@ export async function launchMember<Assembled extends WithMember>(
   }
 
   const saveAndClose = async (graceMs: Milliseconds): Promise<void> => {
-    // No call reaches a member that has halted.
+    // A member that has halted never calls back, because no call reaches it. So a halt also ends the wait.
     const stopped = new Promise((resolve) => running.enter(() => assembled.member.stopAndSave(graceMs, resolve)))
     const outcome = await Promise.race([stopped, halted.promise])
 
     const closed = running.close()
     if (outcome !== 'stalled') return closed
 
-    // The lock must outlast the operations in progress, which could otherwise damage the files of the next process.
+    // 'stalled' means that the disk hangs, so this does not wait for `closed`. The directory must stay locked while its
+    // operations are in progress, because they could damage the files of the next process.
     options.log.warn('the data directory stays locked until the disk responds, or until this process ends')
     closed.catch((error: unknown) => options.log.error('cannot close the data directory', { error }))
   }

@@ -44,7 +44,10 @@ interface CertificateOptions {
   readonly tlsFiles?: TlsFiles | undefined
 }
 
-/** Returns the certificates or their files, whichever the options have. Throws a `TypeError` if they are confused. */
+/**
+ * Returns `tls` or `tlsFiles`, whichever is set, or undefined for plaintext. Throws a `TypeError` if both are set, or
+ * if one has the fields of the other.
+ */
 export function certificatesIn({ tls, tlsFiles }: CertificateOptions): MemberTls | TlsFiles | undefined {
   if (tls !== undefined && tlsFiles !== undefined) throw new TypeError('pass either `tls` or `tlsFiles`, but not both')
   if (tls !== undefined && namesFiles(tls))
@@ -55,7 +58,10 @@ export function certificatesIn({ tls, tlsFiles }: CertificateOptions): MemberTls
   return tls ?? tlsFiles
 }
 
-/** Whether `tls` has paths instead of contents. Programs for earlier releases may pass other fields beside `cert`. */
+/**
+ * Whether `tls` has paths instead of contents. An object with `cert` always counts as contents, because programs that
+ * were written before `tlsFiles` existed may pass other fields beside it.
+ */
 export function namesFiles(tls: MemberTls | TlsFiles): tls is TlsFiles {
   const fields = Object(tls) as object
   return !('cert' in fields) && ['certFile', 'keyFile', 'caFile'].some((name) => name in fields)

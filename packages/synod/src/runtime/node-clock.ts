@@ -7,8 +7,10 @@ import { longestDelay } from '../platform/index.ts'
  */
 export class NodeClock implements Clock {
   private readonly onAlarm: () => void
+  /** When the member wants its alarm, or undefined for no alarm. */
   private alarmAt: Milliseconds | undefined
   private timer: NodeJS.Timeout | undefined
+  /** When `timer` fires, which may be before `alarmAt`. Infinity while no timer is running. */
   private timerFiresAt: Milliseconds = Infinity
   private pendingAlarm: NodeJS.Immediate | undefined
 
@@ -20,6 +22,7 @@ export class NodeClock implements Clock {
     return performance.now()
   }
 
+  /** Replaces the alarm with one at the time `at`. Undefined cancels it. */
   alarm(at: Milliseconds | undefined): void {
     this.alarmAt = at
     if (at !== undefined && at < this.timerFiresAt) this.arm(at)
@@ -52,6 +55,7 @@ export class NodeClock implements Clock {
     clearImmediate(this.pendingAlarm)
     this.pendingAlarm = setImmediate(() => {
       if (this.alarmAt === undefined) return
+      // The alarm has been moved to a later time since the timer was started.
       if (this.alarmAt > this.now()) {
         this.alarm(this.alarmAt)
         return

@@ -8,6 +8,8 @@ import { NodePorts } from './node-ports.ts'
 import { eventually } from '../../test/fixtures/transport/eventually.ts'
 
 // Tests the ports and the clock of a real member. A fake member records in `calls` when they call it.
+// `ports.endOfTurn()` asks for the member's `flush` at the end of the event loop's tick, and `clock.alarm(time)` for
+// its `alarm`.
 
 const calls: string[] = []
 let clock: NodeClock
@@ -81,6 +83,7 @@ test('the native checksum matches the portable one', () => {
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), (bytes, cut) => {
       expect(ports.checksum(bytes)).toBe(crc32(bytes))
 
+      // A checksum can be continued, with the first part's as the seed. It can also cover a range of the bytes.
       const seed = ports.checksum(bytes.subarray(0, cut))
       expect(ports.checksum(bytes.subarray(cut), seed)).toBe(crc32(bytes))
       expect(ports.checksum(bytes, seed, Math.min(cut, bytes.length))).toBe(crc32(bytes))
@@ -115,6 +118,7 @@ test('a later alarm replaces the current one, and keeps its timer', () => {
   for (let i = 0; i < 100; i++) clock.alarm(begin + 50 + i)
   expect(vi.getTimerCount()).toBe(1)
 
+  // The last alarm is due after 149 ms.
   vi.advanceTimersByTime(148)
   expect(calls).toEqual([])
 
@@ -145,6 +149,7 @@ test('a cancelled alarm does not fire', () => {
 
 test('an alarm beyond the limit of a timer does not fire immediately', () => {
   useVirtualTime()
+  // A timer of Node.js can wait for at most 2 ** 31 - 1 ms.
   clock.alarm(clock.now() + 2 ** 32)
 
   vi.advanceTimersByTime(2 ** 31 + 10)

@@ -11,7 +11,7 @@ export interface NodePortsOptions {
   readonly log: Logger
 }
 
-/** CRC-32, as Node.js computes it. */
+/** The CRC-32 of `bytes[from, to)`, computed by Node.js. `seed` is the checksum of the preceding bytes, if any. */
 export const nativeChecksum: Checksum = (bytes, seed, from = 0, to = bytes.length) =>
   crc32(bytes.subarray(from, to), seed)
 
@@ -33,7 +33,10 @@ export class NodePorts implements Ports {
     this.log = options.log
   }
 
-  /** Schedules the member's flush for the end of this tick. A call during a flush schedules another for the next. */
+  /**
+   * Schedules the member's `flush` for the end of this tick (or "turn") of the event loop. A call during a flush
+   * schedules another for the next tick.
+   */
   endOfTurn(): void {
     if (this.isFlushScheduled) return
 

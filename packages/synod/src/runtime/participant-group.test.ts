@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { groupOf, joinerUrlProblem } from './participant-group.ts'
 
+// A joiner is a node that connects to a running blockchain without being one of its founding members. Like the members,
+// it may use plaintext only on a loopback address, unless `insecure` is set. 192.0.2.1 stands for any other address.
+// `joinerUrlProblem` returns why a member refuses a joiner's URL, or undefined if it accepts it.
+
 const member = { node: 'a', members: { a: '127.0.0.1:7001' } }
 const tls = { cert: '', key: '', ca: '' }
 

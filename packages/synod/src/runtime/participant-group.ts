@@ -32,7 +32,10 @@ export interface Group {
 }
 
 const defaultJoinersMax = 16
-/** Each joiner takes six connections, and the disks of the signers must fit in the `peers` file. */
+/**
+ * The largest value allowed for `joinersMax`. Each joiner takes six connections (three channels in each direction), and
+ * a member must record the disk ID of every signer in its `peers` file.
+ */
 const joinersLimit = 1000
 /** The longest name that the transport's handshake can carry. */
 const nameBytesMax = 64

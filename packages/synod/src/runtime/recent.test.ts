@@ -4,6 +4,7 @@ import { Recent } from './recent.ts'
 // Goal: recently used entries stay, and the rest are evicted, so memory is bounded. Method: add more than its size.
 
 test('it keeps the most recently used entries', () => {
+  // A cache of size 2 keeps between two and four entries.
   const recent = new Recent<number, string>(2)
   for (const key of [1, 2, 3, 4]) recent.set(key, `${key}`)
 

@@ -1,4 +1,9 @@
-/** A cache of recently used entries. It keeps at least `size` of them, and at most twice as many. */
+/**
+ * A cache of recently used entries. It keeps at least `size` of them, and at most twice as many.
+ *
+ * Entries are added to `newer`. When that is full, it becomes `older`, and the previous `older` is dropped. Reading an
+ * entry from `older` copies it to `newer`, so it survives the next drop.
+ */
 export class Recent<Key, Value> {
   private readonly size: number
   private newer = new Map<Key, Value>()
@@ -11,6 +16,7 @@ export class Recent<Key, Value> {
   get(key: Key): Value | undefined {
     const known = this.newer.get(key)
     if (known !== undefined) return known
+
     const old = this.older.get(key)
     if (old !== undefined) this.set(key, old)
     return old

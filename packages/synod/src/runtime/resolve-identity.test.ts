@@ -16,8 +16,11 @@ test('a joining member finds itself even if a Byzantine member has published its
 
 const urlOf = (id: string): string => `http://${id}:2380`
 
-/** A seed's response. `decided` is its commit index, and each letter of `voters` and `learners` is a member. */
-function response(cluster: string, decided: number, voters: string, learners = ''): Introduction {
+/**
+ * A seed's response. `decided` is its commit index. Each letter of `voters` is a member, and so is each of `learners`.
+ * A learner has been added, and the cluster is waiting for it to start.
+ */
+function response(cluster: string, { decided = 0, voters = '', learners = '' }): Introduction {
   const contacts = (voters + learners).split('').map((id) => [id, writeContact({ peerUrls: [urlOf(id)] })] as const)
   const membership = {
     ...simpleMembership(voters.split('')),
@@ -27,37 +30,50 @@ function response(cluster: string, decided: number, voters: string, learners = '
   return { cluster, protocol: 'raft', decided, membership }
 }
 
-/** What member c concludes from the responses of a and b. */
+/**
+ * What member c concludes from the responses of a and b, in that order. In the result, `newest` is the response that it
+ * believes, and `self` is its own ID in that cluster, if it has one.
+ */
 function conclude(...responses: Introduction[]): ReturnType<typeof reportOf> {
   const seeds = ['a', 'b'].map(urlOf)
   return reportOf(responses, { engine: 'raft', peerUrl: urlOf('c'), seeds, tls: undefined, isSelf: () => false })
 }
 
 test('a joining member does not believe a survivor of the old cluster', () => {
-  const recovered = response('new', 3, 'a', 'c')
+  // The cluster was recovered from a. Member b survives with the old cluster's ID, and a much higher commit index.
+  const recovered = response('new', { decided: 3, voters: 'a', learners: 'c' })
   const survivors = [
-    response('old', 900, 'abc'),
-    response('old', 900, 'ab'),
-    response('old', 900, 'ab', 'c'),
-    response('old', 900, 'bc'),
+    response('old', { decided: 900, voters: 'abc' }),
+    response('old', { decided: 900, voters: 'ab' }),
+    response('old', { decided: 900, voters: 'ab', learners: 'c' }),
+    response('old', { decided: 900, voters: 'bc' }),
   ]
 
   for (const survivor of survivors)
     expect(conclude(recovered, survivor)).toMatchObject({ newest: { cluster: 'new' }, self: 'c' })
 
   // This holds even if only the old cluster has added the member.
-  const notAdded = conclude(response('new', 3, 'a'), response('old', 900, 'ab', 'c'))
+  const notAdded = conclude(
+    response('new', { decided: 3, voters: 'a' }),
+    response('old', { decided: 900, voters: 'ab', learners: 'c' }),
+  )
   expect(notAdded).toMatchObject({ newest: { cluster: 'new' }, self: undefined })
 })
 
 test('a joining member takes the newest response of one cluster', () => {
-  const report = conclude(response('one', 4, 'ab', 'c'), response('one', 3, 'ab'))
+  const report = conclude(
+    response('one', { decided: 4, voters: 'ab', learners: 'c' }),
+    response('one', { decided: 3, voters: 'ab' }),
+  )
 
   expect(report.self).toBe('c')
 })
 
 test('a joining member does not guess between two clusters that both expect it', () => {
-  const report = conclude(response('one', 3, 'a', 'c'), response('two', 4, 'b', 'c'))
+  const report = conclude(
+    response('one', { decided: 3, voters: 'a', learners: 'c' }),
+    response('two', { decided: 4, voters: 'b', learners: 'c' }),
+  )
 
   expect(report).toMatchObject({
     newest: undefined,

@@ -15,15 +15,15 @@ import type { PeerTls } from './transport/authentication.ts'
 import { askForIntroduction, saidBy } from './transport/introduction.ts'
 import { defaultLimits } from './transport/peer.ts'
 
-/** How a member finds itself in a running cluster. */
+/** What a joining member needs in order to find its own ID in a running cluster, by asking members of that cluster. */
 export interface Discovery {
   readonly engine: EngineName
   /** This member's own peer URL. */
   readonly peerUrl: string
-  /** The peer URLs of the members to ask. */
+  /** The peer URLs of the members to ask, which are called seeds. */
   readonly seeds: readonly string[]
   readonly tls: PeerTls | undefined
-  /** Recognizes this member's ID. A Byzantine member may have published the same peer URL. */
+  /** Whether this ID is this member's own. It decides if a Byzantine member has published the same peer URL. */
   isSelf(id: NodeId): boolean
 }
 
@@ -36,7 +36,10 @@ export interface IdentityOptions extends Discovery {
   explain(failure: JoinFailure): Error
 }
 
-/** Why a member cannot join. `failures` has a line for each seed that did not respond. */
+/**
+ * Why a member cannot join. `failures` has a line for each seed that did not respond, and `witnesses` is how many seeds
+ * had to agree. 'other-disk' means that the member has already started with another data directory.
+ */
 export type JoinFailure =
   | { readonly code: 'no-seeds' }
   | { readonly code: 'no-agreement'; readonly failures: readonly string[]; readonly witnesses: number }
@@ -45,7 +48,7 @@ export type JoinFailure =
   | { readonly code: 'other-engine'; readonly cluster: string; readonly protocol: string }
   | { readonly code: 'other-disk'; readonly self: NodeId }
 
-/** Members that start together do not all listen at once, and a new member is not known everywhere at once. */
+/** Joining is retried, because seeds may still be starting, and may not all know of the new member yet. */
 const joinTimeoutMs = 5000
 const joinRetryMs = 200
 
@@ -59,6 +62,8 @@ const joinRetryMs = 200
 export async function resolveIdentity(ports: Ports, options: IdentityOptions): Promise<MemberIdentity> {
   const stored = await storedIdentity(ports)
   if (stored === undefined) return options.initial ?? join(options)
+
+  // An initial member that has never taken part in its cluster still follows its settings.
   if (options.initial !== undefined && !stored.isUsed) return options.initial
 
   const { cluster, self, introducers } = stored
@@ -74,7 +79,8 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
     const { newest, self, failures, witnesses, conflict } = await askSeeds(options)
     const isLate = performance.now() > deadline
 
-    // A cluster that does not expect this member may be the old one, while the recovered one has yet to respond.
+    // After a disaster recovery, seeds of both the old and the recovered cluster may be running. So while some seed has
+    // not responded, join early only if the cluster is waiting for this member. Any other may be the old cluster.
     if (newest !== undefined && self !== undefined) {
       const mayJoin = isLate || failures.length === 0 || isWaitingForThisMember(newest, options)
       if (mayJoin) return joinAs(self, newest, options)
@@ -90,15 +96,17 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
   }
 }
 
+/** Checks that this process may join as the member `self`, and returns its identity. */
 function joinAs(self: NodeId, introduction: Introduction, options: IdentityOptions): MemberIdentity {
   const { cluster, protocol, membership } = introduction
   if (protocol !== options.engine) throw options.explain({ code: 'other-engine', cluster, protocol })
   options.checkJoin(self, membership)
+  // A member publishes the ID of its disk when it first starts.
   if (readContact(membership.contacts[self]).disk !== undefined) throw options.explain({ code: 'other-disk', self })
 
   const otherContacts = Object.entries(membership.contacts).filter(([id]) => id !== self)
   const introducers = Object.fromEntries(otherContacts)
-  // The voters of a change that is not in force yet do not count.
+  // During a change of voters (a joint membership), `outgoing` are the old voters. The new ones do not count yet.
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
   return { cluster, self, introducers, voters }
 }
@@ -110,6 +118,7 @@ interface SeedReport {
   readonly witnesses: number
   /** The member that `newest` has at this member's peer URL. */
   readonly self: NodeId | undefined
+  /** A line for each seed that did not respond. */
   readonly failures: readonly string[]
   /** Names each seed's cluster, if it is unclear which of several clusters to join. */
   readonly conflict: readonly string[] | undefined
@@ -126,19 +135,21 @@ export function reportOf(responses: readonly (Introduction | string)[], discover
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
   const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
-  const agreed = saidBy(witnesses, introductions)
+  const agreedResponses = saidBy(witnesses, introductions)
 
+  // Each seed's cluster ID, by the seed's URL.
   const clusterAt = new Map<string | undefined, string>()
-  for (const response of agreed) {
+  for (const response of agreedResponses) {
     const seedUrl = discovery.seeds[responses.indexOf(response)]
     clusterAt.set(seedUrl, response.cluster)
   }
 
-  // Commit indexes are comparable only within a cluster. The newest response for each cluster stays in the map.
-  const oldestFirst = agreed.toSorted((a, b) => a.decided - b.decided)
+  // Keep the newest response for each cluster. `decided` is a commit index, so it is comparable only within a cluster.
+  const oldestFirst = agreedResponses.toSorted((a, b) => a.decided - b.decided)
   const clusters = new Map(oldestFirst.map((response) => [response.cluster, response]))
 
-  // After a recovery, seeds of the old and the new cluster may both respond.
+  // After a recovery, seeds of the old and the new cluster may both respond. Drop the clusters that are known to be
+  // old. If several remain, only one that is waiting for this member will do.
   const current = [...clusters.values()].filter((response) => !isSuperseded(response, clusterAt))
   const candidates =
     current.length > 1 ? current.filter((response) => isWaitingForThisMember(response, discovery)) : current
@@ -188,8 +199,8 @@ async function ask(url: string, tls: PeerTls | undefined): Promise<Introduction 
 }
 
 /**
- * `isUsed` is true if the member has participated, or has a restored state. For a member that was added later,
- * `introducers` has the contacts of its seed peers.
+ * `isUsed` is true if the member has taken part in its cluster, or has a restored state. For a member that was added
+ * later, `introducers` has the contacts (names and addresses) of the members that it knew when it joined.
  */
 export type StoredIdentity = Identity & { readonly isUsed: boolean } & Pick<Peers, 'introducers'>
 
@@ -206,7 +217,8 @@ export async function storedIdentity({
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
   const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
 
-  // An unreadable directory was used: opening it will report what is wrong.
+  // A member may vote only once the others have `confirmed` its disk, so an unconfirmed one has not taken part. A
+  // directory that cannot be read counts as used: opening it will report what is wrong.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   return {
     ...identity,

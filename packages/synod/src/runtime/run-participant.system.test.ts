@@ -82,11 +82,11 @@ class Group<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
     await participant?.close()
   }
 
-  /** Each participant proposes a different value. Returns the distinct decisions. */
+  /** Starts all participants, lets each propose, and waits until all have decided. Returns the distinct decisions. */
   async decide(propose: (protocol: P, i: number) => unknown): Promise<string[]> {
     await this.startAll()
 
-    // A participant ignores calls until the others have admitted it.
+    // Until the others have admitted a participant, `call` does nothing and returns undefined.
     const waiting = new Set(names)
     await this.until(() => {
       for (const node of waiting) {
@@ -115,6 +115,7 @@ test('Paxos decides one value, and a participant that is started again still kno
 })
 
 test('Ben-Or decides one bit', async () => {
+  // `f` is the number of crashes to tolerate.
   const options = { ...defaultBenOrOptions, f: 1 }
   const benOr = new Group({ make: (env, nodes) => new BenOr(env, nodes, options), codec: benOrCodec })
 
@@ -128,6 +129,7 @@ test('Chandra-Toueg decides one value', async () => {
       new ChandraToueg(env, nodes, {
         againMin: 50,
         againMax: 100,
+        // `place().output` is where the consensus protocol keeps its failure detector's state.
         detector: (inner, all, place) =>
           new HeartbeatDetector(inner, all, detectorOptions, () => place().output as HeartbeatState),
       }),
@@ -147,6 +149,7 @@ test('a participant whose disk was wiped cannot rejoin', async () => {
   const wiped = await paxos.start('c', { onHalt: halted.resolve })
 
   expect(await halted.promise).toMatchObject({ code: 'lost-disk' })
+  // `call` returns undefined for a participant that is not running.
   expect(wiped.call(() => 'it runs')).toBe(undefined)
   expect(paxos.decisions.get('c')).toEqual([])
 })

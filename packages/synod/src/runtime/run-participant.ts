@@ -139,7 +139,8 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   const certificates = certificatesIn(options)
   const credentials = certificates && new OwnCredentials(certificates, guardedLog, node)
 
-  // These two are set once the participant has started. The search is created first, because the protocol needs it.
+  // `opened` is set when the participant is created, and `enter`, which calls into it, when it has started. The search
+  // for proofs of work uses both, but must be created first, because the protocol needs it.
   let enter: (call: () => void) => void = nothing
   let opened: OpeningParticipant<P, Message, Durable> | undefined
   const stopped = withResolvers<void>()
@@ -184,6 +185,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         credentials?.close()
         clearInterval(ticker)
 
+        // Wait until the records are durable, the participant halts, or the time is up.
         const timeout = startTimeout(() => stopped.resolve(), closeTimeout)
         enter(() => opened?.host.onceDurable(() => stopped.resolve()))
         await stopped.promise
@@ -198,6 +200,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   }
 }
 
+/** Periodically tells `joiners` how many bytes each joiner has sent. */
 function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout {
   const receivedBytesFrom = (id: NodeId): number => running.peers.get(id)?.receivedBytes ?? 0
   const ticker = startInterval(() => running.enter(() => joiners.tick(receivedBytesFrom)), joinerTickInterval)
@@ -232,6 +235,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
   const nodes = [...group.members]
 
   const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
+  // `left` and `isOpen` use `host`, which is created below, before either is called.
   const left = (joiner: NodeId): void => host.forget(joiner)
   const joiners = max === 0 ? undefined : new Joiners({ ports, contacts, nodes, max, urlProblem, left })
   const isOpen = (): boolean => host.protocol.admitsJoiners === true
@@ -245,7 +249,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     failed: (error) => ports.halt({ code: 'disk', message: error.message, cause: error }),
   })
 
-  const abilities: Dated & Mines = {
+  const miningServices: Dated & Mines = {
     date: () => Date.now(),
     mine: (...args) => search.mine(...args),
     minedNonce: (...args) => search.minedNonce(...args),
@@ -256,7 +260,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     ports,
     contacts: { ...contacts, [id]: group.ownContact },
     admission,
-    make: (env) => options.make(overlay(env, abilities), nodes),
+    make: (env) => options.make(overlay(env, miningServices), nodes),
     codec,
     observer,
     segmentBytes,
@@ -269,7 +273,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
 
   const identity = new Promise<Identity>((resolve) => {
     host.open((opened) => {
-      // Without a disk the participant has halted, and its ports have the reason.
+      // `opened` lacks a disk ID only if the participant has halted. `startMember` then fails with the reason.
       if (opened?.diskId !== undefined) resolve({ cluster, id, diskId: opened.diskId, protocol })
     })
   })

@@ -55,11 +55,11 @@ function encoded(y: bigint): string {
 
 // The points of small order, by their y coordinate: 0 (order 4), 1 (order 1), -1 (order 2), the second encodings of 0
 // and 1 beyond the prime, and two points of order 8.
-const eighth = 'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a'
-const otherEighth = encoded(prime - BigInt(`0x${reversed(eighth)}`))
-const small = [...[0n, 1n, prime - 1n, prime, prime + 1n].map(encoded), eighth, otherEighth]
+const pointOfOrder8 = 'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a'
+const otherPointOfOrder8 = encoded(prime - BigInt(`0x${reversed(pointOfOrder8)}`))
+const smallOrderPoints = [...[0n, 1n, prime - 1n, prime, prime + 1n].map(encoded), pointOfOrder8, otherPointOfOrder8]
 
-test.each(small)('%s is a point of small order, whatever its sign', (point) => {
+test.each(smallOrderPoints)('%s is a point of small order, whatever its sign', (point) => {
   const bytes = Buffer.from(point, 'hex')
   expect(hasSmallOrder(bytes)).toBe(true)
 
@@ -80,10 +80,12 @@ test('a signature whose R has small order is refused, even if the right key made
   // Derive a's secret scalar from its private key (RFC 8032 §5.1.5).
   const { d = '', x = '' } = a.privateKey.export({ format: 'jwk' })
   const half = numberOf(hash('sha512', Buffer.from(d, 'base64url'), 'buffer').subarray(0, 32))
+  // The standard clears the lowest three bits and the highest one, and sets bit 254.
   const secret = (half & (2n ** 254n - 8n)) | (2n ** 254n)
 
   const neutral = Buffer.from(encoded(1n), 'hex')
   const k = numberOf(hash('sha512', Buffer.concat([neutral, Buffer.from(x, 'base64url'), statement]), 'buffer'))
+  // The order of the curve's base point.
   const order = 2n ** 252n + 27_742_317_777_372_353_535_851_937_790_883_648_493n
   const signature = Buffer.concat([neutral, Buffer.from(encoded((k * secret) % order), 'hex')])
 
@@ -92,7 +94,7 @@ test('a signature whose R has small order is refused, even if the right key made
 
 test('weak keys and keys of other types are refused', () => {
   const weak: KeyObject = createPublicKey({
-    key: { kty: 'OKP', crv: 'Ed25519', x: Buffer.from(eighth, 'hex').toString('base64url') },
+    key: { kty: 'OKP', crv: 'Ed25519', x: Buffer.from(pointOfOrder8, 'hex').toString('base64url') },
     format: 'jwk',
   })
   expect(() => new Ed25519Signatures(a.privateKey, { ...keys, c: weak })).toThrow('the key for "c" has small order')

@@ -15,8 +15,8 @@ const signatureLength = 64
  * Verifies Ed25519 signatures with the crypto module of Node.js.
  *
  * Node.js releases disagree on a few signatures that a faulty node can craft, which would make two honest nodes
- * diverge. All of those signatures use a point of small order. This class rejects such points first, so every release
- * gives the same result.
+ * diverge. All of those signatures use a curve point of small order, which no honest signer produces. This class
+ * rejects such points first, so every release gives the same result.
  */
 export class Ed25519Verifier implements Pick<Signs, 'verify'> {
   private readonly publicKeys: ReadonlyMap<NodeId, KeyObject>
@@ -30,6 +30,7 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
       if (key.type !== 'public' || key.asymmetricKeyType !== 'ed25519')
         throw new TypeError(`the key for "${id}" is not an Ed25519 public key`)
 
+      // In a JWK, `x` is the public key's encoded point.
       const { x = '' } = key.export({ format: 'jwk' })
       if (hasSmallOrder(Buffer.from(x, 'base64url')))
         throw new TypeError(
@@ -42,6 +43,7 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
     const key = this.publicKeys.get(signer)
     if (key === undefined || signature.length !== signatureLength) return false
     if (hasSmallOrder(signature.subarray(0, pointLength))) return false
+    // The algorithm is null, because Ed25519 has its own hash function.
     return verify(null, statement, key, signature)
   }
 }
@@ -55,6 +57,7 @@ const cacheSize = 8192
 /** Implements `Signs` with Ed25519, for use in production. Recent results are cached. */
 export class Ed25519Signatures extends Ed25519Verifier implements Signs {
   private readonly privateKey: KeyObject
+  /** The node whose public key matches `privateKey`, if any. Its own signatures enter the cache as verified. */
   private readonly self: NodeId | undefined
   /** Maps each valid signature to its signer and statement. */
   private readonly verified = new Recent<string, string>(cacheSize)
@@ -121,10 +124,11 @@ const smallOrder: ReadonlySet<string> = new Set([
 
 /** Whether 32 bytes are an encoded point of small order. */
 export function hasSmallOrder(point: Uint8Array): boolean {
-  // The last byte but one rules out almost every point.
+  // A shortcut: the encodings in `smallOrder` have only four different values in byte 30.
   const byte = point[30]
   if (byte !== 0x00 && byte !== 0xff && byte !== 0xfc && byte !== 0x03) return false
 
+  // Clear the sign, which is the highest bit.
   const unsigned = Buffer.from(point)
   unsigned[31] = (unsigned[31] ?? 0) & 0x7f
   return smallOrder.has(unsigned.toString('hex'))

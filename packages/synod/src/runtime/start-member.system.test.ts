@@ -8,9 +8,12 @@ import { type StartMemberOptions, type RunningMember, startMember } from './star
 import { eventually } from '../../test/fixtures/transport/eventually.ts'
 
 // Tests how `startMember` starts, halts and closes a member, with real directories and sockets. The members are
-// `Scribe`s in a chain: `start('a', 'b', port)` starts a, which sends to b at that port. Nothing listens at port 1.
+// `Scribe`s in a chain: `start('a', 'b', port)` starts a, which sends to b at that port. The last member of a chain
+// sends to 'nobody' at `unusedPort`.
 
 const cluster = '0123456789abcdef'
+/** Nothing listens at this port. */
+const unusedPort = 1
 const nothing = (): void => {}
 const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
@@ -33,6 +36,7 @@ class Scribe implements Host {
   readonly ports: Ports
   readonly next: NodeId
   received = 0
+  /** Makes it fail an assertion when a message arrives, and halt after it has sent one in `flush`. */
   failing = false
 
   constructor(ports: Ports, next: NodeId, port: number) {
@@ -100,7 +104,7 @@ async function startAtOwnPort(id: NodeId): ReturnType<typeof start> {
   for (let tries = 0; ; tries++) {
     const port = 20_000 + Math.floor(Math.random() * 12_000)
     try {
-      return await start(id, 'nobody', 1, { listen: { host: '127.0.0.1', port } })
+      return await start(id, 'nobody', unusedPort, { listen: { host: '127.0.0.1', port } })
     } catch (error) {
       if (tries === 20) throw error
     }
@@ -116,19 +120,22 @@ test('a member uses its directory and its peers, and releases both when it is cl
   await eventually(() => expect(b.scribe.received).toBe(2))
   expect(fs.readFileSync(join(root, 'b', 'heard')).length).toBe(2)
 
-  await expect(start('b', 'nobody', 1)).rejects.toThrow(`${join(root, 'b')} is in use by process ${process.pid}`)
+  await expect(start('b', 'nobody', unusedPort)).rejects.toThrow(
+    `${join(root, 'b')} is in use by process ${process.pid}`,
+  )
 
   await b.member.close()
-  const again = await start('b', 'nobody', 1, { listen: { host: '127.0.0.1', port: b.member.port } })
+  const again = await start('b', 'nobody', unusedPort, { listen: { host: '127.0.0.1', port: b.member.port } })
   expect(again.member.port).toBe(b.member.port)
 })
 
 test('a broken invariant halts the member, is reported once, and stops all sending', async () => {
   halts.length = 0
-  const b = await start('b', 'nobody', 1)
+  const b = await start('b', 'nobody', unusedPort)
   const a = await start('a', 'b', b.member.port)
   const c = await start('c', 'a', a.member.port)
   await eventually(() => expect(a.scribe.received).toBe(1))
+  // b gets one message when a connects, and another when a has stored c's.
   await eventually(() => expect(b.scribe.received).toBe(2))
 
   // A message from c makes a fail its assertion.
@@ -144,12 +151,13 @@ test('a broken invariant halts the member, is reported once, and stops all sendi
   c.scribe.ports.links.send('a', 'urgent', [Uint8Array.of(2)])
   const d = await start('d', 'b', b.member.port)
   await eventually(() => expect(b.scribe.received).toBe(3))
-  expect([halts.length, d.scribe.received]).toEqual([1, 0])
+  expect(halts).toHaveLength(1)
+  expect(d.scribe.received).toBe(0)
 })
 
 test('a message is not sent if the member halts in the same tick', async () => {
   halts.length = 0
-  const b = await start('b', 'nobody', 1)
+  const b = await start('b', 'nobody', unusedPort)
   const a = await start('a', 'b', b.member.port)
   await eventually(() => expect(b.scribe.received).toBe(1))
 
@@ -163,15 +171,21 @@ test('a message is not sent if the member halts in the same tick', async () => {
 })
 
 test('a failed start releases the directory and the port', async () => {
-  const b = await start('b', 'nobody', 1)
+  const b = await start('b', 'nobody', unusedPort)
 
   const taken = { listen: { host: '127.0.0.1', port: b.member.port } }
-  await expect(start('a', 'b', 1, taken)).rejects.toMatchObject({ name: 'StartFailed', detail: { code: 'address' } })
+  await expect(start('a', 'b', unusedPort, taken)).rejects.toMatchObject({
+    name: 'StartFailed',
+    detail: { code: 'address' },
+  })
 
   // The disk cannot be opened if a leftover file cannot be removed.
   const leftover = join(root, 'a', '.filling-spare')
   fs.mkdirSync(leftover)
-  await expect(start('a', 'b', 1)).rejects.toMatchObject({ name: 'StartFailed', detail: { code: 'directory' } })
+  await expect(start('a', 'b', unusedPort)).rejects.toMatchObject({
+    name: 'StartFailed',
+    detail: { code: 'directory' },
+  })
 
   fs.rmdirSync(leftover)
   await start('a', 'b', b.member.port)
@@ -179,10 +193,10 @@ test('a failed start releases the directory and the port', async () => {
 
 test('a member that halts during startup never listens, and reports why', async () => {
   halts.length = 0
-  const failing = start('a', 'b', 1, {
+  const failing = start('a', 'b', unusedPort, {
     open: (ports) => {
       ports.disk.list(() => ports.halt({ code: 'corrupt', message: 'the identity cannot be read' }))
-      return { host: new Scribe(ports, 'b', 1), identity: new Promise(() => {}) }
+      return { host: new Scribe(ports, 'b', unusedPort), identity: new Promise(() => {}) }
     },
   })
 
@@ -190,26 +204,30 @@ test('a member that halts during startup never listens, and reports why', async 
   expect(halts).toEqual([])
 
   // The directory was released.
-  await start('a', 'b', 1)
+  await start('a', 'b', unusedPort)
 })
 
 test('the start is rejected if the member halts while `open` waits for the disk', async () => {
-  const failing = start('a', 'b', 1, {
+  const failing = start('a', 'b', unusedPort, {
     open: async (ports) => new Promise(() => ports.disk.list(() => assert(false, 'the directory can be listed'))),
   })
 
   await expect(failing).rejects.toMatchObject({ name: 'HaltedAtStart', halt: { code: 'assertion' } })
-  await start('a', 'b', 1)
+
+  // The directory was released.
+  await start('a', 'b', unusedPort)
 })
 
 test('the start is rejected if a disk operation throws instead of calling back', async () => {
-  const failing = start('a', 'b', 1, {
+  const failing = start('a', 'b', unusedPort, {
     open: (ports) => {
       ports.disk.list(() => ports.disk.sync('../elsewhere', nothing))
-      return { host: new Scribe(ports, 'b', 1), identity: new Promise(() => {}) }
+      return { host: new Scribe(ports, 'b', unusedPort), identity: new Promise(() => {}) }
     },
   })
 
   await expect(failing).rejects.toThrow('plain file name')
-  await start('a', 'b', 1)
+
+  // The directory was released.
+  await start('a', 'b', unusedPort)
 })

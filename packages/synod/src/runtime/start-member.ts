@@ -10,9 +10,11 @@ import type { PeerTls } from './transport/authentication.ts'
 import type { PeerTraffic } from './transport/traffic.ts'
 import { Transport } from './transport/transport.ts'
 
-/** A member that begins to recover. */
+/** A member that has been created, and is still reading its directory. */
 export interface OpeningMember {
+  /** The member, as the receiver of calls from the clock, the disk and the transport. */
   readonly host: Host
+  /** Resolves once the directory has been read. */
   readonly identity: Promise<Identity>
 }
 
@@ -48,7 +50,10 @@ export interface StartMemberOptions {
   readonly limits?: Partial<TransportLimits>
   /** Whether `peers` omits those that are no longer among the member's contacts. Default: false. */
   readonly forgetsFormerPeers?: boolean
-  /** Returns why a peer that runs the first release must be refused now, or undefined to accept it. */
+  /**
+   * Returns why a peer that runs Synod's first release (0.1.0, build 78bc5fe) must be refused now, or undefined to
+   * accept it. That release lacks features that the cluster may have begun to use.
+   */
   refuseFirstRelease?(): string | undefined
 }
 
@@ -94,8 +99,10 @@ export async function startMember(options: StartMemberOptions): Promise<RunningM
 async function startLocked(options: StartMemberOptions, directory: DataDirectory): Promise<RunningMember> {
   const { log } = options
   let started = false
+  // Rejects if the member halts before it has started. It never resolves.
   const halted = withResolvers<never>()
 
+  // The callback for a halt uses `transport` and `clock`, which are created below, because they need the guard.
   const guard = new GuardedHost((reason) => {
     transport.destroy()
     clock.close()
@@ -110,7 +117,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
 
   const clock = new NodeClock(() => guard.alarm())
   const disk = directory.openDisk(enter, options.mayBlock)
-  // Messages to peers leave before this member writes to its own journal, so that all of them write at the same time.
+  // Before each write to the journal, send the queued messages, so that the peers write to theirs at the same time.
   const metered = new MeteredDisk(disk, () => transport.flush())
   const ports: NodePorts = new NodePorts({
     host: guard,
@@ -124,6 +131,7 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
       backlog: (to) => transport.backlog(to),
       reconfigure: (contacts) => transport.reconfigure(contacts),
       requireHandshake: (peer) => transport.requireHandshake(peer),
+      // The deprecated name of `requireHandshake`.
       estrange: (peer) => transport.requireHandshake(peer),
     },
   })

@@ -9,8 +9,12 @@ import { atEnd, channelTo, closeAll, listening } from '../../../test/fixtures/gr
 
 afterEach(closeAll)
 
+/** A gRPC status that only a handler produces, so `Code` does not have it. */
+const failedPrecondition = 9
+
 /**
- * Starts a server. `Meta` reports a call's token and deadline, and `Large` responds with as many bytes as requested.
+ * Starts a server with five methods. `Echo` returns its request, `Meta` reports a call's token and deadline, `Fail`
+ * fails with `failedPrecondition`, `Never` does not respond, and `Large` responds with as many bytes as requested.
  */
 async function start(limits: Partial<Limits> = {}): Promise<{ server: GrpcServer; port: number }> {
   return listening({
@@ -21,7 +25,10 @@ async function start(limits: Partial<Limits> = {}): Promise<{ server: GrpcServer
         '/t.T/Meta',
         { unary: (call: Unary) => call.respond(Buffer.from(`${call.metadata('token')} ${call.deadline}`)) },
       ],
-      ['/t.T/Fail', { unary: (call: Unary) => call.fail(9, 'nö, 100%', { 'synod-outcome': 'rejected' }) }],
+      [
+        '/t.T/Fail',
+        { unary: (call: Unary) => call.fail(failedPrecondition, 'nö, 100%', { 'synod-outcome': 'rejected' }) },
+      ],
       ['/t.T/Never', { unary: () => {} }],
       [
         '/t.T/Large',
@@ -34,6 +41,7 @@ async function start(limits: Partial<Limits> = {}): Promise<{ server: GrpcServer
   })
 }
 
+/** Returns the error with which a call fails. Throws if it succeeds. */
 async function failureOf(promise: Promise<unknown>): Promise<GrpcError> {
   const outcome = await promise.then(
     () => undefined,
@@ -58,14 +66,14 @@ test('a channel closes after its last stream ID, and a later call is certainly n
   expect(channel.closed).toBe(true)
 
   expect(await failureOf(channel.unary('/t.T/Echo', Buffer.from('c')))).toMatchObject({
-    code: 14,
+    code: Code.unavailable,
     mayHaveBeenSent: false,
     message: expect.stringContaining('connect again'),
   })
   expect(await last).toEqual(Buffer.from('b'))
 })
 
-/** Closes the channel after a while, so that a call that does not time out by itself fails with code 1. */
+/** Makes a call that must time out. If it has not done so long after its timeout, it fails with `Code.cancelled`. */
 async function failureAfterTimeout(channel: GrpcChannel, timeout: number, path: string): Promise<GrpcError> {
   const timer = setTimeout(() => channel.close(), 20 * timeout)
   const failure = await failureOf(channel.unary(path, Buffer.from('marker'), { timeout }))
@@ -102,6 +110,7 @@ describe('our client and our server', () => {
   test("calls above the server's concurrency limit are queued", async () => {
     const { port } = await start({ concurrentStreamsMax: 3 })
     const channel = channelTo(port)
+    // After one call, the client knows the server's limit.
     await channel.unary('/t.T/Echo', Buffer.alloc(1))
 
     const answers = await Promise.all(
@@ -134,7 +143,7 @@ describe('our client and our server', () => {
     const { port } = await start()
 
     const error = await failureOf(channelTo(port).unary('/t.T/Fail', Buffer.alloc(0)))
-    expect(error).toMatchObject({ code: 9, message: 'nö, 100%', mayHaveBeenSent: true })
+    expect(error).toMatchObject({ code: failedPrecondition, message: 'nö, 100%', mayHaveBeenSent: true })
     expect(error.trailers.get('synod-outcome')).toBe('rejected')
   })
 
@@ -142,6 +151,7 @@ describe('our client and our server', () => {
     const { port } = await start()
 
     const unknown = await failureOf(channelTo(port).unary('/t.T/Nope', Buffer.alloc(0)))
+    // The default limit is 2 MiB.
     const oversized = await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(2_200_000)))
 
     expect(unknown).toMatchObject({ code: Code.unimplemented })
@@ -154,14 +164,13 @@ describe('our client and our server', () => {
 
     expect((await channel.unary('/t.T/Large', sizeRequest(20_000_000))).length).toBe(20_000_000)
 
-    const both = await Promise.all([
+    // Two large calls at once, each with its own byte value, so that mixed frames would show.
+    const [ones, twos] = await Promise.all([
       channel.unary('/t.T/Echo', Buffer.alloc(8_000_000, 1)),
       channel.unary('/t.T/Echo', Buffer.alloc(5_000_000, 2)),
     ])
-    expect(both.map((answer, i) => [answer.length, answer.every((byte) => byte === i + 1)])).toEqual([
-      [8_000_000, true],
-      [5_000_000, true],
-    ])
+    expect(Buffer.alloc(8_000_000, 1).equals(ones)).toBe(true)
+    expect(Buffer.alloc(5_000_000, 2).equals(twos)).toBe(true)
   })
 
   test('draining ends the channel without losing a call', async () => {
@@ -169,6 +178,7 @@ describe('our client and our server', () => {
     const channel = channelTo(port)
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
 
+    // These calls leave before the client has read the server's GOAWAY, so they must still be served.
     const drained = server.drain(5000)
     const answers = await Promise.all(Array.from({ length: 50 }, () => channel.unary('/t.T/Echo', Buffer.alloc(0))))
     expect(answers.length).toBe(50)
@@ -176,7 +186,7 @@ describe('our client and our server', () => {
     await drained
     expect(channel.closed).toBe(true)
     expect(await failureOf(channel.unary('/t.T/Echo', Buffer.alloc(0)))).toMatchObject({
-      code: 14,
+      code: Code.unavailable,
       mayHaveBeenSent: false,
     })
   })
@@ -188,7 +198,7 @@ describe('a failed call reports whether it may have been sent', () => {
     await server.close()
 
     expect(await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.alloc(0)))).toMatchObject({
-      code: 14,
+      code: Code.unavailable,
       mayHaveBeenSent: false,
     })
   })
@@ -201,7 +211,7 @@ describe('a failed call reports whether it may have been sent', () => {
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
 
     await server.close()
-    expect(await inFlight).toMatchObject({ code: 14, mayHaveBeenSent: true })
+    expect(await inFlight).toMatchObject({ code: Code.unavailable, mayHaveBeenSent: true })
   })
 
   test('not sent if it times out while connecting', async () => {
@@ -214,7 +224,9 @@ describe('a failed call reports whether it may have been sent', () => {
     const blockedUntil = performance.now() + 10
     while (performance.now() < blockedUntil);
 
-    expect(await late).toMatchObject({ code: 4, mayHaveBeenSent: false })
+    expect(await late).toMatchObject({ code: Code.deadlineExceeded, mayHaveBeenSent: false })
+
+    // The connection completes afterward, and the call that timed out is not sent on it.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     expect(server.counters.streamsOpen).toBe(0)
   })
@@ -230,12 +242,13 @@ describe('a failed call reports whether it may have been sent', () => {
     const port = await listenOnFreePort(server)
 
     const cut = await failureOf(channelTo(port).unary('/t.T/Echo', Buffer.from('marker')))
-    expect(cut).toMatchObject({ code: 14, mayHaveBeenSent: false })
+    expect(cut).toMatchObject({ code: Code.unavailable, mayHaveBeenSent: false })
     expect(cut.message).toContain('it may require TLS')
 
     const silent = await failureAfterTimeout(channelTo(port), 50, '/t.T/Echo')
-    expect(silent).toMatchObject({ code: 4, mayHaveBeenSent: false })
+    expect(silent).toMatchObject({ code: Code.deadlineExceeded, mayHaveBeenSent: false })
 
+    // Neither request reached the server.
     expect(Buffer.concat(received).includes('marker')).toBe(false)
   })
 
@@ -243,6 +256,7 @@ describe('a failed call reports whether it may have been sent', () => {
     for (const [firstBytes, explanation] of [
       ['HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n', 'to an HTTPS server.'],
       ['HTTP/1.1 502 Bad Gateway\r\n\r\n', 'HTTP/1.1 502 Bad Gateway'],
+      // A TLS alert record.
       ['\u0015\u0003\u0001\u0000\u0002\u0002\u0046', 'the server requires TLS: use https://'],
     ] as const) {
       const server = net.createServer((socket) => {
@@ -252,7 +266,7 @@ describe('a failed call reports whether it may have been sent', () => {
       })
 
       const error = await failureOf(channelTo(await listenOnFreePort(server)).unary('/t.T/Echo', Buffer.alloc(0)))
-      expect(error).toMatchObject({ code: 14, mayHaveBeenSent: false })
+      expect(error).toMatchObject({ code: Code.unavailable, mayHaveBeenSent: false })
       expect(error.message).toContain(explanation)
     }
   })
@@ -261,10 +275,11 @@ describe('a failed call reports whether it may have been sent', () => {
     const { port } = await start({ concurrentStreamsMax: 1 })
     const channel = channelTo(port)
 
+    // The first call takes the only place, and keeps it.
     const first = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
     const second = await failureAfterTimeout(channel, 50, '/t.T/Echo')
 
-    expect(second).toMatchObject({ code: 4, mayHaveBeenSent: false })
+    expect(second).toMatchObject({ code: Code.deadlineExceeded, mayHaveBeenSent: false })
     channel.close()
     await first
   })
@@ -278,19 +293,21 @@ describe('a failed call reports whether it may have been sent', () => {
     // The channel is still connecting, so the call is queued.
     const queued = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
     abort.abort()
-    expect(await queued).toMatchObject({ code: 1, mayHaveBeenSent: false })
+    expect(await queued).toMatchObject({ code: Code.cancelled, mayHaveBeenSent: false })
 
     // The signal is already aborted when the call is made.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     const alreadyAborted = await failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal }))
-    expect(alreadyAborted).toMatchObject({ code: 1, mayHaveBeenSent: false })
+    expect(alreadyAborted).toMatchObject({ code: Code.cancelled, mayHaveBeenSent: false })
 
     // The server has the request when the call is aborted.
     const laterAbort = new AbortController()
     const inFlight = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0), { signal: laterAbort.signal }))
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     laterAbort.abort()
-    expect(await inFlight).toMatchObject({ code: 1, mayHaveBeenSent: true })
+    expect(await inFlight).toMatchObject({ code: Code.cancelled, mayHaveBeenSent: true })
+
+    // The server has ended the aborted call too.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
     expect(server.counters.streamsOpen).toBe(0)
   })
@@ -299,10 +316,11 @@ describe('a failed call reports whether it may have been sent', () => {
     const { port } = await start()
     const channel = channelTo(port)
     const inFlight = failureOf(channel.unary('/t.T/Never', Buffer.alloc(0)))
+    // Once a later call has its response, the server has received the first one.
     await channel.unary('/t.T/Echo', Buffer.alloc(0))
 
     channel.close()
-    expect(await inFlight).toMatchObject({ code: 1, mayHaveBeenSent: true })
+    expect(await inFlight).toMatchObject({ code: Code.cancelled, mayHaveBeenSent: true })
   })
 })
 
@@ -326,6 +344,7 @@ describe('our client and a node:http2 server', () => {
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true })
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
       const isEcho = headers[':path'] === '/t.T/Echo' && headers['te'] === 'trailers'
+      // Five zeros are an empty message, which fails the check below if the headers were wrong.
       stream.end(isEcho ? body : Buffer.alloc(5))
     })
 
@@ -338,22 +357,23 @@ describe('our client and a node:http2 server', () => {
     const channel = await channelToNodeServer((stream) => stream.close(http2.constants.NGHTTP2_REFUSED_STREAM))
 
     expect(await failureOf(channel.unary('/t.T/Echo', Buffer.alloc(3)))).toMatchObject({
-      code: 14,
+      code: Code.unavailable,
       mayHaveBeenSent: false,
     })
   })
 
   test.each<[string, (stream: http2.ServerHttp2Stream) => void, number]>([
-    ['an HTTP status', (stream) => stream.respond({ ':status': 503 }, { endStream: true }), 14],
-    ['a reset', (stream) => stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR), 13],
+    ['an HTTP status', (stream) => stream.respond({ ':status': 503 }, { endStream: true }), Code.unavailable],
+    ['a reset', (stream) => stream.close(http2.constants.NGHTTP2_INTERNAL_ERROR), Code.internal],
     [
       'half a message',
       (stream) => {
         stream.respond({ ':status': 200 }, { waitForTrailers: true })
         stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
+        // The prefix announces nine bytes, and only one follows.
         stream.end(Buffer.from([0, 0, 0, 0, 9, 1]))
       },
-      13,
+      Code.internal,
     ],
     [
       'no trailers',
@@ -361,7 +381,7 @@ describe('our client and a node:http2 server', () => {
         stream.respond({ ':status': 200 })
         stream.end(Buffer.alloc(5))
       },
-      2,
+      Code.unknown,
     ],
   ])('%s instead of a response is an error', async (_, answer, code) => {
     const channel = await channelToNodeServer(answer)
@@ -396,6 +416,7 @@ describe('grpc-js and our server', () => {
   }
 
   function clientTo(port: number): Client {
+    // -1 removes grpc-js's limit on the size of a response.
     const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), {
       'grpc.max_receive_message_length': -1,
     })
@@ -436,7 +457,7 @@ describe('grpc-js and our server', () => {
 
     const failure = await errorOf(call(client, '/t.T/Fail', Buffer.alloc(0)))
 
-    expect(failure).toMatchObject({ code: 9, details: 'nö, 100%' })
+    expect(failure).toMatchObject({ code: failedPrecondition, details: 'nö, 100%' })
     expect(failure.metadata.get('synod-outcome')).toEqual(['rejected'])
   })
 
@@ -444,12 +465,17 @@ describe('grpc-js and our server', () => {
     const client = await startWithClient()
 
     expect(await errorOf(call(client, '/t.T/Nope', Buffer.alloc(0)))).toMatchObject({
-      code: 12,
+      code: Code.unimplemented,
       details: 'unknown method Nope for service t.T',
     })
 
-    expect(await errorOf(call(client, '/t.T/Never', Buffer.alloc(0), new Metadata(), 30))).toMatchObject({ code: 4 })
-    expect(await errorOf(call(client, '/t.T/Echo', Buffer.alloc(9_000_000)))).toMatchObject({ code: 8 })
+    const deadlineMs = 30
+    const late = await errorOf(call(client, '/t.T/Never', Buffer.alloc(0), new Metadata(), deadlineMs))
+    expect(late).toMatchObject({ code: Code.deadlineExceeded })
+
+    expect(await errorOf(call(client, '/t.T/Echo', Buffer.alloc(9_000_000)))).toMatchObject({
+      code: Code.resourceExhausted,
+    })
 
     // The connection still carries large messages in both directions.
     expect((await call(client, '/t.T/Large', sizeRequest(10_000_000))).length).toBe(10_000_000)
@@ -467,7 +493,7 @@ describe('grpc-js and our server', () => {
       (resolve) => void stream.on('error', (failure) => resolve(failure as ServiceError)),
     )
 
-    expect(error).toMatchObject({ code: 12, details: 'unknown service etcdserverpb.Watch' })
+    expect(error).toMatchObject({ code: Code.unimplemented, details: 'unknown service etcdserverpb.Watch' })
 
     stream.end()
     expect(String(await call(client, '/t.T/Echo', Buffer.from('still here')))).toBe('still here')

@@ -78,6 +78,7 @@ function connectSocket(host: string, port: number, tls: ChannelTls | undefined):
     rejectUnauthorized: !insecureSkipVerify,
     ALPNProtocols: ['h2'],
     checkServerIdentity: checkServerName,
+    // `allowPartialTrustChain` lets `ca` be an intermediate certificate, and not only a root.
     ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
     ...(cert === undefined ? {} : { cert }),
     ...(key === undefined ? {} : { key }),
@@ -101,6 +102,17 @@ const limits: ConnectionLimits = {
   stallTimeoutMs: 60_000,
   headerTimeoutMs: 10_000,
 }
+
+/** Values for the `mayHaveBeenSent` of a failure. The caller can safely retry any call that was `certainlyNotSent`. */
+const certainlyNotSent = false
+const possiblySent = true
+
+/** The flags of a request's HEADERS frame. It has no END_STREAM, because messages follow. */
+const noFlags = 0
+
+/** The value of `grpc-status` for a call that has succeeded. */
+const okStatus = '0'
+
 const closedReason = 'the connection is closed'
 const abortedReason = 'the call was aborted'
 const defaultMessageBytesMax = 256 * 1024 * 1024
@@ -110,12 +122,16 @@ const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error:
 interface QueuedCall {
   readonly call: OutgoingCall | OutgoingStream
   readonly options: CallOptions
+  /** When the call was queued, as a `performance.now()` time. */
   readonly since: number
   /** Opens the call with its remaining timeout. */
   open(options: CallOptions): void
 }
 
-/** A path's cached header block without metadata, and the generation of the dynamic table for which it is valid. */
+/**
+ * A path's encoded header block, without timeout and metadata. It may refer to HPACK's dynamic table, so it is valid
+ * only while the encoder's `generation`, which counts the changes to that table, stays the same.
+ */
 interface CachedHeaders {
   readonly block: readonly number[]
   readonly generation: number
@@ -135,7 +151,7 @@ class ClientConnection
   private readonly authority: string
   private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
-  /** By path. */
+  /** The encoded request headers for each method path. */
   private readonly headerCache = new Map<string, CachedHeaders>()
   private readonly queue = new Map<QueuedCall['call'], QueuedCall>()
   /** Streams whose handlers will be told at the next flush that they may send again. */
@@ -188,11 +204,11 @@ class ClientConnection
 
       const { timeout, signal } = options
       if (this.closed) {
-        call.fail(Code.unavailable, this.reason, false)
+        call.fail(Code.unavailable, this.reason, certainlyNotSent)
         return
       }
       if (signal?.aborted === true) {
-        call.fail(Code.cancelled, abortedReason, false)
+        call.fail(Code.cancelled, abortedReason, certainlyNotSent)
         return
       }
 
@@ -215,7 +231,7 @@ class ClientConnection
     return new Promise((resolve, reject) => {
       // This call is never sent. It only takes a place in the queue.
       const call = new OutgoingCall(() => resolve(), reject)
-      if (this.closed) call.fail(Code.unavailable, this.reason, false)
+      if (this.closed) call.fail(Code.unavailable, this.reason, certainlyNotSent)
       else if (this.canOpenCall) resolve()
       else this.queue.set(call, { call, options: {}, since: performance.now(), open: () => resolve() })
     })
@@ -227,7 +243,8 @@ class ClientConnection
 
     if (this.closed) {
       const { reason } = this
-      setImmediate(() => stream.fail(Code.unavailable, reason, false))
+      // The handler must not be called before this method has returned.
+      setImmediate(() => stream.fail(Code.unavailable, reason, certainlyNotSent))
       return stream
     }
 
@@ -262,7 +279,7 @@ class ClientConnection
     call.receiveWindow = receiveStreamWindow
     this.streams.set(call.id, call)
 
-    this.sender.headers(call.id, 0, this.cachedHeadersOf(path, options))
+    this.sender.headers(call.id, noFlags, this.cachedHeadersOf(path, options))
     this.sender.message(call, message)
     this.scheduleFlush()
   }
@@ -272,7 +289,7 @@ class ClientConnection
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
 
-    this.sender.headers(id, 0, this.cachedHeadersOf(path, options))
+    this.sender.headers(id, noFlags, this.cachedHeadersOf(path, options))
     stream.begin(id, this.sender.initialStreamWindow)
     this.scheduleFlush()
   }
@@ -283,6 +300,7 @@ class ClientConnection
    */
   private takeStreamId(): number {
     const id = this.nextStreamId
+    // A client's stream IDs are odd.
     this.nextStreamId += 2
     if (this.nextStreamId > maxStreamId) {
       this.isGoingAway = true
@@ -334,6 +352,7 @@ class ClientConnection
 
   /** Aborts a call in any state. Nothing more is sent for it, and the server's later frames for it are ignored. */
   private resetCall(call: OutgoingCall | OutgoingStream): void {
+    // A call has the ID 0 while it is queued, so the server does not know it.
     if (call.id === 0) {
       this.queue.delete(call)
       return
@@ -387,7 +406,7 @@ class ClientConnection
 
       const timeout = options.timeout - (performance.now() - since)
       if (timeout > 0) queued.open({ ...options, timeout })
-      else queued.call.fail(Code.deadlineExceeded, 'context deadline exceeded', false)
+      else queued.call.fail(Code.deadlineExceeded, 'context deadline exceeded', certainlyNotSent)
     }
   }
 
@@ -412,7 +431,7 @@ class ClientConnection
     this.remove(call)
 
     const status = fields.get('grpc-status')
-    if (status === '0') {
+    if (status === okStatus) {
       if (call.isStreaming) call.conclude(undefined, fields)
       else call.succeed()
       return
@@ -420,7 +439,7 @@ class ClientConnection
 
     const error = errorOfResponse(status, call.httpStatus ?? 0, fields)
     if (call.isStreaming) call.conclude(error, fields)
-    else call.fail(error.code, error.message, true, fields)
+    else call.fail(error.code, error.message, possiblySent, fields)
   }
 
   protected override onData(
@@ -431,6 +450,7 @@ class ClientConnection
     endStream: boolean,
   ): void {
     if (call.isStreaming) {
+      // A response that ends with DATA has no trailers, and thus no status. `finish` reports that as an error.
       if (endStream) this.finish(call, new Map())
       // The body of an HTTP error is not a gRPC message.
       else if (call.httpStatus === 200) call.arrive(bytes, from, to)
@@ -440,7 +460,8 @@ class ClientConnection
     const isWithinLimit = call.collect(bytes, from, to, this.messageBytesMax)
     if (!isWithinLimit) {
       this.resetCall(call)
-      call.fail(Code.resourceExhausted, `grpc: received message larger than max (${this.messageBytesMax})`, true)
+      const message = `grpc: received message larger than max (${this.messageBytesMax})`
+      call.fail(Code.resourceExhausted, message, possiblySent)
       return
     }
 
@@ -452,13 +473,13 @@ class ClientConnection
     call.isOver = true
 
     if (code === ErrorCode.refusedStream) {
-      call.fail(Code.unavailable, 'the server refused the call without processing it', false)
+      call.fail(Code.unavailable, 'the server refused the call without processing it', certainlyNotSent)
     } else if (code === ErrorCode.cancel) {
-      call.fail(Code.cancelled, 'the server cancelled the call', true)
+      call.fail(Code.cancelled, 'the server cancelled the call', possiblySent)
     } else if (code === ErrorCode.enhanceYourCalm) {
-      call.fail(Code.resourceExhausted, 'the server is overloaded by this client', true)
+      call.fail(Code.resourceExhausted, 'the server is overloaded by this client', possiblySent)
     } else {
-      call.fail(Code.internal, `the server reset the call: HTTP/2 error ${code}`, true)
+      call.fail(Code.internal, `the server reset the call: HTTP/2 error ${code}`, possiblySent)
     }
   }
 
@@ -470,7 +491,7 @@ class ClientConnection
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue
       this.remove(call)
-      call.fail(Code.unavailable, this.reason, false)
+      call.fail(Code.unavailable, this.reason, certainlyNotSent)
     }
 
     this.failQueuedCalls(Code.unavailable)
@@ -481,6 +502,7 @@ class ClientConnection
     if (!this.ended) this.hangUp()
   }
 
+  /** Whether the stream has not been opened yet, which RFC 9113 §5.1 calls idle. */
   protected override isIdle(streamId: number): boolean {
     // Even IDs belong to streams that a server opens, which this client does not allow.
     return (streamId & 1) === 0 || streamId >= this.nextStreamId
@@ -523,11 +545,13 @@ class ClientConnection
     if (this.queue.size > 0 && !this.closed && this.canOpenCall) this.scheduleFlush()
   }
 
+  /** True exempts the server's reset of a stream from the rate limit on resets. */
   protected override isLongLived(): boolean {
     // Only this side opens streams, so the server cannot reset more of them than this client has chosen to open.
     return true
   }
 
+  /** The highest stream that the server has opened, for a GOAWAY. A server opens none. */
   protected override get lastStreamId(): number {
     return 0
   }
@@ -554,7 +578,7 @@ class ClientConnection
   private failQueuedCalls(code: number): void {
     const calls = [...this.queue.keys()]
     this.queue.clear()
-    for (const call of calls) call.fail(code, this.reason, false)
+    for (const call of calls) call.fail(code, this.reason, certainlyNotSent)
   }
 
   close(): void {
@@ -582,9 +606,9 @@ function errorOfResponse(
 ): GrpcError {
   if (grpcStatus !== undefined && /^\d+$/.test(grpcStatus)) {
     const message = decodeMessage(fields.get('grpc-message') ?? '')
-    return new GrpcError(Number(grpcStatus), message, true, fields)
+    return new GrpcError(Number(grpcStatus), message, possiblySent, fields)
   }
 
   const message = `the server responded with HTTP status ${httpStatus} without a gRPC status`
-  return new GrpcError(codeOfHttpStatus(httpStatus), message, true, fields)
+  return new GrpcError(codeOfHttpStatus(httpStatus), message, possiblySent, fields)
 }

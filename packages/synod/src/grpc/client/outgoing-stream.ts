@@ -47,13 +47,18 @@ export interface OutgoingStreamOwner {
   handlerFailed(error: unknown): void
 }
 
+/** The ID and the send window of a stream until `begin` assigns the real ones. */
+const notOpenedId = 0
+const noWindow = 0
+
 const noTrailers: ReadonlyMap<string, string> = new Map()
 
 /**
  * The client's side of a streaming call, which `GrpcChannel.stream` creates. It sends the caller's messages through the
  * connection (its `owner`), and passes the server's messages to the caller's `handler`.
  *
- * Its ID is 0 until the server accepts another stream. Until then, its messages are queued.
+ * Until the connection can open the stream and calls `begin`, the caller's messages wait in the stream's queue. The
+ * base classes hold that queue (`queued` is its first message), and split the received bytes into messages.
  */
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
@@ -64,7 +69,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   private isSendingClosed = false
   /** Whether the handler's `ended` has been called. */
   private isEnded = false
-  /** The argument for `ended`, which is called after all earlier messages have been delivered. */
+  /** The error for the handler's `ended`, or undefined for the status OK. It is reported after all earlier messages. */
   private outcome: GrpcError | undefined = undefined
   private trailers: ReadonlyMap<string, string> = noTrailers
   /** Fails the call when its timeout expires. */
@@ -74,14 +79,14 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   httpStatus: number | undefined = undefined
 
   constructor(owner: OutgoingStreamOwner, handler: ClientStreamHandler, messageBytesMax: number) {
-    super(0, 0, messageBytesMax, 'identity')
+    super(notOpenedId, noWindow, messageBytesMax, 'identity')
     this.owner = owner
     this.handler = handler
   }
 
   /** Whether the server may have seen this call. */
   get mayHaveBeenSent(): boolean {
-    return this.id !== 0
+    return this.id !== notOpenedId
   }
 
   /** Called once the connection has written HEADERS. */
@@ -96,7 +101,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   send(message: Uint8Array): boolean {
     if (this.isEnded || this.isSendingClosed) return false
 
-    if (this.id === 0) this.enqueue(framed(message))
+    if (this.id === notOpenedId) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
     this.owner.scheduleFlush()
 
@@ -110,9 +115,10 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.isSendingClosed = true
     this.lastFlags = Flag.endStream
     // If messages are still queued, the last of their frames ends the stream.
-    if (this.id !== 0 && this.queued === undefined) this.writeEnd()
+    if (this.id !== notOpenedId && this.queued === undefined) this.writeEnd()
   }
 
+  /** Ends this side of the stream with an empty DATA frame. */
   private writeEnd(): void {
     this.isSent = true
     this.owner.sender.output.frame(FrameType.data, Flag.endStream, this.id, 0)
@@ -123,6 +129,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     if (!this.isEnded) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
   }
 
+  /** Called after each frame of this stream is written. A waiting caller resumes at half of `unsentBytesMax`. */
   override sent(): void {
     if (this.isSendingClosed) {
       if (this.queued === undefined) this.isSent = true
@@ -145,6 +152,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.arrive(Buffer.alloc(0), 0, 0)
   }
 
+  /** Ends the call at once. Unlike `conclude`, it drops the messages that have not been delivered. */
   fail(code: number, message: string, mayHaveBeenSent: boolean): void {
     this.outcome = new GrpcError(code, message, mayHaveBeenSent)
     this.notifyEnded()

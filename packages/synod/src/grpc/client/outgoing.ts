@@ -41,6 +41,9 @@ export interface UnaryOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+/** Once the server has responded, it has certainly received the call. This is a value for `mayHaveBeenSent`. */
+const wasSent = true
+
 /**
  * The client's side of a unary call. The connection sends the request, passes the response's bytes to `collect`, and
  * finally calls `succeed` or `fail`, which settle the promise that `GrpcChannel.unary` returned.
@@ -49,7 +52,7 @@ export class OutgoingCall extends Stream {
   override readonly isStreaming = false
   private readonly resolve: (message: Uint8Array) => void
   private readonly reject: (error: GrpcError) => void
-  /** The response body so far, including the message's prefix. */
+  /** The response body so far. It starts with the message's prefix: a compressed flag (1 byte) and a length (4). */
   private readonly pieces: Buffer[] = []
   private length = 0
   /** Fails the call when its timeout expires. */
@@ -62,6 +65,7 @@ export class OutgoingCall extends Stream {
   httpStatus: number | undefined = undefined
 
   constructor(resolve: (message: Uint8Array) => void, reject: (error: GrpcError) => void) {
+    // The stream ID and the send window are 0 until the connection opens the call.
     super(0, 0)
     this.resolve = resolve
     this.reject = reject
@@ -78,6 +82,7 @@ export class OutgoingCall extends Stream {
     this.removeAbortListener?.()
   }
 
+  /** The connection's `Sender` calls this when it has written the request's last byte. */
   override sent(): void {
     this.isSent = true
   }
@@ -87,7 +92,7 @@ export class OutgoingCall extends Stream {
     return this.isSent
   }
 
-  /** Returns false if the response exceeds the size limit. */
+  /** Keeps a copy of `bytes[from, to)`. Returns false if the response's message is longer than `lengthMax`. */
   collect(bytes: Buffer, from: number, to: number, lengthMax: number): boolean {
     this.length += to - from
     if (this.length > messagePrefixLength + lengthMax) return false
@@ -101,16 +106,16 @@ export class OutgoingCall extends Stream {
 
     const body = this.pieces.length === 1 ? this.pieces[0] : Buffer.concat(this.pieces)
     if (body === undefined || body.length < messagePrefixLength) {
-      this.fail(Code.internal, 'the response has no message', true)
+      this.fail(Code.internal, 'the response has no message', wasSent)
       return
     }
 
     const isCompressed = body[0] !== 0
     const announcedLength = body.readUInt32BE(1)
     if (isCompressed) {
-      this.fail(Code.internal, 'the response is compressed, but this client did not offer compression', true)
+      this.fail(Code.internal, 'the response is compressed, but this client did not offer compression', wasSent)
     } else if (announcedLength !== body.length - messagePrefixLength) {
-      this.fail(Code.internal, `the response has ${body.length} bytes, which does not match its prefix`, true)
+      this.fail(Code.internal, `the response has ${body.length} bytes, which does not match its prefix`, wasSent)
     } else {
       this.resolve(body.subarray(messagePrefixLength))
     }

@@ -41,14 +41,21 @@ export interface ConnectionLimits extends FrameRates {
   readonly headerTimeoutMs: number
 }
 
-/** The connection's receive window in bytes. It is always larger than one read. */
+/** The connection's receive window in bytes. It is larger than any one read from the socket. */
 const receiveWindow = 4 * 1024 * 1024
-/** A stream's receive window, once it has grown. */
+/** A stream starts with HTTP/2's default receive window, which the first WINDOW_UPDATE raises to this size. */
 export const receiveStreamWindow: number = 1024 * 1024
 /** A WINDOW_UPDATE for fewer bytes than this counts toward the peer's rate limit. */
 const smallIncrement = 1024
 /** How long the peer has to read a GOAWAY and close the connection. */
 const goawayGraceMs = 1000
+/** Frames that concern the whole connection have this stream ID. */
+const connectionStreamId = 0
+const noFlags = 0
+/** The payload lengths of the frames that have a fixed size. */
+const pingLength = 8
+const rstStreamLength = 4
+const windowUpdateLength = 4
 /** A setting is an ID of two bytes and a value of four. */
 const settingLength = 6
 /** A priority is a stream dependency of four bytes and a weight of one. */
@@ -81,6 +88,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   private readonly limits: ConnectionLimits
   protected readonly counts: Counts
   private readonly decoder: HeaderDecoder<Meaning>
+  /** Streams that this side has closed, for which the peer may still have frames in flight. */
   private readonly recentlyClosed = new RecentlyClosedStreams()
 
   private readonly reader: FrameReader
@@ -95,8 +103,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** Whether the peer's SETTINGS frame has arrived. */
   protected hasPeerSettings = false
 
-  /** The header block that is waiting for CONTINUATION frames, if any. */
+  /** The header block that is waiting for CONTINUATION frames. Its `streamId` is 0 while there is none. */
   private readonly block: HeaderBlock
+  /** Measures for how long the peer has left one frame or header block incomplete. */
   private readonly frameProgress: FrameProgress
 
   /** How many more DATA bytes the connection's window allows the peer to send. */
@@ -163,14 +172,15 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
   /** Sends SETTINGS, and a WINDOW_UPDATE for the connection's window, which has no setting. */
   protected sendSettings(settings: readonly (readonly [id: number, value: number])[]): void {
-    this.output.frame(FrameType.settings, 0, 0, settings.length * settingLength)
+    this.output.frame(FrameType.settings, noFlags, connectionStreamId, settings.length * settingLength)
     for (const [id, value] of settings) {
       this.output.uint16(id)
       this.output.uint32(value)
     }
-    this.sendWindowUpdate(0, receiveWindow - defaultWindow)
+    this.sendWindowUpdate(connectionStreamId, receiveWindow - defaultWindow)
   }
 
+  /** Whether the connection has ended, so that the frame reader must stop. */
   get isDone(): boolean {
     return this.ended
   }
@@ -189,7 +199,10 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.flush()
   }
 
-  /** Writes as much queued output as flow control, the socket and this tick's quota allow. */
+  /**
+   * Writes as much queued output as flow control and the socket allow. The sender also has a quota of bytes for each
+   * tick of the event loop, and what exceeds it is written in the next tick.
+   */
   protected flush(): void {
     do {
       this.sender.pump()
@@ -208,6 +221,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     const isFull = backlog >= this.limits.backlogBytesMax
     if (isFull !== this.isSocketFull) {
       this.isSocketFull = isFull
+      // A limit of 0 turns the timeout off.
       limitIdleTime(this.socket, isFull ? this.limits.stallTimeoutMs : 0)
     }
 
@@ -257,6 +271,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
   /** Handles one complete frame. Its header is at `at`, and its payload ends before `to`. */
   frame(bytes: Buffer, at: number, to: number): void {
+    // The header is the payload's length (3 bytes), the type (1), the flags (1) and the stream ID (4).
     const type = bytes[at + 3] ?? 0
     const flags = bytes[at + 4] ?? 0
     const streamId = readUint31(bytes, at + 5)
@@ -322,7 +337,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     // Replenish the connection's window immediately. Memory is limited per request instead, so that one request cannot
     // block the others.
     if (this.receiveCredit < receiveWindow / 2) {
-      this.sendWindowUpdate(0, receiveWindow - this.receiveCredit)
+      this.sendWindowUpdate(connectionStreamId, receiveWindow - this.receiveCredit)
       this.receiveCredit = receiveWindow
     }
 
@@ -341,14 +356,18 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (stream.arrived >= stream.receiveWindow / 2) this.replenishWindow(stream)
   }
 
-  /** Replenishes the stream's window by the bytes that the handler has consumed, in large steps. */
+  /**
+   * Lets the peer send more on a stream, once the handler has consumed half of the window. Of the bytes that have
+   * `arrived` since the last update, those that are still `held` for the handler do not count. The first update also
+   * grows the window to `receiveStreamWindow`.
+   */
   replenishWindow(stream: S): void {
-    const taken = stream.arrived - stream.held
-    if (taken < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
+    const consumed = stream.arrived - stream.held
+    if (consumed < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
 
-    this.sendWindowUpdate(stream.id, taken + receiveStreamWindow - stream.receiveWindow)
+    this.sendWindowUpdate(stream.id, consumed + receiveStreamWindow - stream.receiveWindow)
     stream.receiveWindow = receiveStreamWindow
-    stream.arrived -= taken
+    stream.arrived -= consumed
   }
 
   /** Handles DATA for a stream that is not open. */
@@ -410,7 +429,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   private handleWindowUpdate(bytes: Buffer, from: number, to: number, streamId: number): void {
-    expectLength('WINDOW_UPDATE', from, to, 4)
+    expectLength('WINDOW_UPDATE', from, to, windowUpdateLength)
     const increment = readUint31(bytes, from)
     const isNeedless = increment < smallIncrement || this.sender.queuedBytes === 0
     if (isNeedless) this.countFrame(FrameKind.control)
@@ -436,7 +455,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   private handleRstStream(bytes: Buffer, from: number, to: number, streamId: number): void {
-    expectLength('RST_STREAM', from, to, 4)
+    expectLength('RST_STREAM', from, to, rstStreamLength)
     if (streamId === 0) throw protocolError('RST_STREAM of stream 0')
 
     const stream = this.streams.get(streamId)
@@ -448,7 +467,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   private handlePing(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
-    expectLength('PING', from, to, 8)
+    expectLength('PING', from, to, pingLength)
     if (streamId !== 0) throw protocolError('PING on a stream')
 
     this.countFrame(FrameKind.ping)
@@ -457,7 +476,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       return
     }
 
-    this.output.frame(FrameType.ping, Flag.ack, 0, 8)
+    this.output.frame(FrameType.ping, Flag.ack, connectionStreamId, pingLength)
     this.output.bytes(bytes, from, to)
   }
 
@@ -480,8 +499,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       if (!wasApplied) this.onSetting(id, value)
     }
 
+    // The frame counts in addition to its settings, so that empty frames are limited too.
     this.countFrame(FrameKind.setting)
-    this.output.frame(FrameType.settings, Flag.ack, 0, 0)
+    this.output.frame(FrameType.settings, Flag.ack, connectionStreamId, 0)
     this.onSettingsApplied()
   }
 
@@ -507,6 +527,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       return
     }
 
+    // A wrong length is only a stream error (RFC 9113 §6.3).
     const stream = this.streams.get(streamId)
     if (stream === undefined) this.sendRstStream(streamId, ErrorCode.frameSizeError)
     else this.failStream(stream, ErrorCode.frameSizeError)
@@ -529,24 +550,24 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   sendRstStream(streamId: number, code: number): void {
-    this.output.frame(FrameType.rstStream, 0, streamId, 4)
+    this.output.frame(FrameType.rstStream, noFlags, streamId, rstStreamLength)
     this.output.uint32(code)
   }
 
   protected sendPing(): void {
-    this.output.frame(FrameType.ping, 0, 0, 8)
+    this.output.frame(FrameType.ping, noFlags, connectionStreamId, pingLength)
     this.output.uint32(0)
     this.output.uint32(0)
   }
 
   private sendWindowUpdate(streamId: number, increment: number): void {
-    this.output.frame(FrameType.windowUpdate, 0, streamId, 4)
+    this.output.frame(FrameType.windowUpdate, noFlags, streamId, windowUpdateLength)
     this.output.uint32(increment)
   }
 
   protected sendGoaway(lastStreamId: number, code: number, reason: string): void {
     const debug = Buffer.from(reason, 'latin1')
-    this.output.frame(FrameType.goaway, 0, 0, goawayHeadLength + debug.length)
+    this.output.frame(FrameType.goaway, noFlags, connectionStreamId, goawayHeadLength + debug.length)
     this.output.uint32(lastStreamId & maxStreamId)
     this.output.uint32(code)
     this.output.bytes(debug, 0, debug.length)
@@ -563,6 +584,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
   /** Called several times a second. Closes the connection if a frame or header block stays incomplete for too long. */
   protected checkProgress(now: number): void {
+    // While this side does not read, an incomplete frame is not the peer's fault.
     const unfinished = (this.reader.isPartial || this.block.streamId !== 0) && !this.isReadingPaused
     if (this.frameProgress.unfinishedFor(now, unfinished) < this.limits.headerTimeoutMs) return
     this.countLimitHit('header_timeout')

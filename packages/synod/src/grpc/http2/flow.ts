@@ -4,7 +4,10 @@ import type { Output } from './output.ts'
 /** A message's prefix has one byte for the compressed flag and four for the length. */
 export const messagePrefixLength = 5
 
-/** Without this limit, a peer that reads fast would get a response of any size in one tick. */
+/**
+ * The quota of queued bytes that one connection may write in one tick of the event loop. Without it, a peer that reads
+ * fast would get a response of any size in one tick, while everything else waits.
+ */
 const queuedBytesPerTick = 2 * 1024 * 1024
 
 const noBytes = new Uint8Array(0)
@@ -27,7 +30,7 @@ export abstract class Stream {
   receiveWindow: number = defaultWindow
   /** The DATA bytes received since the last window update. */
   arrived = 0
-  /** How many of those bytes are waiting for the handler. They are not credited to the window. */
+  /** How many of those bytes the handler has not consumed yet. A window update does not give them back to the peer. */
   held = 0
   /** Whether END_STREAM has arrived. */
   remoteClosed = false
@@ -35,13 +38,13 @@ export abstract class Stream {
   isOver = false
 
   /**
-   * A message that could not be sent immediately. It ends with `queuedTail`, and its unsent part starts at `queuedAt`.
-   * More messages may follow in `laterMessages`.
+   * The first message in the queue, or undefined if the queue is empty. `queuedTail` follows it on the wire, and
+   * `queuedAt` bytes of the two have already been written. The rest of the queue is in `laterMessages`.
    */
   queued: Uint8Array | undefined = undefined
   queuedTail: Uint8Array = noBytes
   queuedAt = 0
-  /** The later messages, each followed by its tail. */
+  /** A flat list of pairs: message, tail, message, tail. Those before `laterMessagesAt` have left the queue. */
   private laterMessages: Uint8Array[] | undefined = undefined
   private laterMessagesAt = 0
   /** The total length of the queued messages. */
@@ -50,11 +53,12 @@ export abstract class Stream {
   sentBytes = 0
 
   /**
-   * What limits the unsent bytes of a stream with one response: its reservation in the memory budget, or a writer that
-   * waits between parts. If neither does, the connection delays further requests. Set this before queuing anything.
+   * What keeps the unsent bytes of a single response bounded: 'budget' if the response has reserved memory in the
+   * server's budget, and 'writer' if its producer waits between parts. If undefined, the bytes count in
+   * `Sender.answerBytes`, which makes the connection delay further requests. Set this before queuing anything.
    */
   pacedBy: 'budget' | 'writer' | undefined = undefined
-  /** The flags of the last queued frame: END_STREAM if nothing follows. */
+  /** The flags for the frame that empties the queue: END_STREAM if nothing, not even trailers, will follow it. */
   lastFlags = 0
 
   constructor(id: number, sendWindow: number) {
@@ -102,6 +106,7 @@ export abstract class Stream {
     this.unsentBytes = 0
   }
 
+  /** Whether no other message is queued behind `queued`. */
   get isLastQueued(): boolean {
     return this.laterMessages === undefined || this.laterMessagesAt === this.laterMessages.length
   }
@@ -110,7 +115,7 @@ export abstract class Stream {
 /** Copies the message behind its prefix. The length in the prefix includes a tail that is sent separately. */
 export function framed(message: Uint8Array, tailLength = 0): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(messagePrefixLength + message.length)
-  bytes[0] = 0
+  bytes[0] = 0 // Not compressed.
   bytes.writeUInt32BE(message.length + tailLength, 1)
   bytes.set(message, messagePrefixLength)
   return bytes
@@ -130,13 +135,13 @@ export class Sender {
   maxFrameSize: number = defaultMaxFrameSize
   /** The message bytes that are waiting for a window or the socket, except responses that the memory budget covers. */
   queuedBytes = 0
-  /** The part of `queuedBytes` that belongs to unary responses. No handler can hold these back. */
+  /** The part of `queuedBytes` that belongs to complete unary responses, whose handlers cannot be asked to wait. */
   answerBytes = 0
   /** Total bytes of queued messages that have been written. */
   sentBytes = 0
   /** The value of `sentBytes` at which queued messages have to wait for the next tick. */
   private sentBytesMax = queuedBytesPerTick
-  /** The streams whose own window allows sending. They are served round-robin, one frame each. */
+  /** The streams that have queued bytes and an open window of their own. They take turns, one frame each. */
   private readonly ready = new Set<Stream>()
   /** The sum of `queuedBytes` over all connections. */
   private readonly totals: { queuedBytes: number }
@@ -152,9 +157,9 @@ export class Sender {
     const bytes = Uint8Array.from(block)
     for (let from = 0; from < bytes.length; from += this.maxFrameSize) {
       const to = Math.min(from + this.maxFrameSize, bytes.length)
-      const end = to === bytes.length ? Flag.endHeaders : 0
-      if (from === 0) this.output.frame(FrameType.headers, flags | end, streamId, to)
-      else this.output.frame(FrameType.continuation, end, streamId, to - from)
+      const endFlag = to === bytes.length ? Flag.endHeaders : 0
+      if (from === 0) this.output.frame(FrameType.headers, flags | endFlag, streamId, to)
+      else this.output.frame(FrameType.continuation, endFlag, streamId, to - from)
       this.output.bytes(bytes, from, to)
     }
   }
@@ -280,6 +285,7 @@ export class Sender {
     this.sentBytesMax = this.sentBytes + queuedBytesPerTick
   }
 
+  /** Whether the socket has so many unsent bytes that no more DATA may be written. */
   private get congested(): boolean {
     return this.output.backlog >= this.backlogBytesMax
   }
@@ -292,7 +298,7 @@ export class Sender {
     }
   }
 
-  /** Returns false if the window would exceed the protocol's maximum, which is a stream error. */
+  /** Applies the peer's WINDOW_UPDATE for a stream. Returns false if the window now exceeds HTTP/2's maximum. */
   widenStream(stream: Stream, increment: number): boolean {
     stream.sendWindow += increment
     if (stream.sendWindow > maxWindow) return false

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
 import { FrameProgress } from './frame-progress.ts'
 
+// A connection closes if one frame takes too long to arrive. It regularly calls `unfinishedFor(now, isUnfinished)`,
+// which returns for how many milliseconds the current frame has been incomplete.
+
 test('the first frame is timed from the start of the connection, and later ones from when they are first seen', () => {
   const openedAt = 5000
   const progress = new FrameProgress(openedAt)

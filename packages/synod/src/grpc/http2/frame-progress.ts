@@ -3,7 +3,7 @@
  * as progress. Trickled bytes do not, and neither do the CONTINUATION frames of an endless block (CVE-2024-27316).
  */
 export class FrameProgress {
-  /** The number of frames that started while no header block was open. */
+  /** The connection increments this for each frame, except for those that continue a header block. */
   begun = 0
   private begunAtLastCheck = 0
   private unfinishedSince: number
@@ -13,8 +13,8 @@ export class FrameProgress {
   }
 
   /**
-   * Returns for how many milliseconds the same frame or block has been unfinished, or 0 if none is. The connection must
-   * call this regularly, because progress is noticed only here.
+   * Returns for how many milliseconds the same frame or block has been unfinished, or 0 if none is. `unfinished` says
+   * whether one is incomplete now. The connection must call this regularly, because progress is noticed only here.
    */
   unfinishedFor(now: number, unfinished: boolean): number {
     if (!unfinished || this.begun !== this.begunAtLastCheck) {

@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { FrameKind, FrameRateLimit } from './frame-rate-limit.ts'
 import { defaultLimits } from '../limits.ts'
 
+// A peer may send only a limited number of control frames in each period of one second. Every response that it gets
+// raises that limit. All times are in milliseconds.
+
 /** Sends control frames at the time `now` until the limit is exceeded, and returns how many were accepted. */
 function countAccepted(limit: FrameRateLimit, now: number, sentBytes = 0): number {
   let count = 0
@@ -11,22 +14,25 @@ function countAccepted(limit: FrameRateLimit, now: number, sentBytes = 0): numbe
   return count
 }
 
+const openedAt = 0
 const rates = { ...defaultLimits, controlFramesPerSecondMax: 10 }
 /** The rate of 10, and 4 more control frames for each of 100 responses. */
 const withAllowance = 10 + 4 * 100
 
 test('responses earn an allowance for the next period too, and no longer', () => {
-  const limit = new FrameRateLimit(rates, 0)
+  const limit = new FrameRateLimit(rates, openedAt)
   for (let i = 0; i < 100; i++) limit.requestAnswered()
 
-  expect(countAccepted(limit, 1500)).toBe(withAllowance)
-  expect(countAccepted(limit, 3000)).toBe(10)
+  const inSecondPeriod = 1500
+  const inThirdPeriod = 3000
+  expect(countAccepted(limit, inSecondPeriod)).toBe(withAllowance)
+  expect(countAccepted(limit, inThirdPeriod)).toBe(rates.controlFramesPerSecondMax)
 })
 
 test('a long response earns an allowance for the window updates that it causes', () => {
-  const limit = new FrameRateLimit(rates, 0)
+  const limit = new FrameRateLimit(rates, openedAt)
   // Each 16 KiB count as one response.
   const sentBytes = 100 * 16_384
 
-  expect(countAccepted(limit, 1, sentBytes)).toBe(withAllowance)
+  expect(countAccepted(limit, openedAt + 1, sentBytes)).toBe(withAllowance)
 })

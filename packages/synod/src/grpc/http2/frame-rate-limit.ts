@@ -28,11 +28,11 @@ type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 
 const limitNames: readonly LimitName[] = ['resets', 'pings', 'settings', 'empty_frames', 'control_frames']
 /**
- * The extra frames of each kind that every response allows. Well-behaved clients send PINGs, window updates and resets
- * along with their calls.
+ * The extra frames that each response allows the peer, indexed by `FrameKind`: reset, ping, setting, empty, control.
+ * Well-behaved clients send PINGs, window updates and resets along with their calls.
  */
 const allowancePerResponse: readonly number[] = [1, 4, 0, 4, 4]
-/** A long response earns the allowance of one request for each frame of this size. */
+/** A long response counts as one more response for each this many bytes, which is the size of a DATA frame. */
 const bytesPerResponse = 16 * 1024
 
 /**
@@ -46,8 +46,8 @@ export class FrameRateLimit {
   /** The total number of responses. */
   private responses = 0
   /**
-   * The total allowance earned before the current period, and before the previous one. Allowance of the previous period
-   * still counts, because a client may react to a burst of responses after the period has ended.
+   * The number of responses when the current period began, and when the previous one began. Responses of the previous
+   * period still raise the limits, because a client may react to a burst of responses after the period has ended.
    */
   private earnedBeforeCurrent = 0
   private earnedBeforePrevious = 0
@@ -64,21 +64,24 @@ export class FrameRateLimit {
     ]
   }
 
-  /** Throws `ConnectionError` if the peer has sent too many. `sentBytes` is the total size of long messages to it. */
+  /**
+   * Counts one frame from the peer, and throws `ConnectionError` if it has sent too many of that kind. `sentBytes` is
+   * the total size of the long messages that this side has sent to the peer.
+   */
   count(kind: FrameKind, now: number, sentBytes: number): void {
-    const total = this.responses + sentBytes / bytesPerResponse
+    const totalResponses = this.responses + sentBytes / bytesPerResponse
     if (now - this.periodStart >= periodMs) {
       this.periodStart = now
       this.earnedBeforePrevious = this.earnedBeforeCurrent
-      this.earnedBeforeCurrent = total
+      this.earnedBeforeCurrent = totalResponses
       this.counts.fill(0)
     }
 
     const counted = (this.counts[kind] ?? 0) + 1
     this.counts[kind] = counted
 
-    const earned = total - this.earnedBeforePrevious
-    const allowed = (this.maxima[kind] ?? 0) + earned * (allowancePerResponse[kind] ?? 0)
+    const recentResponses = totalResponses - this.earnedBeforePrevious
+    const allowed = (this.maxima[kind] ?? 0) + recentResponses * (allowancePerResponse[kind] ?? 0)
     if (counted <= allowed) return
 
     const name = limitNames[kind]

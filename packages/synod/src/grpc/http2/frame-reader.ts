@@ -14,7 +14,7 @@ export interface FrameSink {
  */
 export class FrameReader {
   private readonly sink: FrameSink
-  /** The frame that has arrived only in part, if any. */
+  /** The first `partialLength` bytes of a frame whose rest has not arrived. The buffer is allocated on first use. */
   private partial: Buffer = Buffer.alloc(0)
   private partialLength = 0
 
@@ -46,7 +46,10 @@ export class FrameReader {
     this.partialLength = end - at
   }
 
-  /** Completes the partial frame, and returns the offset of the next one. */
+  /**
+   * Continues the partial frame with bytes from `chunk`, and passes it to the sink if that completes it. Returns the
+   * offset of the first byte in `chunk` that it has not used.
+   */
   private completePartial(chunk: Buffer): number {
     let at = 0
     if (this.partialLength < frameHeaderLength) {

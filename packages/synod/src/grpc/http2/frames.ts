@@ -1,6 +1,6 @@
 import type { LimitName } from '../counters.ts'
 
-/** HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC. */
+/* HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC, and helpers for reading and checking frames. */
 
 /** The first bytes that a client sends on every connection. */
 export const preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
@@ -11,6 +11,7 @@ export const frameHeaderLength = 9
 /** The largest frame that a peer may send unless a setting raises it; Synod never does. */
 export const defaultMaxFrameSize = 16_384
 
+/** A flow control window is the number of DATA bytes that the receiver still accepts. This is its initial size. */
 export const defaultWindow = 65_535
 export const maxWindow = 0x7fff_ffff
 export const maxStreamId = 0x7fff_ffff
@@ -29,6 +30,7 @@ export const FrameType = {
   continuation: 0x9,
 } as const
 
+/** A bit's meaning depends on the frame type: 0x1 is END_STREAM in DATA and HEADERS, and ACK in SETTINGS and PING. */
 export const Flag = { endStream: 0x1, ack: 0x1, endHeaders: 0x4, padded: 0x8, priority: 0x20 } as const
 
 export const Setting = {
@@ -74,6 +76,7 @@ export class ConnectionError extends Error {
   }
 }
 
+/** Reads an unsigned big-endian integer. */
 export function readUint32(bytes: Uint8Array, at: number): number {
   return (
     (((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)) >>> 0

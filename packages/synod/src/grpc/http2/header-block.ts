@@ -24,8 +24,10 @@ export class HeaderBlock {
   }
 
   /**
-   * A block must be decoded even if its list is refused, or the two HPACK tables would diverge. So the length of the
-   * encoded block needs its own limit.
+   * Adds a copy of `bytes[from, to)`. Throws `ConnectionError` if the block grows beyond `bytesMax`.
+   *
+   * Refusing only the request is not possible. Decoding a block updates HPACK's table of recent fields, so after a
+   * skipped block, this side's table would differ from the peer's.
    */
   append(bytes: Buffer, from: number, to: number): void {
     this.length += to - from

@@ -8,6 +8,9 @@ import { decodeHuffman } from './huffman.ts'
 
 type Pairs = readonly (readonly [string, string])[]
 
+/** A limit on the size of a header list that the examples stay below. */
+const listBytesMax = 1000
+
 function hex(text: string): Buffer {
   return Buffer.from(text.replaceAll(/\s/g, ''), 'hex')
 }
@@ -46,6 +49,9 @@ const requests: Pairs[] = [
     ['custom-key', 'custom-value'],
   ],
 ]
+/**
+ * The same three requests, in order, as the RFC encodes them: with plain strings (C.3) and with Huffman codes (C.4).
+ */
 const plainRequests = [
   '8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
   '8286 84be 5808 6e6f 2d63 6163 6865',
@@ -77,6 +83,7 @@ const responses: Pairs[] = [
     ['set-cookie', cookie],
   ],
 ]
+/** The same three responses, in order, with plain strings (C.5) and with Huffman codes (C.6). */
 const plainResponses = [
   `4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120 474d 546e
    1768 7474 7073 3a2f 2f77 7777 2e65 7861 6d70 6c65 2e63 6f6d`,
@@ -102,14 +109,14 @@ describe('the examples of RFC 7541, Appendix C', () => {
     ['C.2.3', '1008 7061 7373 776f 7264 0673 6563 7265 74', ['password', 'secret']],
     ['C.2.4', '82', [':method', 'GET']],
   ])('%s is one field', (_, block, field) => {
-    expect(decode(new HeaderDecoder(1000), hex(block))).toEqual([field])
+    expect(decode(new HeaderDecoder(listBytesMax), hex(block))).toEqual([field])
   })
 
   test.each([
     ['C.3', plainRequests],
     ['C.4', huffmanRequests],
   ])('%s is three requests', (_, blocks) => {
-    const decoder = new HeaderDecoder(1000)
+    const decoder = new HeaderDecoder(listBytesMax)
     expect(blocks.map((block) => decode(decoder, hex(block)))).toEqual(requests)
   })
 
@@ -117,7 +124,7 @@ describe('the examples of RFC 7541, Appendix C', () => {
     ['C.5', plainResponses],
     ['C.6', huffmanResponses],
   ])('%s is three responses through a small table', (_, blocks) => {
-    const decoder = new HeaderDecoder(1000)
+    const decoder = new HeaderDecoder(listBytesMax)
     expect(decode(decoder, hex(tableOf256))).toEqual([])
     expect(blocks.map((block) => decode(decoder, hex(block)))).toEqual(responses)
   })
@@ -138,6 +145,7 @@ test('header lists round-trip across any changes of table size', () => {
     maxLength: 40,
     unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)),
   })
+  // A step may set the table's size, then encodes one list, and may decode the same block a second time.
   const step = fc.record({
     limit: fc.option(fc.constantFrom(0, 40, 100, 256, 4096, 65_536), { nil: undefined }),
     fields: fc.array(
@@ -166,7 +174,7 @@ test('header lists round-trip across any changes of table size', () => {
 })
 
 test('a cached block is decoded again after the table has changed', () => {
-  const decoder = new HeaderDecoder(1000)
+  const decoder = new HeaderDecoder(listBytesMax)
   const addFieldA = hex('4001 6101 31')
   const addFieldB = hex('4001 6201 32')
   const newestEntry = hex('be')
@@ -186,7 +194,7 @@ test('a cached block is decoded again after the table has changed', () => {
 
 test('a header list above the limit is truncated and flagged, and the table stays in sync', () => {
   const decoder = new HeaderDecoder(100)
-  // The field `a: 1`, which counts as 34 bytes, and four references to it.
+  // The field `a: 1`, which counts as 34 bytes, and four references to it (`be`). Two of the five fit into 100 bytes.
   const block = hex('4001 6101 31 be be be be')
 
   const list = decoder.decode(block, 0, block.length)
@@ -209,12 +217,13 @@ test.each([
   ['Huffman padding of eight bits', '0001 6182 1fff'],
   ['a Huffman-coded end of string', '0001 6184 ffff ffff'],
 ])('%s is a compression error', (_, block) => {
-  expect(() => decode(new HeaderDecoder(1000), hex(block))).toThrow(ConnectionError)
+  expect(() => decode(new HeaderDecoder(listBytesMax), hex(block))).toThrow(ConnectionError)
 })
 
 test('a shortest and a longest Huffman code are decoded', () => {
   // The code of 'a' is 00011, and padding is ones: 0001_1111.
   expect(decodeHuffman(hex('1f'), 0, 1)).toBe('a')
+
   // One of the longest codes, with 30 bits: 0x0a is 11111111_11111111_11111111_111100.
   expect(decodeHuffman(hex('fffffff3'), 0, 4)).toBe('\n')
 })

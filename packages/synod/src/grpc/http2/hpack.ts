@@ -14,6 +14,21 @@ import { decodeHuffman } from './huffman.ts'
  *   000?xxxx  a literal that is not added
  */
 
+/** For each form: the high bits of its first byte, and the mask for the low bits, which start the integer. */
+const indexedPattern = 0x80
+const indexedMask = 0x7f
+const addedLiteralPattern = 0x40
+const addedLiteralMask = 0x3f
+const sizeUpdatePattern = 0x20
+const sizeUpdateMask = 0x1f
+const plainLiteralPattern = 0x00
+const plainLiteralMask = 0x0f
+
+/** A string starts with a bit that says whether it is Huffman-coded, and its length. */
+const huffmanPattern = 0x80
+const plainStringPattern = 0x00
+const stringLengthMask = 0x7f
+
 /** A header field. All header lists that refer to an entry of the dynamic table share its object. */
 export class Field {
   readonly name: string
@@ -29,6 +44,7 @@ export class Field {
   }
 }
 
+/** RFC 7541's estimate of the bytes that a field needs besides its name and value. */
 const fieldOverhead = 32
 
 /** The static table from RFC 7541, Appendix A. Its first entry has index 1. */
@@ -108,7 +124,7 @@ class DynamicTable {
   private size = 0
   private capacity: number
 
-  /** No later `resize` may exceed `limit`. */
+  /** `limit` is the initial capacity in bytes. The ring is sized for it, so no later `resize` may exceed it. */
   constructor(limit: number) {
     let slots = 1
     while (slots < limit / fieldOverhead) slots *= 2
@@ -151,12 +167,13 @@ class DynamicTable {
   }
 }
 
-/** A decoded header block. `meaning` caches the reader's interpretation of the fields, once per distinct block. */
+/** A decoded header block. A repeated block yields the same object, as long as the decoder has it cached. */
 export interface HeaderList<Meaning> {
-  /** Without the fields that exceeded the limit. */
+  /** The fields in order. If `tooLarge` is set, those beyond the size limit are missing. */
   readonly fields: readonly Field[]
-  /** Whether the list exceeded the limit. The table still matches the peer's. */
+  /** Whether the list exceeded the size limit. It was still decoded to its end, so the connection can continue. */
   readonly tooLarge: boolean
+  /** The decoder's caller may store here what it has parsed from the fields, to reuse it for a repeated block. */
   meaning: Meaning | undefined
 }
 
@@ -219,16 +236,16 @@ export class HeaderDecoder<Meaning = unknown> {
     let size = 0
     while (this.at < this.end) {
       const first = this.bytes[this.at] ?? 0
-      const isSizeUpdate = (first & 0xe0) === 0x20
+      const isSizeUpdate = (first & ~sizeUpdateMask) === sizeUpdatePattern
       if (isSizeUpdate) {
         // The table's size may only change before the first field (RFC 7541 §4.2).
         if (size > 0) throw compressionError('the table size changes inside a header block')
-        this.resize(this.readInteger(0x1f))
+        this.resize(this.readInteger(sizeUpdateMask))
         continue
       }
 
-      const isIndexed = (first & 0x80) !== 0
-      const field = isIndexed ? this.fieldAt(this.readInteger(0x7f)) : this.readLiteral(first)
+      const isIndexed = (first & indexedPattern) !== 0
+      const field = isIndexed ? this.fieldAt(this.readInteger(indexedMask)) : this.readLiteral(first)
       size += field.size
       if (size <= this.listBytesMax) fields.push(field)
     }
@@ -237,8 +254,8 @@ export class HeaderDecoder<Meaning = unknown> {
 
   /** Reads a literal field (§6.2). The two forms that are not added to the table differ only for proxies. */
   private readLiteral(first: number): Field {
-    const indexing = (first & 0xc0) === 0x40
-    const nameIndex = this.readInteger(indexing ? 0x3f : 0x0f)
+    const indexing = (first & ~addedLiteralMask) === addedLiteralPattern
+    const nameIndex = this.readInteger(indexing ? addedLiteralMask : plainLiteralMask)
     const name = nameIndex === 0 ? this.readString() : this.fieldAt(nameIndex).name
     const field = new Field(name, this.readString())
     if (indexing) {
@@ -270,6 +287,7 @@ export class HeaderDecoder<Meaning = unknown> {
     // A value that fills the mask continues with seven bits in each byte, up to a byte whose high bit is 0.
     for (let shift = 0; ; shift += 7) {
       if (this.at >= this.end) throw compressionError('a header block ends inside a number')
+      // At most four such bytes are accepted, so that the value fits into 32 bits.
       if (shift > 21) throw compressionError('a number in a header block is too large')
       const byte = this.bytes[this.at++] ?? 0
       value += (byte & 0x7f) << shift
@@ -281,8 +299,8 @@ export class HeaderDecoder<Meaning = unknown> {
   private readString(): string {
     if (this.at >= this.end) throw compressionError('a header block ends where a string begins')
 
-    const huffman = ((this.bytes[this.at] ?? 0) & 0x80) !== 0
-    const length = this.readInteger(0x7f)
+    const huffman = ((this.bytes[this.at] ?? 0) & huffmanPattern) !== 0
+    const length = this.readInteger(stringLengthMask)
     const from = this.at
     if (length > this.end - from)
       throw compressionError(`a string of ${length} bytes, ${this.end - from} are left in the header block`)
@@ -329,7 +347,7 @@ export class HeaderEncoder {
     if (this.limit !== this.announcedSize || this.smallestLimit < this.announcedSize) this.generation++
   }
 
-  /** Called before the first field of each block. */
+  /** Must be called before the first field of each block. It announces changes of the table's size (RFC 7541 §4.2). */
   begin(out: number[]): void {
     if (this.smallestLimit < this.announcedSize) this.resize(out, this.smallestLimit)
     if (this.limit !== this.announcedSize) this.resize(out, this.limit)
@@ -337,7 +355,7 @@ export class HeaderEncoder {
   }
 
   private resize(out: number[], size: number): void {
-    writeInteger(out, 0x20, 0x1f, size)
+    writeInteger(out, sizeUpdatePattern, sizeUpdateMask, size)
     this.table.resize(size)
     this.announcedSize = size
     this.generation++
@@ -347,7 +365,7 @@ export class HeaderEncoder {
   indexed(out: number[], name: string, value: string): void {
     const index = this.indexOf(name, value)
     if (index > 0) {
-      writeInteger(out, 0x80, 0x7f, index)
+      writeInteger(out, indexedPattern, indexedMask, index)
       return
     }
 
@@ -357,7 +375,7 @@ export class HeaderEncoder {
       return
     }
 
-    this.writeName(out, 0x40, 0x3f, name)
+    this.writeName(out, addedLiteralPattern, addedLiteralMask, name)
     writeText(out, value)
     this.table.add(field)
     this.generation++
@@ -365,7 +383,7 @@ export class HeaderEncoder {
 
   /** Writes a field that will not be repeated: the table does not change. */
   literal(out: number[], name: string, value: string): void {
-    this.writeName(out, 0x00, 0x0f, name)
+    this.writeName(out, plainLiteralPattern, plainLiteralMask, name)
     writeText(out, value)
   }
 
@@ -406,6 +424,6 @@ function writeInteger(out: number[], pattern: number, mask: number, value: numbe
 
 /** Header fields are Latin-1: callers have to encode any other text. */
 function writeText(out: number[], text: string): void {
-  writeInteger(out, 0x00, 0x7f, text.length)
+  writeInteger(out, plainStringPattern, stringLengthMask, text.length)
   for (let i = 0; i < text.length; i++) out.push(text.charCodeAt(i) & 0xff)
 }

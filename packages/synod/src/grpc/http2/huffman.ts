@@ -6,8 +6,8 @@ import { ConnectionError, ErrorCode } from './frames.ts'
  */
 
 /**
- * The code lengths in bits for the symbols 0 to 255 and EOS (RFC 7541, Appendix B). The lengths determine the code,
- * because it is canonical: codes are consecutive when ordered by length and then by symbol.
+ * The code lengths in bits for the symbols 0 to 255 and for EOS, "end of string" (RFC 7541, Appendix B). The lengths
+ * determine the code, because it is canonical: codes are consecutive when ordered by length and then by symbol.
  */
 // oxfmt-ignore
 const codeLengths: readonly number[] = [
@@ -46,6 +46,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
   const steps = builtSteps
 
   let text = ''
+  // Start at the root, which is state 0. The flag is set because an empty string is valid.
   let step = complete
   for (let at = from; at < to; at++) {
     const byte = bytes[at] ?? 0
@@ -65,7 +66,10 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
   return text
 }
 
-/** Builds the code's tree. `children[node * 2 + bit]` is an inner node, or the bitwise complement of a symbol. */
+/**
+ * Builds the code's tree, whose root is node 0. `children[node * 2 + bit]` is the number of an inner node if positive,
+ * the bitwise complement of a symbol if negative, and 0 while it is not assigned.
+ */
 function buildTree(): number[] {
   const children: number[] = [0, 0]
   let code = 0
@@ -95,7 +99,7 @@ function buildSteps(): Uint32Array {
   const children = buildTree()
   const nodes = children.length / 2
 
-  // Padding may end at the nodes on the all-ones path from the root that are fewer than eight levels deep.
+  // A string is padded to whole bytes with up to seven one bits. These are the nodes to which such padding leads.
   const padding = new Set<number>()
   for (let node = 0, depth = 0; depth < 8; depth++) {
     padding.add(node)

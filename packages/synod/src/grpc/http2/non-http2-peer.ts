@@ -9,6 +9,7 @@ const tlsAlert = 21
 /** The first byte of an HTTP/1.1 response. */
 const letterH = 72
 
+/** How many characters of a server's response an error message quotes. */
 const answerLengthMax = 200
 
 /** A TLS port's response to a plaintext client. */
@@ -35,7 +36,7 @@ function plainTextResponse(status: string, text: string): string {
 
 /**
  * Describes the first bytes from a server that does not speak HTTP/2, or returns undefined if they may be a frame. The
- * first byte is enough: as a frame length, each of these would far exceed what a client allows.
+ * first byte is enough: a frame that started with a TLS alert's byte or with "H" would be longer than a client allows.
  */
 export function describeNonHttp2Answer(first: Buffer): string | undefined {
   if (first[0] === tlsAlert) return 'the server requires TLS: use https://, and pass its CA with --cacert'

@@ -3,8 +3,16 @@ import { Socket } from 'node:net'
 import { expect, test } from 'vitest'
 import { Output } from './output.ts'
 
+// `Output` reuses its buffer, but a socket may read the bytes that it was given much later. This test writes random
+// frames to such a socket, and checks that exactly those bytes come out.
+
+const frameType = 7
+const noFlags = 0
+const streamId = 1
+
 /** A socket that either consumes its bytes immediately or holds on to them, as the test chooses. */
 class HoldingSocket extends Socket {
+  /** Whether the next write is held until `release`. */
   keeps = false
   private readonly taken: Buffer[] = []
   private finish: (() => void) | undefined
@@ -42,15 +50,18 @@ class HoldingSocket extends Socket {
   }
 }
 
-/** Each step writes one frame. It chooses whether the socket holds it, whether the tick ends, and a release. */
-const pieces = fc.array(
+/**
+ * Each step writes one frame of `length` bytes. `keeps` makes the socket hold what it is given, `flushes` passes the
+ * output to the socket after the frame, and `releases` then lets the socket finish the write that it holds.
+ */
+const randomSteps = fc.array(
   fc.record({ length: fc.nat({ max: 60_000 }), keeps: fc.boolean(), releases: fc.boolean(), flushes: fc.boolean() }),
   { maxLength: 30 },
 )
 
 test('bytes passed to a socket stay unchanged however long it holds them', async () => {
   await fc.assert(
-    fc.asyncProperty(pieces, async (steps) => {
+    fc.asyncProperty(randomSteps, async (steps) => {
       const socket = new HoldingSocket()
       const output = new Output(socket)
       const expected: Buffer[] = []
@@ -58,11 +69,12 @@ test('bytes passed to a socket stay unchanged however long it holds them', async
       for (const [i, { length, keeps, releases, flushes }] of steps.entries()) {
         const payload = Buffer.alloc(length, i)
         socket.keeps = keeps
-        output.frame(7, 0, 1, length)
+        output.frame(frameType, noFlags, streamId, length)
         output.bytes(payload, 0, length)
         if (flushes || i === steps.length - 1) output.flush()
 
-        const header = Buffer.from([0, length >>> 8, length & 0xff, 7, 0, 0, 0, 0, 1])
+        // The header has a length of three bytes, the type, the flags, and a stream ID of four bytes.
+        const header = Buffer.from([0, length >>> 8, length & 0xff, frameType, noFlags, 0, 0, 0, streamId])
         expected.push(header, payload)
         if (releases) socket.release()
       }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { frameHeaderLength } from './frames.ts'
 
 const initialCapacity = 4096
-/** Output above this size is written without waiting for the end of the tick. A larger buffer is not kept. */
+/** The buffer is written out before it outgrows this size. If one frame makes it larger, it is not reused. */
 const keptCapacity = 256 * 1024
 /** Up to this many bytes, a loop copies faster than a native call. */
 const loopCopyBytesMax = 48
@@ -18,7 +18,7 @@ export class Output {
   /** The bytes from this tick that have already been passed to the socket. */
   private passedBytes = 0
   private readonly socket: Socket
-  /** Whether the socket still holds the last buffer that it was given. */
+  /** Whether the socket could not send the last write at once, and so still refers to its bytes. */
   private socketKeeps = false
   private readonly counts: { bytesSent: number }
 
@@ -76,7 +76,7 @@ export class Output {
     this.length = at + to - from
   }
 
-  /** Writes a prepared frame with a different stream ID. */
+  /** Writes a whole frame that was encoded earlier, and sets the stream ID, which is at offset 5 of its header. */
   template(frame: Uint8Array, streamId: number): void {
     const at = this.reserve(frame.length)
     this.bytes(frame, 0, frame.length)
@@ -90,8 +90,9 @@ export class Output {
   }
 
   /**
-   * The buffer is reused if the socket sent all of it immediately. A socket that holds on to its input, as a TLS socket
-   * always does, gets exact-size copies instead.
+   * Writes the buffer to the socket. If the socket sends all of it immediately, the buffer is reused. If the socket
+   * keeps it, as a TLS socket always does, a new buffer is needed. To avoid replacing the buffer after every write,
+   * such a socket gets a copy of just the used bytes from then on.
    */
   private passToSocket(): void {
     const length = this.length
@@ -113,7 +114,10 @@ export class Output {
       this.buffer = Buffer.allocUnsafeSlow(initialCapacity)
   }
 
-  /** Reserves space. This is called before each frame, so the buffer holds only complete frames. */
+  /**
+   * Makes space for a frame, and returns the offset at which to write it. The buffer holds only complete frames at this
+   * point, so it may be passed to the socket.
+   */
   private reserve(bytes: number): number {
     if (this.length + bytes > keptCapacity) this.passToSocket()
 

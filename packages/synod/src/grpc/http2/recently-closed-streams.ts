@@ -1,7 +1,10 @@
 /** How many streams are remembered. Frames on older ones are treated as on any closed stream. */
 const streamsMax = 1000
 
-/** Streams that were closed here while the peer was still sending. Its frames in flight are not errors. */
+/**
+ * The IDs of the streams that this side of an HTTP/2 connection closed while the peer was still sending. The peer may
+ * have frames in flight for them, which the connection must ignore instead of treating them as errors (RFC 9113 §5.1).
+ */
 export class RecentlyClosedStreams {
   private readonly ids = new Set<number>()
 
@@ -9,7 +12,7 @@ export class RecentlyClosedStreams {
     this.ids.add(streamId)
     if (this.ids.size <= streamsMax) return
 
-    // A set iterates in order of insertion.
+    // Forget the oldest ID. A set iterates in order of insertion, so that is the first one.
     for (const oldest of this.ids) {
       this.ids.delete(oldest)
       return

@@ -5,7 +5,10 @@ import type { HeaderEncoder } from './hpack.ts'
 /** A frame's length has 24 bits. */
 const largestFrameSize = 0xff_ffff
 
-/** Applies a setting that concerns both client and server (RFC 9113 §6.5.2). Returns false for any other setting. */
+/**
+ * Applies one entry of the peer's SETTINGS frame, if it is a setting that client and server treat alike (RFC 9113
+ * §6.5.2). Returns false for any other setting, which the caller must handle. Throws `ConnectionError` for a bad value.
+ */
 export function applySetting(
   id: number,
   value: number,
@@ -31,6 +34,7 @@ export function applySetting(
       sender.maxFrameSize = Math.min(value, 4 * defaultMaxFrameSize)
       return true
     case Setting.enablePush:
+      // Synod never pushes, so the value is only checked.
       if (value > 1) throw protocolError(`ENABLE_PUSH is 0 or 1, not ${value}`)
       return true
     default:

@@ -12,7 +12,8 @@ export function addressOf(socket: Socket): string {
 
 /** The common name in the peer's verified certificate, or undefined if there is none or the socket is closed. */
 export function certificateNameOf(socket: Socket): string | undefined {
-  // The first test keeps the bundled command from loading TLS for a plaintext connection.
+  // The bundled command loads `node:tls` on first use. Testing for `encrypted` first avoids that for a plaintext
+  // socket.
   if (!('encrypted' in socket && socket instanceof TLSSocket) || !socket.authorized) return undefined
   return lastCommonName(socket.getPeerCertificate() ?? {})
 }

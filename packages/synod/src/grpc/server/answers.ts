@@ -3,6 +3,9 @@ import { defaultMaxFrameSize, Flag, frameHeaderLength, FrameType } from '../http
 import type { HeaderEncoder } from '../http2/hpack.ts'
 import { checkMetadata, encodeMessage } from '../status.ts'
 
+/** Differs from every generation of an encoder, so a frame that is cached under it is encoded again. */
+const noGeneration = -1
+
 /** The trailers that accompany a call's status. */
 export type Trailers = Readonly<Record<string, string>> | undefined
 
@@ -49,16 +52,19 @@ export class Answers {
     this.sender.output.template(this.okTrailers.frame(this.encoder), streamId)
   }
 
-  /** Writes the headers of a response that is not gRPC. `isWhole` means that it has no body. */
-  page(streamId: number, httpStatus: number, fields: Readonly<Record<string, string>>, isWhole: boolean): void {
+  /** Writes the headers of a plain HTTP response (a "page"). `hasNoBody` makes them end the stream. */
+  page(streamId: number, httpStatus: number, fields: Readonly<Record<string, string>>, hasNoBody: boolean): void {
     const block: number[] = []
     this.encoder.begin(block)
     this.encoder.indexed(block, ':status', String(httpStatus))
     for (const [name, value] of Object.entries(fields)) this.encoder.literal(block, name, value)
-    this.sender.headers(streamId, isWhole ? Flag.endStream : 0, block)
+    this.sender.headers(streamId, hasNoBody ? Flag.endStream : 0, block)
   }
 
-  /** Writes a header list that ends the stream. Pass `httpStatus` only if no headers have been sent yet. */
+  /**
+   * Writes a header list with the gRPC status, which ends the stream. Pass `httpStatus` only if no headers have been
+   * sent yet: the list then serves as both headers and trailers.
+   */
   status(streamId: number, httpStatus: number | undefined, code: number, message: string, trailers: Trailers): void {
     const { generation } = this.encoder
     const last = this.lastStatus
@@ -85,7 +91,8 @@ export class Answers {
     for (const [name, value] of Object.entries(trailers ?? {})) this.encoder.literal(block, name, value)
     this.sender.headers(streamId, Flag.endStream, block)
 
-    // A block that has changed the dynamic table is remembered under the old generation, so it is never reused.
+    // Cache the frame, unless the block needs several frames. If encoding the block has changed the dynamic table,
+    // `generation` is already out of date, so the frame will not be reused.
     if (block.length > defaultMaxFrameSize) return
     const frame = frameOf(Flag.endHeaders | Flag.endStream, block)
     this.lastStatus = { httpStatus, code, message, trailers: { ...trailers }, frame, generation }
@@ -103,7 +110,7 @@ class CachedHeadersFrame {
   private readonly flags: number
   private readonly fields: readonly (readonly [name: string, value: string])[]
   private encoded: Uint8Array = new Uint8Array(0)
-  private generation = -1
+  private generation = noGeneration
 
   constructor(flags: number, fields: readonly (readonly [name: string, value: string])[]) {
     this.flags = flags
@@ -120,7 +127,7 @@ class CachedHeadersFrame {
     this.encoded = frameOf(this.flags, block)
 
     // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
-    this.generation = encoder.generation === generation ? generation : -1
+    this.generation = encoder.generation === generation ? generation : noGeneration
     return this.encoded
   }
 }
@@ -128,6 +135,7 @@ class CachedHeadersFrame {
 /** Builds a HEADERS frame for `Output.template`, which fills in the stream ID. */
 function frameOf(flags: number, block: readonly number[]): Uint8Array {
   const frame = Buffer.alloc(frameHeaderLength + block.length)
+  // The frame's header starts with the payload's length (3 bytes), the type and the flags.
   frame.writeUIntBE(block.length, 0, 3)
   frame[3] = FrameType.headers
   frame[4] = flags

@@ -23,8 +23,9 @@ interface CallAborter {
 const streamsShare = 7 / 8
 
 /**
- * Bounds the memory that one client can occupy with open calls, partly received requests and unread responses. Work is
- * delayed while the client keeps up; a call is ended only if it does not.
+ * Bounds the memory that one client can occupy with open calls, partly received requests and unread responses. A client
+ * that reads and sends slowly is only delayed. Its calls are ended if it exceeds a hard limit, or stalls while other
+ * calls need its memory.
  *
  * Each server connection has one, which `RequestReceiver` and `OpenCalls` inform whenever a call's memory changes. Most
  * counts exist twice, for this connection and in `shared` for the whole server. `Limits` describes their maxima. Large
@@ -49,16 +50,18 @@ export class BackPressure {
     this.account = shared.budget.account()
   }
 
-  /** Charges a new call until `release`. Returns false if the call must be refused. */
+  /** Counts a new call's memory. Returns false if the call must be refused. In both cases, `release` must follow. */
   admit({ callBytes, route }: RequestHead): boolean {
     this.countOpenCallBytes(callBytes)
 
-    // This connection counts twice, so it may use only half of what the other connections leave free.
+    // The shared count already includes this connection's bytes. Adding them again means that a connection may use only
+    // half of what the other connections leave free.
     const share = route?.stream === undefined ? 1 : streamsShare
     const allowed = this.shared.limits.openCallBytesMax * share
     return this.openCallBytes + this.shared.openCallBytes <= allowed
   }
 
+  /** Stops counting the memory of a call that has ended. */
   release(call: AnyCall): void {
     this.countOpenCallBytes(-call.head.callBytes)
     const bufferedBytes = call.isStreaming ? call.countedBytes : (call.body?.length ?? 0)
@@ -72,11 +75,12 @@ export class BackPressure {
     return !this.endIfOverPartialLimit(call)
   }
 
+  /** Whether a deferred request could run now. */
   get canResume(): boolean {
     return this.deferred.length > 0 && this.hasCapacity
   }
 
-  /** Returns the oldest deferred request that is still open, if it may run. */
+  /** Takes the oldest deferred request that is still open. Returns undefined if there is none, or none may run yet. */
   resume(): Call | undefined {
     while (this.canResume) {
       const call = this.deferred.shift()
@@ -94,6 +98,7 @@ export class BackPressure {
    * reservation lasts until the call ends, so large requests arrive no faster than they are handled.
    */
   paceRequest(call: Call, expectedBytes: number): void {
+    // Nothing needs reserving if the request fits into its window, is complete, or already has a claim.
     if (expectedBytes <= call.receiveWindow || call.remoteClosed || call.requestClaim !== undefined) return
 
     call.requestClaim = this.account.claim({
@@ -110,7 +115,8 @@ export class BackPressure {
       },
     })
 
-    // Bytes that count as `held` are not credited to the window, so the client stops until the memory is granted.
+    // The connection sends no window update for bytes that count as `held`. Setting that to infinity therefore stops
+    // the client until the memory is granted.
     const granted = (): void => {
       call.held = 0
       this.connection.replenishWindow(call)
@@ -120,7 +126,7 @@ export class BackPressure {
     if (!isReserved) call.held = Number.POSITIVE_INFINITY
   }
 
-  /** Called after a stream has received bytes or its handler has consumed some. */
+  /** Counts the change in the size of a stream's receive buffer, after bytes have arrived or been consumed. */
   recount(call: StreamCall): void {
     if (call.isOver) return
     this.countPartialBytes(call.reservedBytes - call.countedBytes)
@@ -174,9 +180,13 @@ export class BackPressure {
     else this.calls.resetCall(call, Code.resourceExhausted)
   }
 
-  /** Charges a whole response to the memory budget, if its handler uses that. Returns false if the call has ended. */
+  /**
+   * Charges a whole response to the memory budget, if its handler has made a claim for it. Returns true if the response
+   * may be sent, and false if the budget has aborted the call.
+   */
   holdResponse(call: Call, bytes: number): boolean {
     if (call.responseClaim === undefined) return true
+    // The budget bounds this response, so the sender must not also count it as queued.
     if (needsReservation(bytes)) call.pacedBy = 'budget'
     return call.responseClaim.holdResponse(bytes)
   }
@@ -198,6 +208,7 @@ export class BackPressure {
     this.connection.scheduleFlush()
   }
 
+  /** If all clients together have too many unread bytes, the server closes the connections with the most. */
   private enforceTotalUnreadLimit(): void {
     if (this.shared.counts.queuedBytes > this.shared.limits.unreadBytesInAllMax) this.shared.relieve()
   }
@@ -208,7 +219,10 @@ export class BackPressure {
     this.connection.end(ErrorCode.enhanceYourCalm, 'too many responses are waiting for this client to read them')
   }
 
-  /** Whether the writer of a streamed page must wait. On a congested connection, any unsent byte is too much. */
+  /**
+   * Whether the writer of a streamed plain HTTP response (a "page") must wait. On a congested connection, it waits
+   * until all of its bytes have been sent.
+   */
   isBacklogged({ unsentBytes }: Call): boolean {
     const { streamUnsentBytesMax, unsentBytesMax } = this.shared.limits
     const isConnectionCongested = this.connection.sender.queuedBytes > unsentBytesMax

@@ -17,6 +17,7 @@ export interface Answering {
   answered(call: Call): void
   /** A streamed response can be written again. Its writer is notified later, not from within this call. */
   becameWritable(call: Call): void
+  /** Creates the object through which the response is charged to the server's memory budget. */
   claimResponse(call: Call): MemoryClaim
   /** Called when the handler, or one of its listeners, has thrown. */
   failed(call: Call, error: unknown): void
@@ -27,6 +28,7 @@ export interface Answering {
  * `RequestReceiver` creates it, and a handler sees it as a `Unary`. It also carries a plain HTTP request (a "page").
  */
 export class Call extends Stream implements Unary {
+  /** The parsed request headers. */
   readonly head: RequestHead
   /** The deadline, as a `performance.now()` time. */
   readonly expiresAt: number | undefined
@@ -44,13 +46,19 @@ export class Call extends Stream implements Unary {
   onClose: (() => void) | undefined = undefined
   /** Called once, when the stream is closed, unless the handler has responded. */
   private cancelListener: (() => void) | undefined = undefined
-  /** Set while a streamed response is in progress. */
+  /**
+   * Set while a page's response is being written in parts. `isWaiting` says that the writer was told to wait, and
+   * `writable` tells it to continue.
+   */
   parts: { isWaiting: boolean; readonly writable: () => void } | undefined = undefined
-  /** Memory for a request that does not fit into the initial window, and for the response. */
+  /** The call's claims on the server's memory budget. A request needs one only if it exceeds the initial window. */
   requestClaim: MemoryClaim | undefined = undefined
   responseClaim: MemoryClaim | undefined = undefined
 
-  /** The request body, including its prefix, if it did not arrive in one frame. */
+  /**
+   * A buffer whose first `bodyLength` bytes are the request so far, including the message's prefix. It stays undefined
+   * for a request that arrives in one frame and runs at once.
+   */
   body: Buffer | undefined = undefined
   bodyLength = 0
   /** The length of all DATA so far, to be compared with `content-length`. */
@@ -80,6 +88,7 @@ export class Call extends Stream implements Unary {
     return this.head.fields.find((field) => field.name === name)?.value
   }
 
+  /** The client's timeout in milliseconds. Despite the name, it is a duration, unlike `expiresAt`. */
   get deadline(): number | undefined {
     return this.head.timeoutMs
   }
@@ -112,6 +121,7 @@ export class Call extends Stream implements Unary {
     }
   }
 
+  /** The response's claim, created on first use. If the call has already ended, the claim comes back released. */
   get memory(): MemoryClaim {
     if (this.responseClaim === undefined) {
       this.responseClaim = this.connection.claimResponse(this)
@@ -120,6 +130,7 @@ export class Call extends Stream implements Unary {
     return this.responseClaim
   }
 
+  /** Returns true if the response may be built now. Otherwise `granted` is called once its memory is reserved. */
   reserve(bytes: number, granted: () => void): boolean {
     if (!needsReservation(bytes)) return true
     return this.memory.reserveResponse(bytes, () => {
@@ -132,6 +143,7 @@ export class Call extends Stream implements Unary {
   }
 
   respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
+    // An expired call gets no response here, because the connection's timer ends it with DEADLINE_EXCEEDED.
     if (this.isAnswered || this.isOver || this.isExpired) return
     this.isAnswered = true
     this.cancelListener = undefined
@@ -144,6 +156,7 @@ export class Call extends Stream implements Unary {
     this.connection.refuseCall(this, code, message, trailers)
   }
 
+  /** The connection's `Sender` calls this when it has written all queued bytes of the response. */
   override sent(): void {
     const { parts } = this
 

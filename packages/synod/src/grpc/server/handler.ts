@@ -11,7 +11,7 @@ export interface Unary {
   readonly certificateName?: string | undefined
   /** Returns the first metadata value with this lowercase name, if any. */
   metadata(name: string): string | undefined
-  /** The client's timeout (`grpc-timeout`) in milliseconds from the call's arrival, if it set one. */
+  /** The client's timeout (`grpc-timeout`), if it set one. It is a duration in milliseconds from the call's arrival. */
   readonly deadline: number | undefined
   /** The milliseconds until that timeout, which are negative once it has passed. */
   readonly timeLeft?: number | undefined
@@ -23,9 +23,9 @@ export interface Unary {
    */
   onCancel?(listener: () => void): void
   /**
-   * Reserves memory for a response of about `bytes` bytes, before it is built. Returns false if clients must read
-   * earlier responses first. `granted` is then called once the memory is reserved, unless the call ends first. Calling
-   * this again resizes the reservation.
+   * Reserves memory for a response of about `bytes` bytes, before it is built. Returns true if the response may be
+   * built now, and false if clients must read earlier responses first. In that case, `granted` is called once the
+   * memory is reserved, unless the call ends first. Calling this again resizes the reservation.
    *
    * Calls from a server always have this method. It is optional only for calls that you construct yourself.
    */
@@ -53,7 +53,7 @@ export interface Streaming {
   readonly certificateName?: string | undefined
   /** Returns the first metadata value with this lowercase name, if any. */
   metadata(name: string): string | undefined
-  /** The client's timeout (`grpc-timeout`) in milliseconds from the call's arrival, if it set one. */
+  /** The client's timeout (`grpc-timeout`), if it set one. It is a duration in milliseconds from the call's arrival. */
   readonly deadline: number | undefined
   /** Whether the call has ended. Its methods then have no effect. */
   readonly isOver: boolean

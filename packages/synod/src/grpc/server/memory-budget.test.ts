@@ -9,7 +9,10 @@ const megabyte = 1_000_000
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-/** A response that asks for its memory when it is created. */
+/**
+ * A response that asks for its memory when it is created. Its client reads nothing, so it counts as stalled unless a
+ * test raises `movedBytes`, or clears `waitsForClient`. `claim.release()` ends it.
+ */
 class Response {
   movedBytes = 0
   waitsForClient = true
@@ -59,6 +62,7 @@ test('connections take turns when the total is exhausted, and a cancelled call l
   const c = new Response(busy, 10)
   const late = new Response(other, 10)
 
+  // Only `a` has its memory. The cancelled call is never granted any, so its state stays 'waiting'.
   cancelled.claim.release()
   a.claim.release()
   expect(statesAfter(1, cancelled, b, c, late)).toBe('waiting granted waiting waiting')
@@ -79,6 +83,7 @@ test('a stalled response is aborted only once it blocks another connection, and 
   setInterval(() => (slow.movedBytes += 20_000), 1000)
   expect(statesAfter(600, slow, stalled)).toBe('granted granted')
 
+  // A third response finds the budget full. After five seconds of that, the stalled one has to give way.
   const blocked = new Response(budget.account(), 6)
   expect(statesAfter(6, slow, stalled, blocked)).toBe('granted aborted granted')
 })
@@ -88,6 +93,7 @@ test('a stalled response that blocks only its own connection has the whole stall
   const stalled = new Response(account, 20)
   const next = new Response(account, 20)
 
+  // The default stall timeout is 60 seconds.
   expect(statesAfter(50, stalled, next)).toBe('granted waiting')
   expect(statesAfter(11, stalled, next)).toBe('aborted granted')
 })
@@ -106,6 +112,7 @@ test('responses far larger than their reservations cannot exceed the budget with
   const account = new MemoryBudget({ totalBytesMax: 10 * megabyte }).account()
   const responses = [new Response(account, 0.01), new Response(account, 0.01), new Response(account, 0.01)]
 
+  // Each turns out to need 15 MB. That is tolerated until twice the total budget is in use.
   const areKept = responses.map(({ claim }) => claim.holdResponse(15 * megabyte))
 
   expect(areKept).toEqual([true, true, false])

@@ -6,11 +6,14 @@ const smallResponseBytes = 4096
 /** Larger responses have a queue of their own, so that reading one key does not wait behind them. */
 const mediumResponseBytes = 2 * mebibyte
 
-/** Each limit applies separately to large responses, to other responses, and to the messages of streams. */
+/**
+ * Each byte limit applies separately to three classes: responses above 2 MiB, smaller responses, and the messages of
+ * streams. Large requests are a fourth class, with lower limits.
+ */
 export interface MemoryBudgetOptions {
-  /** Default: 64 MiB. Large requests get half of it. */
+  /** The limit for one connection. Default: 64 MiB. For requests, it is half of this. */
   readonly connectionBytesMax?: number
-  /** Default: 512 MiB. Large requests get an eighth of it. */
+  /** The limit for all connections together. Default: 512 MiB. For requests, it is an eighth of this. */
   readonly totalBytesMax?: number
   /**
    * A transfer that makes no progress for this long is aborted if other calls on its connection wait for its memory,
@@ -19,6 +22,7 @@ export interface MemoryBudgetOptions {
   readonly stallTimeoutMs?: number
 }
 
+/** A transfer is one direction of a call. 'medium' and 'large' are unary responses, by size. */
 type TransferClass = 'request' | 'medium' | 'large' | 'stream'
 
 /**
@@ -66,6 +70,7 @@ export function needsReservation(bytes: number): boolean {
 export class MemoryClaim {
   private readonly shareOf: (name: TransferClass) => Share
   private readonly transfer: Transfer
+  /** This claim's entry in a pool, created when it first needs memory. */
   private holder: Holder | undefined = undefined
   private isReleased = false
 
@@ -85,10 +90,12 @@ export class MemoryClaim {
   }
 
   /**
-   * Replaces the reservation with the actual size of the response. Returns false, and aborts the transfer, if the
-   * response is larger than reserved and the budget is already exceeded twice over.
+   * Replaces the reservation with the actual size of the response, and returns true if the response may be sent.
+   * Returns false, and aborts the transfer, if the response is more than twice as large as reserved while the pool
+   * already holds twice its limit.
    */
   holdResponse(bytes: number): boolean {
+    // There is nothing to charge if the call has ended, or if the response is small and has reserved nothing.
     if (this.isReleased || (this.holder === undefined && !needsReservation(bytes))) return true
 
     const holder = this.holderIn(classOf(bytes))
@@ -106,6 +113,7 @@ export class MemoryClaim {
 
   /** Whether a stream may send another message. If not, `ready` is called when it should ask again. */
   admitsMessage(ready: () => void): boolean {
+    // The stream has ended, so it has nothing to wait for.
     if (this.isReleased) return true
 
     const holder = this.holderIn('stream')
@@ -129,6 +137,7 @@ export class MemoryClaim {
     this.holder?.share.pool.release(this.holder)
   }
 
+  /** Returns true if the memory is reserved now. Otherwise `granted` is called later, unless the claim is released. */
   private reserve(name: TransferClass, bytes: number, granted: () => void): boolean {
     if (this.isReleased) return false
 

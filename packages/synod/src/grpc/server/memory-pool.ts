@@ -1,18 +1,21 @@
 import { startInterval } from '../../platform/index.ts'
 
-/** Waiters that are served in one tick of the event loop. */
+/** At most this many waiters are served in one tick of the event loop. */
 const grantsPerTick = 256
-/** A transfer counts as stalled until its client has moved this many bytes. */
+/** A transfer has made progress once its client has read or sent this many more bytes. */
 const progressBytes = 16 * 1024
-/** The stall timeout is counted in checks, so that a pause of this process is not held against a client. */
+/** The stall timeout is counted in timer checks and not by the clock, so a pause of this process is not a stall. */
 const checksPerStallTimeout = 60
-/** For how many checks a full pool may serve no waiter before it aborts stalled transfers. */
+/**
+ * A pool that has been full and served no waiter for this many checks aborts the transfers that have been stalled for
+ * at least as many.
+ */
 const blockedChecksMax = 5
 
 /*
  * The queues behind `MemoryBudget`. A `MemoryPool` has a `Share` for each connection, and a share has a `Holder` for
  * each message in transit. A holder waits if its share or the pool is full. A timer looks for holders whose client has
- * stopped reading or sending, and aborts them if others need their memory.
+ * stopped reading or sending ("stalled"), and aborts them if others need their memory.
  */
 
 /** One direction of a call, as seen by the pool that holds its memory. */
@@ -191,6 +194,7 @@ export class MemoryPool {
     this.timer = undefined
   }
 
+  /** Whether a stalled holder must be aborted, because other transfers have waited too long for its memory. */
   private blocksOthers({ share, stalledChecks }: Holder): boolean {
     // Once the whole pool is blocked, stalled transfers are aborted until less than half of it is used.
     if (this.blockedChecks >= blockedChecksMax && this.usedBytes * 2 >= this.totalBytesMax) return true

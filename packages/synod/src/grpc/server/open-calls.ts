@@ -29,7 +29,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   private readonly onIdle: () => void
   private readonly answers: Answers
   private callsWithDeadline = 0
-  /** The open calls that count toward an overload. */
+  /** The open calls whose route has an `overloadRefusal`. Only such calls are refused during an overload. */
   private refusableCalls = 0
   /** Streams whose handlers may send again. */
   private readonly writableStreams: AnyCall[] = []
@@ -46,16 +46,19 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   }
 
   /**
-   * Returns true if it has refused the stream before that became a call. This must be cheap, because a server whose
-   * clients retry refuses several calls for each one that it serves.
+   * Refuses a new stream from its headers alone if the server is overloaded. Returns true if it did, and false if the
+   * caller should create the call. This must be cheap, because a server whose clients retry refuses several calls for
+   * each one that it serves.
    */
   refuseIfOverloaded(streamId: number, { route, timeoutMs, counts }: RequestHead, endStream: boolean): boolean {
     const { connection, shared } = this
     const refusal = route?.overloadRefusal
-    // A client that makes one call at a time is not the cause, and would rarely win a place against those that are.
+    // A client that makes one call at a time is never refused. It does not cause the overload, and would rarely win a
+    // place against the clients that do.
     if (refusal === undefined || this.refusableCalls === 0) return false
     if (!shared.overload.refuses(timeoutMs, connection.lastReceivedAt)) return false
 
+    // Count it as a call that started and ended at once.
     shared.counts.streamsOpened++
     counts.started++
     counts.ended(Code.resourceExhausted, 0)
@@ -82,8 +85,10 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     return this.pressure.admit(head)
   }
 
+  /** Sends or queues a unary response. `answered` follows once it has been written. */
   answer(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const tailLength = tail?.reduce((sum, part) => sum + part.length, 0) ?? 0
+    // False means that the memory budget has aborted the call.
     if (!this.pressure.holdResponse(call, message.length + tailLength)) return
 
     call.head.counts.messagesSent++
@@ -95,12 +100,13 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
 
   /** Called when the response message has been written. */
   answered(call: Call): void {
+    // Only a page has a `plainCode`, and a page has no trailers.
     if (call.plainCode === undefined) this.answers.okStatus(call.id)
     this.connection.countResponse()
     this.close(call, call.plainCode ?? Code.ok)
   }
 
-  /** Responds with only a header list that ends the stream. */
+  /** Fails a unary call. The response is one header list, with HTTP status 200 and the error as its gRPC status. */
   refuseCall(call: Call, code: number, message: string, trailers: Trailers): void {
     if (call.head.isPage) {
       const httpStatus = code === Code.resourceExhausted ? 429 : 500
@@ -143,8 +149,9 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     call.plainCode = code
     call.lastFlags = Flag.endStream
 
-    this.answers.page(call.id, httpStatus, fields, body.length === 0)
-    if (body.length === 0) this.answered(call)
+    const hasNoBody = body.length === 0
+    this.answers.page(call.id, httpStatus, fields, hasNoBody)
+    if (hasNoBody) this.answered(call)
     else this.connection.sender.bytes(call, body)
     this.pressure.answersGrew()
   }
@@ -154,7 +161,8 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     call.isAnswered = true
     call.plainCode = Code.ok
     call.pacedBy = 'writer'
-    this.answers.page(call.id, httpStatus, fields, false)
+    const hasNoBody = false
+    this.answers.page(call.id, httpStatus, fields, hasNoBody)
     this.connection.scheduleFlush()
   }
 
@@ -196,6 +204,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     const { headersSent, code, trailers } = call
     if (headersSent && code === Code.ok && trailers === undefined) this.answers.okStatus(call.id)
     else {
+      // If no headers have been sent, the list with the status serves as the headers too.
       const httpStatus = headersSent ? undefined : 200
       this.answers.status(call.id, httpStatus, code, call.statusMessage, trailers)
     }
@@ -243,6 +252,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   abort(call: StreamCall, code: number, message: string): void {
     if (call.isOver) return
 
+    // `queuedAt` is the number of bytes of the first queued message that have been written.
     const isBetweenMessages = call.queuedAt === 0
     if (isBetweenMessages) {
       this.connection.sender.abandon(call)
@@ -258,7 +268,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     call.notifyCancelled()
   }
 
-  /** Part of the response may have been sent, so only RST_STREAM can tell the client that the rest is missing. */
+  /** Ends a call whose response has begun. Only RST_STREAM can tell the client that the rest is missing. */
   resetCall(call: AnyCall, code: number): void {
     this.connection.sendRstStream(call.id, ErrorCode.cancel)
     if (!call.remoteClosed) this.connection.rememberClosed(call.id)
@@ -292,7 +302,10 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     if (this.connection.streams.size === 0) this.onIdle()
   }
 
-  /** The response is complete before the request. The rest is not needed, which is not an error (RFC 9113 §8.1). */
+  /**
+   * Tells the client to stop sending a request whose response is already complete. This is not an error (RFC 9113
+   * §8.1).
+   */
   private declineRest(streamId: number): void {
     this.connection.sendRstStream(streamId, ErrorCode.noError)
     this.connection.rememberClosed(streamId)

@@ -2,7 +2,20 @@ import { expect, test } from 'vitest'
 import { Code } from '../status.ts'
 import { Overload } from './overload.ts'
 
-// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds.
+// An overload begins when many calls end unserved while the server is busy reading from its clients. It then allows
+// only as many open calls as it can serve in half of a new call's timeout.
+//
+// `overload.refuses(timeout, now)` decides on a call with that timeout which arrives at `now`, both in milliseconds. It
+// is also what makes the server judge its load, so some tests call it only for that.
+
+const endOfFirstSecond = 1000
+const shortlyAfter = 1100
+/** The calls that the first second serves, and that it leaves open. */
+const servedCalls = 1000
+const openCalls = 2000
+/** How long a call takes until it is served, or until its client cancels it. */
+const servedAfterMs = 100
+const cancelledAfterMs = 900
 
 interface FirstSecond {
   /** How much of the second the server spent on reading from its clients. */
@@ -12,73 +25,77 @@ interface FirstSecond {
   readonly hasDeadline?: boolean
 }
 
-/** Plays one second, which leaves 2,000 calls open. Averaged with the idle time before it, 500 a second were served. */
+/** Simulates the first second. Averaged with the idle time before it, the throughput is 500 calls a second. */
 function afterFirstSecond({ readingMs, cancelled, hasDeadline = true }: FirstSecond): {
   overload: Overload
   reading: { isBehind: boolean }
 } {
   const reading = { total: 0, isBehind: false }
   const overload = new Overload(reading)
+  // This begins the period that is measured.
   overload.refuses(undefined, 0)
 
-  for (let i = 0; i < 3000 + cancelled; i++) overload.opened()
-  for (let i = 0; i < 1000; i++) overload.ended(Code.ok, hasDeadline, 100)
-  for (let i = 0; i < cancelled; i++) overload.ended(Code.cancelled, hasDeadline, 900)
+  for (let i = 0; i < openCalls + servedCalls + cancelled; i++) overload.opened()
+  serve(overload, servedCalls, { hasDeadline })
+  for (let i = 0; i < cancelled; i++) overload.ended(Code.cancelled, hasDeadline, cancelledAfterMs)
   reading.total = readingMs
   return { overload, reading }
 }
 
-function serveAllButOne(overload: Overload): void {
-  for (let i = 1; i < 2000; i++) overload.ended(Code.ok, true, 100)
+function serve(overload: Overload, count: number, { hasDeadline = true } = {}): void {
+  for (let i = 0; i < count; i++) overload.ended(Code.ok, hasDeadline, servedAfterMs)
 }
 
 test('a long queue whose clients still wait is no overload', () => {
   const { overload } = afterFirstSecond({ readingMs: 900, cancelled: 10 })
 
-  expect(overload.refuses(100, 1000)).toBe(false)
+  expect(overload.refuses(100, endOfFirstSecond)).toBe(false)
 })
 
 test('calls that end unserved while the thread has time are no overload', () => {
   const { overload } = afterFirstSecond({ readingMs: 50, cancelled: 1000 })
 
-  expect(overload.refuses(100, 1000)).toBe(false)
+  expect(overload.refuses(100, endOfFirstSecond)).toBe(false)
 })
 
 test('in an overload, a call is refused until the open ones take less than half of its timeout', () => {
   const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
-  expect(overload.refuses(2000, 1000)).toBe(true)
+  expect(overload.refuses(2000, endOfFirstSecond)).toBe(true)
 
-  for (let i = 0; i < 1400; i++) overload.ended(Code.ok, true, 100)
+  serve(overload, openCalls - 600)
 
-  expect(overload.refuses(2000, 1100)).toBe(true)
-  expect(overload.refuses(3000, 1100)).toBe(false)
+  // The 600 open calls take 1,200 ms, which is more than half of the first timeout, and less than half of the second.
+  expect(overload.refuses(2000, shortlyAfter)).toBe(true)
+  expect(overload.refuses(3000, shortlyAfter)).toBe(false)
 })
 
 test('a call without a deadline is given the time after which clients cancel such calls', () => {
   const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000, hasDeadline: false })
-  overload.refuses(undefined, 1000)
+  overload.refuses(undefined, endOfFirstSecond)
 
-  for (let i = 0; i < 1400; i++) overload.ended(Code.ok, false, 100)
+  serve(overload, openCalls - 600, { hasDeadline: false })
 
-  expect(overload.refuses(undefined, 1100)).toBe(true)
-  expect(overload.refuses(3000, 1100)).toBe(false)
+  // The 600 open calls take 1,200 ms, which is too long for a client that cancels after `cancelledAfterMs`.
+  expect(overload.refuses(undefined, shortlyAfter)).toBe(true)
+  expect(overload.refuses(3000, shortlyAfter)).toBe(false)
 })
 
 test('in an overload, calls that have piled up in the sockets are refused', () => {
   const { overload, reading } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
-  overload.refuses(2000, 1000)
-  serveAllButOne(overload)
-  expect(overload.refuses(2000, 1100)).toBe(false)
+  overload.refuses(2000, endOfFirstSecond)
+  serve(overload, openCalls - 1)
+  expect(overload.refuses(2000, shortlyAfter)).toBe(false)
 
   reading.isBehind = true
 
-  expect(overload.refuses(2000, 1100)).toBe(true)
+  expect(overload.refuses(2000, shortlyAfter)).toBe(true)
 })
 
 test('an overload ends a while after its last refusal', () => {
   const { overload } = afterFirstSecond({ readingMs: 500, cancelled: 1000 })
 
-  expect(overload.refuses(2000, 1000)).toBe(true)
-  expect(overload.refuses(2000, 2500)).toBe(true)
-  expect(overload.refuses(2000, 5000)).toBe(false)
+  // Each refusal prolongs the overload by two seconds.
+  expect(overload.refuses(2000, endOfFirstSecond)).toBe(true)
+  expect(overload.refuses(2000, endOfFirstSecond + 1500)).toBe(true)
+  expect(overload.refuses(2000, endOfFirstSecond + 4000)).toBe(false)
 })

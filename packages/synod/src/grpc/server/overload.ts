@@ -6,15 +6,18 @@ import type { ReadingTime } from './reading-time.ts'
 const periodLength: Milliseconds = 500
 /** An overload is over after this time without a refusal. */
 const cooldown: Milliseconds = 2000
-/** An overload begins if this share of the calls in a period end unserved… */
+/**
+ * An overload begins if both of these shares are reached in one period. The first is the share of calls that end
+ * unserved: canceled, past their deadline, or rejected for lack of resources. The second is the share of the time that
+ * is spent on reading from clients.
+ */
 const unservedShare = 0.2
-/** …while reading from clients takes this share of the time. */
 const readingShare = 0.2
 /** A call is accepted if it is expected to take at most this share of its timeout. */
 const timeoutShare = 0.5
-/** The timeout of a call without a deadline, unless clients cancel such calls sooner. */
+/** The longest timeout that is assumed for any call. It is also the initial value of `impliedTimeout`. */
 const timeoutMax: Milliseconds = 7000
-/** This many calls may be open however few were served, so that the server finds out when it can serve more. */
+/** This many calls may be open even if throughput was low, so that the server finds out when it can serve more. */
 const openMin = 256
 
 /**
@@ -37,6 +40,7 @@ export class Overload {
   private servedPerMs = 0
   /** How long clients wait for a call without a deadline. */
   private impliedTimeout: Milliseconds = timeoutMax
+  /** The first period begins at minus infinity, so the first call ends it. */
   private current: Period = newPeriod(-Infinity, 0)
 
   constructor(reading: Pick<ReadingTime, 'total' | 'isBehind'>) {
@@ -48,7 +52,8 @@ export class Overload {
     if (now - this.current.began >= periodLength) this.endPeriod(now)
     if (now >= this.activeUntil) return false
 
-    // A call that has waited in its socket looks fresh, but its client may have left long ago.
+    // `isBehind` means that requests are piling up in the sockets. All calls are then refused: their time in the socket
+    // cannot be measured, and their clients may have given up long ago.
     const allowedDuration = timeoutShare * Math.min(timeout ?? this.impliedTimeout, timeoutMax)
     const openMax = this.reading.isBehind ? 0 : Math.max(openMin, this.servedPerMs * allowedDuration)
     if (this.open < openMax) return false
@@ -61,7 +66,7 @@ export class Overload {
     this.open++
   }
 
-  /** Called for each call that was opened. */
+  /** Called when a call ends for which `opened` was called. `code` is its gRPC status. */
   ended(code: number, hasDeadline: boolean, duration: Milliseconds): void {
     const { current } = this
     this.open--
@@ -70,11 +75,13 @@ export class Overload {
     if (isUnserved) current.unserved++
     else current.served++
 
+    // A client that cancels a call without a deadline shows how long it is willing to wait.
     if (code !== Code.cancelled || hasDeadline) return
     current.cancelled++
     current.cancelledAfter += duration
   }
 
+  /** Updates the throughput, and begins or prolongs an overload if the period that has just ended shows one. */
   private endPeriod(now: Milliseconds): void {
     const { began, readingBefore, served, unserved, cancelled, cancelledAfter } = this.current
     const length = now - began
@@ -85,7 +92,8 @@ export class Overload {
     const isBusy = this.reading.total - readingBefore >= readingShare * length
     if (!isBusy || unserved < unservedMin) return
 
-    // If many clients cancel their calls, their average waiting time serves as the timeout of calls without a deadline.
+    // A new overload starts from `timeoutMax`. If many clients have canceled their calls, their average waiting time
+    // serves as the timeout of calls without a deadline.
     if (now >= this.activeUntil) this.impliedTimeout = timeoutMax
     if (cancelled >= unservedMin) this.impliedTimeout = cancelledAfter / cancelled
     this.activeUntil = now + cooldown

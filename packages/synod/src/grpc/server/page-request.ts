@@ -1,7 +1,7 @@
 import type { Call } from './call.ts'
 import type { MemoryClaim } from './memory-budget.ts'
 
-/** A complete HTTP/2 request that is not a gRPC call, such as a request for a web page or a JSON API. */
+/** A complete HTTP/2 request that is not a gRPC call. It is called a "page", even if it is for a JSON API. */
 export interface PageRequest {
   readonly method: string
   /** The request path, including the query string. */
@@ -96,6 +96,7 @@ export class ReceivedPageRequest implements PageRequest {
 
   begin(status: number, headers: Readonly<Record<string, string>>, writable: () => void): PageInParts {
     const { call, owner } = this
+    // The response can no longer be sent, so the caller gets a writer that does nothing.
     if (this.isOver) return { write: () => false, end: () => {} }
 
     call.parts = { isWaiting: false, writable }
@@ -105,6 +106,7 @@ export class ReceivedPageRequest implements PageRequest {
         if (call.isOver) return false
 
         owner.writePart(call, bytes)
+        // Writing can end the call, if its client has left too much unread.
         const mustWait = call.isOver || owner.isBacklogged(call)
         if (call.parts !== undefined) call.parts.isWaiting = mustWait
         return !mustWait

@@ -15,8 +15,9 @@ const sliceMs: Milliseconds = 100
 export class ReadingTime {
   /** The time spent on reading since the server started. */
   total: Milliseconds = 0
-  /** A slice may span many ticks, so that a tick with little input needs no timer. */
+  /** The value of `total` at which the slice is over. A slice may span many ticks, so light load needs no timer. */
   private sliceEnd: Milliseconds = sliceMs
+  /** The callbacks that resume the connections that have paused. */
   private readonly waiting: (() => void)[] = []
   /** How many consecutive ticks have ended a slice. */
   private slicesInRow = 0
@@ -27,7 +28,7 @@ export class ReadingTime {
 
   /** Whether the last tick spent a whole slice on reading, so that input is piling up unseen in the sockets. */
   get isBehind(): boolean {
-    // The first of these slices may have begun many ticks earlier.
+    // One slice is not enough, because it may have begun many ticks earlier. A second in a row was spent in one tick.
     return this.slicesInRow >= 2
   }
 
@@ -38,6 +39,7 @@ export class ReadingTime {
     this.waiting.push(resume)
   }
 
+  /** Begins a new slice if connections are waiting. It runs after every tick, until one passes in which none paused. */
   private endTick(): void {
     if (this.waiting.length === 0) {
       this.slicesInRow = 0

@@ -1,4 +1,6 @@
-/** Tests of connections above the limit: which clients get a reason, and in which protocol. */
+// Tests of connections above the limit: which clients get a reason, and in which protocol. `start(limits, options)`
+// starts a server, `channelTo` opens a gRPC channel to it, and `dial` a raw socket. `hello` is an HTTP/2 client's first
+// bytes, and `request(1)` is a call on stream 1. `expectServed` checks that a new client gets a response.
 import { afterEach, expect, test } from 'vitest'
 import { Code } from '../index.ts'
 import { hello, isAnswer, request } from '../../../test/fixtures/grpc/raw-client.ts'
@@ -9,6 +11,7 @@ afterEach(closeAll)
 
 test('a gRPC client learns that the limit is reached, and that its call was not processed', async () => {
   const { server, port } = await start({ connectionsMax: 1 })
+  // The first client takes the only place.
   const first = dial(port)
   first.socket.write(Buffer.concat([hello, request(1)]))
   await first.until(isAnswer(1))
@@ -40,7 +43,7 @@ test('many refused connections hold few file descriptors, and only briefly', asy
   const { server, port } = await start({ connectionsMax: 0 })
   const clients = Array.from({ length: 40 }, () => dial(port))
 
-  // Clients that get no reason are closed immediately. Silent ones get a short time to send their first bytes.
+  // The server keeps only 16 of them open to tell them the reason, and closes those when they stay silent.
   await Promise.all(clients.map((client) => client.untilClosed()))
 
   expect(server.counters).toMatchObject({ connectionsOpen: 0, limitHits: { connections: 40 } })

@@ -8,10 +8,14 @@ const refusalsMax = 16
 /** How long a refused client may take to send its first bytes and read the response. */
 const closeTimeoutMs = 1000
 
+/** A GOAWAY's payload starts with the last stream ID and an error code, of four bytes each. The reason follows. */
+const goawayHeadLength = 8
+
 const reason = 'the server has reached its connection limit: try another member, or try again later'
 
 /**
- * Refuses connections above the limit. A few at a time get the reason in their own protocol. The rest are just closed.
+ * Refuses the connections that exceed the gRPC server's connection limit. A few at a time are told the reason in their
+ * own protocol, HTTP/2 or HTTP/1.1. The rest are just closed.
  */
 export class Refusals {
   /** The refused sockets that are still open. */
@@ -33,11 +37,13 @@ export class Refusals {
     })
 
     socket.once('data', (first: Buffer) => {
+      // An HTTP/2 client starts with a fixed preface, of which only a part may have arrived.
       const compared = Math.min(first.length, preface.length)
       const isHttp2 = first.subarray(0, compared).equals(preface.subarray(0, compared))
       if (isHttp2) sendGoaway(socket)
       else socket.write(tooManyClientsAnswer)
       socket.end()
+      // Discard further input, so that the client's close is noticed.
       socket.resume()
     })
   }
@@ -57,9 +63,12 @@ function sendGoaway(socket: Socket): void {
   const output = new Output(socket)
   const debug = Buffer.from(reason)
 
-  // A server's first frame must be SETTINGS.
-  output.frame(FrameType.settings, 0, 0, 0)
-  output.frame(FrameType.goaway, 0, 0, 8 + debug.length)
+  // A server's first frame must be SETTINGS. This one is empty.
+  const noFlags = 0
+  const connectionStreamId = 0
+  output.frame(FrameType.settings, noFlags, connectionStreamId, 0)
+
+  output.frame(FrameType.goaway, noFlags, connectionStreamId, goawayHeadLength + debug.length)
   output.uint32(0) // The last stream that was processed.
   output.uint32(ErrorCode.enhanceYourCalm)
   output.bytes(debug, 0, debug.length)

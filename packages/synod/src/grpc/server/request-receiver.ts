@@ -32,6 +32,7 @@ export class RequestReceiver {
     this.pressure = calls.pressure
   }
 
+  /** Creates the call for a new stream. `endStream` means that the request consists of these headers alone. */
   open(streamId: number, head: RequestHead, endStream: boolean): void {
     const { connection, calls } = this
     const { streams, sender, lastReceivedAt } = connection
@@ -45,10 +46,12 @@ export class RequestReceiver {
       stream.remoteClosed = endStream
       streams.set(streamId, stream)
       stream.open(route)
+      // No bytes: this only tells the handler that the client has finished sending.
       if (endStream) stream.arrive(noBytes, 0, 0)
       return
     }
 
+    // A stream that was not admitted also becomes a `Call`, only to be failed below.
     const call = new Call(streamId, sender.initialStreamWindow, head, lastReceivedAt, calls)
     call.remoteClosed = endStream
     streams.set(streamId, call)
@@ -58,13 +61,14 @@ export class RequestReceiver {
       call.fail(Code.resourceExhausted, `too many open calls: this connection has ${streams.size - 1}`)
     } else if (refusal !== undefined) {
       if (refusal.limit !== undefined) connection.countLimitHit(refusal.limit)
-      // A refusal with another HTTP status is sent when the request is complete.
+      // HTTP status 200 means a gRPC error, which is sent at once. A plain HTTP error waits for the whole request.
       if (refusal.httpStatus === 200) call.fail(refusal.code, refusal.message)
     }
 
     if (endStream && !call.isAnswered) this.finishRequest(call)
   }
 
+  /** Handles a second header list on a stream. It must be trailers that end the request, and its fields are ignored. */
   trailers(call: AnyCall, head: Head, endStream: boolean): void {
     if (!endStream || head.kind !== 'trailers') {
       this.connection.failStream(call, ErrorCode.protocolError)
@@ -76,6 +80,7 @@ export class RequestReceiver {
     else if (!call.isAnswered) this.finishRequest(call)
   }
 
+  /** Handles the payload `bytes[from, to)` of a DATA frame. */
   data(call: AnyCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     if (call.isAnswered) return
     if (call.isStreaming) {
@@ -98,6 +103,8 @@ export class RequestReceiver {
       return
     }
 
+    // Otherwise buffer the bytes, and check the message's prefix once it is there. If `collect` or `checkPrefix`
+    // returns false, it has already failed the call.
     if (to > from) {
       if (!this.pressure.collect(call, bytes, from, to)) return
       const announced = call.announcedLength
@@ -175,7 +182,10 @@ export class RequestReceiver {
     this.runOrDefer(call, bytes, from, to)
   }
 
-  /** Fails the call and returns false if its message must be rejected. */
+  /**
+   * Returns true if the message is acceptable so far. Otherwise it fails the call. `announced` is the length according
+   * to the prefix, `arrived` is the length received, and `compressed` is the prefix's first byte.
+   */
   private checkPrefix(call: Call, announced: number, arrived: number, compressed = call.body?.[0]): boolean {
     const fault = faultOfUnary(call.head, this.shared.limits.messageBytesMax, announced, arrived, compressed)
     if (fault === undefined) return true
@@ -184,7 +194,7 @@ export class RequestReceiver {
     return false
   }
 
-  /** Runs or defers a complete request, whose message is `bytes[from + 5, to)`. */
+  /** Runs or defers a complete request. `bytes[from, to)` is the message with its prefix. */
   private runOrDefer(call: Call, bytes: Buffer, from: number, to: number): void {
     if (this.pressure.hasCapacity) {
       this.run(call, viewOf(bytes, from + messagePrefixLength, to))

@@ -10,10 +10,12 @@ import { Code, decodeTimeout } from '../status.ts'
 
 /** Why a request is refused. */
 export interface Refusal {
-  /** Not 200 if the request is not valid gRPC. */
+  /** 200 for a gRPC error. Any other status makes it a plain HTTP error, for a request that is not valid gRPC. */
   readonly httpStatus: number
+  /** The gRPC status code. */
   readonly code: number
   readonly message: string
+  /** The limit under which the refusal is counted, if it is due to one. */
   readonly limit?: 'header_list'
 }
 
@@ -45,6 +47,10 @@ export type Head = RequestHead | { readonly kind: 'trailers' } | { readonly kind
 
 /** An allowance for the objects of one call, in the transport and in its handler. */
 const bytesPerCall = 4096
+/** HPACK's estimate of the bytes that a field needs besides its name and value (RFC 7541 §4.1). */
+const fieldOverhead = 32
+/** A valid `grpc-timeout` has at most nine characters, so it is always within this length. */
+const shortTimeoutLengthMax = 10
 /** The names of pseudo-headers, such as `:path`, start with a colon. */
 const colon = 0x3a
 
@@ -82,6 +88,7 @@ export class HeadReader {
   }
 
   read(list: HeaderList<unknown>): Head {
+    // The fast path: reuse the last head if only the timeout differs, and the new one is valid.
     const { last } = this
     const timeout = last === undefined || list.tooLarge ? undefined : timeoutIfOtherwiseEqual(list.fields, last.fields)
     const timeoutMs = timeout === undefined ? undefined : decodeTimeout(timeout)
@@ -99,7 +106,9 @@ function withTimeout(head: RequestHead, fields: readonly Field[], timeoutMs: num
   return { kind, path, fields, callBytes, timeoutMs, encoding, contentLength, refusal, route, isPage, counts }
 }
 
-/** The value of `grpc-timeout` if all other fields are the same as `before`. */
+/**
+ * Returns the value of `grpc-timeout` if all other fields are the same objects as `before`, and otherwise undefined.
+ */
 function timeoutIfOtherwiseEqual(fields: readonly Field[], before: readonly Field[]): string | undefined {
   if (fields.length !== before.length) return undefined
   let timeout: string | undefined
@@ -183,11 +192,11 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, find: FindDes
 }
 
 /**
- * The memory charged for a field. A short timeout value is free, so lists that differ only in it have the same size.
+ * The memory charged for a field. A short timeout value is not charged, so that `withTimeout` can keep `callBytes`.
  */
 function bytesOf({ name, value }: Field): number {
-  const isShortTimeout = name === 'grpc-timeout' && value.length <= 10
-  return 32 + name.length + (isShortTimeout ? 0 : value.length)
+  const isShortTimeout = name === 'grpc-timeout' && value.length <= shortTimeoutLengthMax
+  return fieldOverhead + name.length + (isShortTimeout ? 0 : value.length)
 }
 
 function tooLargeRefusal(isPage: boolean, listBytesMax: number): Refusal {
@@ -200,7 +209,8 @@ function tooLargeRefusal(isPage: boolean, listBytesMax: number): Refusal {
 }
 
 /**
- * A request that is not gRPC gets a plain HTTP error. Otherwise an unknown path is reported before any other problem.
+ * Returns why a request must be refused, or undefined if it can be served. A request that is not gRPC gets a plain HTTP
+ * error. For a gRPC call, an unknown path is reported before a malformed timeout.
  */
 function findRefusal(
   known: KnownFields,
@@ -225,7 +235,7 @@ function findRefusal(
   return undefined
 }
 
-/** Each of these pseudo-headers may appear once, and no others are allowed (RFC 9113 §8.3). */
+/** Records a pseudo-header. Returns false if it is repeated, or is not one that a request may have (RFC 9113 §8.3). */
 function readPseudo(known: KnownFields, { name, value }: Field): boolean {
   const key = name.slice(1)
   if (key !== 'method' && key !== 'scheme' && key !== 'path' && key !== 'authority') return false

@@ -20,6 +20,7 @@ export interface UnaryRoute {
    * @internal
    */
   readonly overloadRefusal?: { readonly message: string; readonly trailers: Readonly<Record<string, string>> }
+  /** Never set. It lets `route.stream` tell the two kinds of route apart. */
   readonly stream?: undefined
 }
 
@@ -27,6 +28,7 @@ export interface UnaryRoute {
 export interface StreamRoute {
   /** Called when a call arrives, before its first message. If this throws, the call fails with `Code.internal`. */
   stream(call: Streaming): StreamHandler
+  /** This and the following fields are never set. They let code read these fields from either kind of route. */
   readonly unary?: undefined
   readonly trailers?: undefined
   /** @internal */
@@ -49,6 +51,7 @@ export interface Destination {
 /** A server's routes. Paths must match exactly (CVE-2026-33186). */
 export class Routes {
   private readonly destinations = new Map<string, Destination>()
+  /** The names of the services that have a route, as `package.Service`. */
   private readonly services = new Set<string>()
   private readonly unknownMethods = new MethodCounts('', 'unary')
   /** The destination for requests that are not gRPC calls. They do not appear in the gRPC counters. */
@@ -67,6 +70,7 @@ export class Routes {
     }
   }
 
+  /** `isCall` says whether the request is a gRPC call. Any other request goes to the pages, if the server has them. */
   find(path: string, isCall = true): Destination {
     if (!isCall && this.pages !== undefined) return this.pages
 

@@ -25,7 +25,10 @@ const plaintextErrorCodes: ReadonlySet<string> = new Set([
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
 ])
-/** Anyone can connect as often as they like, so each warning is logged once per period, and their number is limited. */
+/**
+ * Anyone can cause failed handshakes at any rate. So each distinct warning is logged only once in a period, and at most
+ * `warningsMax` of them are. The others are logged at the debug level.
+ */
 const periodMs = 60_000
 const warningsMax = 10
 
@@ -34,8 +37,9 @@ export class SecureListener {
   readonly server: Server
   private readonly counts: Counts
   private readonly log: Logger
+  /** Stops listening for renewed certificates. */
   private readonly unwatch: () => void
-  /** Connections whose handshake is in progress, by the client's address and port. */
+  /** The underlying TCP sockets of the handshakes in progress, by `keyOf`. */
   private readonly handshakes = new Map<unknown, Socket>()
   private readonly warned = new Set<string>()
   private periodEnd = Number.NEGATIVE_INFINITY
@@ -119,7 +123,7 @@ export class SecureListener {
     const fields = { client: clientAddressOf(socket), failures: this.counts.handshakesFailed }
     const isPlaintext = plaintextErrorCodes.has(code)
 
-    // A load balancer's health check connects and leaves.
+    // A client that just disconnects deserves no warning, because that is what a load balancer's health check does.
     const hasHungUp = code === 'ECONNRESET' && typeof certificateError !== 'string'
     const warningKey = isPlaintext ? 'plaintext' : `${fields.client} ${message}`
     if (hasHungUp || !this.mayWarn(warningKey)) {
@@ -132,6 +136,7 @@ export class SecureListener {
     return isPlaintext
   }
 
+  /** Returns whether this warning may still be logged in the current period, and if so, counts it as logged. */
   private mayWarn(warning: string): boolean {
     const now = performance.now()
     if (now >= this.periodEnd) {
@@ -153,6 +158,7 @@ function keyOf(socket: Socket): unknown {
   return socket.remoteAddress === undefined ? (Reflect.get(socket, '_parent') ?? socket) : addressOf(socket)
 }
 
+/** Returns why the client's certificate is refused, or undefined if it is accepted. */
 function refusalOf(socket: TLSSocket, tls: ServerTls): string | undefined {
   const certificate = verifiedCertificate(socket)
   return certificate === undefined ? 'it presented no certificate' : tls.refuses(certificate)

@@ -12,7 +12,10 @@ import { RequestReceiver } from './request-receiver.ts'
 import { HeadReader, type Head } from './request.ts'
 import type { ServerContext } from './server-context.ts'
 
-/** Cancelling a call that has been open for this long is not a rapid reset. */
+/**
+ * A client may cancel a call that has been open for this long without that counting toward its limit on resets. The
+ * limit is for clients that open and reset streams at once, in a "rapid reset" attack (CVE-2023-44487).
+ */
 const longLivedSeconds = 1
 
 /**
@@ -47,7 +50,8 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     if (this.ended) return
     super.receive(chunk)
 
-    // Once the clients have had their share of this tick, stop reading so that timers and other sockets can run.
+    // Once the server has spent a whole time slice on reading from clients, this socket waits for the next tick, so
+    // that timers and other sockets can run. `super.receive` set `lastReceivedAt` when it began.
     const { reading } = this.shared
     reading.total += performance.now() - this.lastReceivedAt
     if (this.ended || !reading.isSliceOver) return
@@ -140,6 +144,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     // The client opens no more streams. The open ones get their responses, and the client closes the connection.
   }
 
+  /** Whether the stream has not been opened yet, which RFC 9113 §5.1 calls idle. A client opens no even IDs. */
   protected override isIdle(streamId: number): boolean {
     return (streamId & 1) === 0 || streamId > this.highestStreamId
   }
@@ -182,7 +187,10 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     if (this.streams.size === 0) this.hangUp()
   }
 
-  /** Called when the grace period is over. Open streams get a status, and all other calls are cut off. */
+  /**
+   * Closes the connection when the grace period of a shutdown is over. Streaming calls get a status, and unary calls
+   * are cut off. If there is output to send, such as those statuses, it is flushed first.
+   */
   dismiss(): void {
     if (this.ended) return
     for (const call of this.streams.values())
@@ -224,7 +232,10 @@ export class ServerConnection extends Connection<AnyCall, Head> {
   }
 }
 
-/** Which timeout of a connection has expired. */
+/**
+ * Which timeout of a connection has expired, or undefined if none has. Those that end in `_timeout` are counted as
+ * limit hits. 'drain' means that the client has not acknowledged the PING of a graceful shutdown.
+ */
 type ExpiredTimeout = 'handshake_timeout' | 'idle_timeout' | 'keepalive_timeout' | 'drain' | 'ping' | undefined
 
 /** The timeouts of a client's connection. All times come from `performance.now()`. */
@@ -233,7 +244,9 @@ class ConnectionTimeouts {
   private readonly openedAt: number
   /** When the last call ended. */
   idleSince: number
+  /** When a graceful shutdown began. It is set only until the client acknowledges the shutdown's PING. */
   drainingSince: number | undefined = undefined
+  /** When the keepalive PING was sent, while it is unacknowledged. */
   private pingedAt: number | undefined = undefined
 
   constructor(limits: Limits, now: number) {

@@ -9,18 +9,23 @@ import type { ReadingTime } from './reading-time.ts'
 import type { Routes } from './routes.ts'
 import type { WriteScheduler } from '../http2/write-scheduler.ts'
 
-/** What the connections of one server share. */
+/** What the connections of one gRPC server share. The server implements it, and passes itself to each connection. */
 export interface ServerContext {
   readonly routes: Routes
   readonly limits: Required<Limits>
+  /** Bounds the memory for large messages in transit. */
   readonly budget: MemoryBudget
   /** Flushes the connections' output at the end of each tick. */
   readonly turn: WriteScheduler
+  /** Measures and limits the time spent on reading from clients. */
   readonly reading: ReadingTime
+  /** Decides which calls to refuse because the server has no time for them. */
   readonly overload: Overload
   readonly log: Logger
   readonly counts: Counts
-  /** The bytes held for all connections, compared with `partialBytesInAllMax`. */
+  /**
+   * The buffered bytes of all requests that are incomplete or not yet handled, compared with `partialBytesInAllMax`.
+   */
   partialBytes: number
   /** The memory charged to the open calls of all connections, compared with `openCallBytesMax`. */
   openCallBytes: number
@@ -28,6 +33,6 @@ export interface ServerContext {
   closed(socket: Socket): void
   /** Closes the connections with the most unread bytes until the total is within its limit. */
   relieve(): void
-  /** If undefined, requests that are not gRPC calls are refused. */
+  /** Handles the requests that are not gRPC calls. If undefined, they are refused. */
   readonly pages: Pages | undefined
 }

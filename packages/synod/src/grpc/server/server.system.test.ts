@@ -1,11 +1,17 @@
-// Tests of unary calls to the gRPC server, made with node:http2 so that a test can also send invalid requests. `code`
-// is the gRPC status: 0 OK, 4 deadline exceeded, 8 resource exhausted, 12 unimplemented, 13 internal.
+// Tests of unary calls to the gRPC server, made with node:http2 so that a test can also send invalid requests. In a
+// response, `status` is the HTTP status, and `code` is the gRPC status.
 import http2 from 'node:http2'
 import net from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import type { Logger } from '../../core/index.ts'
-import { serve, type GrpcServer, type ServeOptions, type Unary } from '../index.ts'
+import { Code, serve, type GrpcServer, type ServeOptions, type Unary } from '../index.ts'
 import { atEnd, closeAll, listening } from '../../../test/fixtures/grpc/sample-servers.ts'
+
+/** A gRPC status that only a handler produces, so `Code` does not have it. */
+const failedPrecondition = 9
+/** A message's prefix is a compressed flag of one byte, and a length of four. */
+const prefixLength = 5
+const compressed = 1
 
 const errors: string[] = []
 const log: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: (message) => void errors.push(message) }
@@ -15,6 +21,7 @@ afterEach(async () => {
   errors.length = 0
 })
 
+/** `Later` echoes after a delay, `Never` does not respond, and `Large` responds with as many sevens as requested. */
 const routes: ServeOptions['routes'] = new Map([
   ['/test.Echo/Echo', { unary: (call: Unary, request: Uint8Array) => call.respond(request) }],
   [
@@ -26,7 +33,10 @@ const routes: ServeOptions['routes'] = new Map([
       },
     },
   ],
-  ['/test.Echo/Fail', { unary: (call: Unary) => call.fail(9, 'müßig 100%', { 'synod-outcome': 'rejected' }) }],
+  [
+    '/test.Echo/Fail',
+    { unary: (call: Unary) => call.fail(failedPrecondition, 'müßig 100%', { 'synod-outcome': 'rejected' }) },
+  ],
   [
     '/test.Echo/Throw',
     {
@@ -72,15 +82,16 @@ interface Answer {
   message: string
   trailers: Record<string, unknown>
   body: Buffer
+  /** The HTTP/2 error code with which the stream was closed. */
   reset: number | undefined
 }
 
 /** Adds gRPC's prefix: the compressed flag and the length. */
 function framed(message: Uint8Array, flag = 0): Buffer {
-  const bytes = Buffer.alloc(5 + message.length)
+  const bytes = Buffer.alloc(prefixLength + message.length)
   bytes[0] = flag
   bytes.writeUInt32BE(message.length, 1)
-  bytes.set(message, 5)
+  bytes.set(message, prefixLength)
   return bytes
 }
 
@@ -90,7 +101,7 @@ function request(
   path: string,
   body: Uint8Array | undefined,
   headers: http2.OutgoingHttpHeaders = {},
-  end = true,
+  { end = true } = {},
 ): Promise<Answer> {
   return new Promise((resolve) => {
     const stream = client.request({
@@ -133,7 +144,7 @@ test('a unary call returns its message and status 0', async () => {
 
   for (const path of ['/test.Echo/Echo', '/test.Echo/Later', '/test.Echo/Echo']) {
     const answer = await request(client, path, framed(Buffer.from('hello')))
-    expect(answer).toMatchObject({ status: 200, code: 0, body: framed(Buffer.from('hello')) })
+    expect(answer).toMatchObject({ status: 200, code: Code.ok, body: framed(Buffer.from('hello')) })
     expect(answer.trailers['content-type']).toBe('application/grpc')
   }
 })
@@ -155,7 +166,7 @@ test('a failure carries its code, its text and its trailers', async () => {
 
   const answer = await request(connectTo(port), '/test.Echo/Fail', framed(Buffer.alloc(0)))
 
-  expect(answer).toMatchObject({ status: 200, code: 9, message: 'm%C3%BC%C3%9Fig 100%25' })
+  expect(answer).toMatchObject({ status: 200, code: failedPrecondition, message: 'm%C3%BC%C3%9Fig 100%25' })
   expect(answer.trailers['synod-outcome']).toBe('rejected')
 })
 
@@ -164,12 +175,12 @@ test('an error in a handler is logged and returns code 13, without affecting oth
   const client = connectTo(port)
 
   expect(await request(client, '/test.Echo/Throw', framed(Buffer.alloc(0)))).toMatchObject({
-    code: 13,
+    code: Code.internal,
     message: 'internal error',
   })
   expect(errors).toEqual(['a handler failed'])
 
-  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
+  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: Code.ok })
 })
 
 test('a handler can read the metadata, deadline and peer', async () => {
@@ -180,7 +191,7 @@ test('a handler can read the metadata, deadline and peer', async () => {
     'grpc-timeout': '1500m',
   })
 
-  expect(answer.body.subarray(5).toString()).toBe('/test.Echo/Meta abc undefined 1500 true')
+  expect(answer.body.subarray(prefixLength).toString()).toBe('/test.Echo/Meta abc undefined 1500 true')
 })
 
 test.each([
@@ -191,7 +202,7 @@ test.each([
   const { port } = await start()
   expect(await request(connectTo(port), path, framed(Buffer.alloc(0)))).toMatchObject({
     status: 200,
-    code: 12,
+    code: Code.unimplemented,
     message,
   })
 })
@@ -200,33 +211,34 @@ test('an unknown streaming call fails before the client has finished sending', a
   const { port } = await start()
   const client = connectTo(port)
 
-  const answer = await request(client, '/etcdserverpb.Watch/Watch', framed(Buffer.alloc(10)), {}, false)
+  const answer = await request(client, '/etcdserverpb.Watch/Watch', framed(Buffer.alloc(10)), {}, { end: false })
 
   expect(answer).toMatchObject({
-    code: 12,
+    code: Code.unimplemented,
     message: 'unknown service etcdserverpb.Watch',
     reset: http2.constants.NGHTTP2_NO_ERROR,
   })
 
-  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
+  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: Code.ok })
 })
 
+// Each case has a name, the request's body, its extra headers, and the expected response.
 test.each([
-  ['no message', undefined, {}, { code: 13, message: 'the request has no message' }],
-  ['half a prefix', Buffer.from([0, 0]), {}, { code: 13 }],
-  ['half a message', Buffer.from([0, 0, 0, 0, 9, 1]), {}, { code: 13 }],
-  ['two messages', Buffer.concat([framed(Buffer.alloc(1)), framed(Buffer.alloc(1))]), {}, { code: 13 }],
+  ['no message', undefined, {}, { code: Code.internal, message: 'the request has no message' }],
+  ['half a prefix', Buffer.from([0, 0]), {}, { code: Code.internal }],
+  ['half a message', Buffer.from([0, 0, 0, 0, 9, 1]), {}, { code: Code.internal }],
+  ['two messages', Buffer.concat([framed(Buffer.alloc(1)), framed(Buffer.alloc(1))]), {}, { code: Code.internal }],
   [
     'a compressed message',
-    framed(Buffer.alloc(1), 1),
+    framed(Buffer.alloc(1), compressed),
     { 'grpc-encoding': 'gzip' },
-    { code: 12, message: 'grpc: Decompressor is not installed for grpc-encoding "gzip"' },
+    { code: Code.unimplemented, message: 'grpc: Decompressor is not installed for grpc-encoding "gzip"' },
   ],
   [
     'a message compressed by nothing',
-    framed(Buffer.alloc(1), 1),
+    framed(Buffer.alloc(1), compressed),
     {},
-    { code: 13, message: 'grpc: compressed flag set with identity or empty encoding' },
+    { code: Code.internal, message: 'grpc: compressed flag set with identity or empty encoding' },
   ],
   ['a wrong content-type', framed(Buffer.alloc(1)), { 'content-type': 'application/json' }, { status: 415 }],
   ['GET', undefined, { ':method': 'GET' }, { status: 405 }],
@@ -234,14 +246,14 @@ test.each([
     'a malformed deadline',
     framed(Buffer.alloc(1)),
     { 'grpc-timeout': '1 hour' },
-    { status: 400, code: 13, message: 'malformed grpc-timeout: "1 hour"' },
+    { status: 400, code: Code.internal, message: 'malformed grpc-timeout: "1 hour"' },
   ],
 ])('%s is refused with a reason', async (_, body, headers, expected) => {
   const { port } = await start()
   const client = connectTo(port)
 
   expect(await request(client, '/test.Echo/Echo', body, headers)).toMatchObject(expected)
-  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1)))).toMatchObject({ code: 0 })
+  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1)))).toMatchObject({ code: Code.ok })
 })
 
 test('a message at the limit is accepted, and a larger one is refused with its size and the limit', async () => {
@@ -250,17 +262,17 @@ test('a message at the limit is accepted, and a larger one is refused with its s
   const limit = 2 * 1024 * 1024
 
   const whole = await request(client, '/test.Echo/Echo', framed(Buffer.alloc(limit, 5)))
-  expect(whole.code).toBe(0)
+  expect(whole.code).toBe(Code.ok)
   expect(whole.body.equals(framed(Buffer.alloc(limit, 5)))).toBe(true)
 
   expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(limit + 4104)))).toMatchObject({
-    code: 8,
+    code: Code.resourceExhausted,
     message: 'grpc: received message larger than max (2101256 vs. 2097152)',
   })
 
-  // Repeat for every megabyte of the windows, to show that refused bytes are returned to them.
+  // Send more than the connection's window of 4 MiB. This would hang if the refused bytes still counted against it.
   for (let i = 0; i < 6; i++)
-    expect((await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1024 * 1024)))).code).toBe(0)
+    expect((await request(client, '/test.Echo/Echo', framed(Buffer.alloc(1024 * 1024)))).code).toBe(Code.ok)
 })
 
 test('large responses pass concurrently through the smallest windows', async () => {
@@ -276,8 +288,9 @@ test('large responses pass concurrently through the smallest windows', async () 
     }),
   )
 
-  expect(answers.map(({ body, code }) => [code, body.length - 5])).toEqual(sizes.map((size) => [0, size]))
-  expect(answers.every(({ body }) => body.subarray(5).every((byte) => byte === 7))).toBe(true)
+  const codesAndSizes = answers.map(({ body, code }) => [code, body.length - prefixLength])
+  expect(codesAndSizes).toEqual(sizes.map((size) => [Code.ok, size]))
+  expect(answers.every(({ body }) => body.subarray(prefixLength).every((byte) => byte === 7))).toBe(true)
 })
 
 test('a response pauses while its window is negative, and resumes when it grows', async () => {
@@ -287,10 +300,11 @@ test('a response pauses while its window is negative, and resumes when it grows'
   wanted.writeUInt32BE(400_000)
 
   const pending = request(client, '/test.Echo/Large', framed(wanted))
+  // Lowering this setting also shrinks the window of the open stream, below zero if bytes have already been sent.
   for (const initialWindowSize of [0, 100_000, 1, 65_535]) client.settings({ initialWindowSize })
 
   const answer = await pending
-  expect(answer.body.length).toBe(400_005)
+  expect(answer.body.length).toBe(prefixLength + 400_000)
 })
 
 test('a client without a header table gets the same responses', async () => {
@@ -298,8 +312,10 @@ test('a client without a header table gets the same responses', async () => {
   const client = connectTo(port, { settings: { headerTableSize: 0 } })
 
   for (let i = 0; i < 3; i++) {
-    expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(3)))).toMatchObject({ code: 0 })
-    expect(await request(client, '/test.Echo/Fail', framed(Buffer.alloc(3)))).toMatchObject({ code: 9 })
+    expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(3)))).toMatchObject({ code: Code.ok })
+    expect(await request(client, '/test.Echo/Fail', framed(Buffer.alloc(3)))).toMatchObject({
+      code: failedPrecondition,
+    })
   }
 })
 
@@ -311,12 +327,12 @@ test('a call fails with code 4 at its deadline, and a later response is dropped'
 
   const answer = await request(connectTo(port), '/test.Echo/Keep', framed(Buffer.alloc(0)), { 'grpc-timeout': '20m' })
 
-  expect(answer).toMatchObject({ code: 4, message: 'context deadline exceeded' })
+  expect(answer).toMatchObject({ code: Code.deadlineExceeded, message: 'context deadline exceeded' })
   expect(calls.map(({ cancelled }) => cancelled)).toEqual([true])
 
   // Neither of these may throw.
   calls[0]?.respond(Buffer.alloc(1))
-  calls[0]?.fail(1, 'late')
+  calls[0]?.fail(Code.cancelled, 'late')
 })
 
 test('a client can cancel a call, and a later response is dropped', async () => {
@@ -338,7 +354,7 @@ test('a client can cancel a call, and a later response is dropped', async () => 
   expect(calls.map(({ cancelled }) => cancelled)).toEqual([true])
 
   calls[0]?.respond(Buffer.alloc(1))
-  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: 0 })
+  expect(await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))).toMatchObject({ code: Code.ok })
 })
 
 test('a drain completes calls in flight, accepts no new ones, and closes the connections', async () => {
@@ -346,18 +362,19 @@ test('a drain completes calls in flight, accepts no new ones, and closes the con
   const client = connectTo(port)
   const goaway = new Promise((resolve) => client.once('goaway', resolve))
   const pending = Array.from({ length: 20 }, () => request(client, '/test.Echo/Later', framed(Buffer.from('x'))))
+  // Once a later call has its response, the server has received the pending ones.
   await request(client, '/test.Echo/Echo', framed(Buffer.alloc(0)))
 
   const drained = server.drain(5000)
   const answers = await Promise.all(pending)
-  expect(answers.map(({ code }) => code)).toEqual(pending.map(() => 0))
+  expect(answers.map(({ code }) => code)).toEqual(pending.map(() => Code.ok))
   await goaway
   await drained
 
   expect(server.connections).toBe(0)
   const connected = async (): Promise<unknown> =>
     new Promise((resolve, reject) => net.connect(port, '127.0.0.1', () => resolve('connected')).on('error', reject))
-  // A process that another test is starting holds a copy of the socket until its program is loaded.
+  // Poll, because a child process that another test is just starting briefly holds a copy of the listening socket.
   await expect.poll(async () => connected().catch(String)).toContain('ECONNREFUSED')
 })
 
@@ -368,6 +385,7 @@ test('a drain closes the connections after its grace period', async () => {
 
   await server.drain(50)
 
+  // The call was cut off, so it has no status.
   expect((await pending).code).toBeUndefined()
   expect(server.connections).toBe(0)
 })

@@ -96,6 +96,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   readonly budget: MemoryBudget
   readonly log: Logger
   readonly pages: Pages | undefined
+  /** Flushes the connections' output at the end of each tick of the event loop. */
   readonly turn = new WriteScheduler()
   readonly reading = new ReadingTime()
   readonly overload = new Overload(this.reading)
@@ -107,6 +108,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   private readonly secure: SecureListener | undefined
   /** Sockets whose protocol is not known yet, with the time at which they were opened. */
   private readonly unidentifiedSockets = new Map<Socket, number>()
+  /** The HTTP/2 connections. */
   private readonly clients = new Map<Socket, ServerConnection>()
   /** Sockets that were handed over to `other`. */
   private readonly others = new Set<Socket>()
@@ -132,6 +134,7 @@ class ListeningServer implements GrpcServer, ServerContext {
     this.secure = tls && new SecureListener(tls, this.limits.handshakeTimeoutMs, this.counts, log, detectProtocol)
     this.listener = this.secure?.server ?? createServer({ noDelay: true, ...keepAlive })
     this.listener.on('connection', (socket: Socket) => this.admit(socket))
+    // With TLS, `SecureListener` calls `detectProtocol` after the handshake.
     if (this.secure === undefined) this.listener.on('connection', detectProtocol)
   }
 
@@ -153,6 +156,7 @@ class ListeningServer implements GrpcServer, ServerContext {
     await this.open((listening) => this.listener.listen({ path, backlog: acceptBacklog }, listening))
   }
 
+  /** Runs `listen`, waits until the listener is bound or has failed, and then starts the timer for timeouts. */
   private async open(listen: (listening: () => void) => void): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.listener.once('error', reject)
@@ -205,6 +209,7 @@ class ListeningServer implements GrpcServer, ServerContext {
 
   /** Reads the first bytes of a connection until they show its protocol. */
   private detectProtocol(socket: Socket): void {
+    // `admit` has run first, and may have refused the socket.
     if (socket.destroyed || this.refusals.has(socket)) return
 
     this.unidentifiedSockets.set(socket, performance.now())
@@ -223,6 +228,7 @@ class ListeningServer implements GrpcServer, ServerContext {
         return
       }
 
+      // An HTTP/2 client starts with a fixed preface. `isHttp2` holds as long as the bytes so far match it.
       const compared = Math.min(received.length, preface.length)
       const isHttp2 = received.subarray(0, compared).equals(preface.subarray(0, compared))
       // Wait for the rest of the preface.
@@ -260,10 +266,12 @@ class ListeningServer implements GrpcServer, ServerContext {
     connection.receive(rest)
   }
 
+  /** Called by a connection when it is lost. */
   closed(socket: Socket): void {
     if (this.clients.delete(socket)) this.notifyIfEmpty()
   }
 
+  /** Closes the connections with the most unread response bytes, until the total is within its limit. */
   relieve(): void {
     while (this.counts.queuedBytes > this.limits.unreadBytesInAllMax) {
       let largest: ServerConnection | undefined
@@ -338,6 +346,7 @@ class ListeningServer implements GrpcServer, ServerContext {
   }
 }
 
+/** The default for the `other` option: tells an HTTP/1.1 client that this port speaks gRPC. */
 function answerInHttp1(socket: Socket): void {
   socket.on('error', () => socket.destroy())
   socket.end(http1ToGrpcAnswer)

@@ -10,6 +10,7 @@ export interface StreamCallOwner {
   readonly peer: string
   readonly certificateName: string | undefined
   readonly streamUnsentBytesMax: number
+  /** Sends or queues a message of this call. `tail` is appended to it without being copied. */
   sendOn(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void
   /** Called when all messages have been sent, so that the status can follow. */
   finish(call: StreamCall): void
@@ -21,9 +22,11 @@ export interface StreamCallOwner {
   becameWritable(call: StreamCall): void
   /** Called when the client has sent a message that must be rejected. */
   rejectMessage(call: StreamCall, fault: MessageFault): void
+  /** Creates the object through which the call's unsent messages are charged to the server's memory budget. */
   claimResponse(call: StreamCall): MemoryClaim
 }
 
+/** The handler before the route has returned its own, and after the call has ended. */
 const noHandler: StreamHandler = { message: () => {} }
 
 /**
@@ -31,6 +34,7 @@ const noHandler: StreamHandler = { message: () => {} }
  * passes the client's messages to the route's `handler`, and sends through the connection's `OpenCalls` (its `owner`).
  */
 export class StreamCall extends MessageStream implements Streaming {
+  /** The parsed request headers. */
   readonly head: RequestHead
   /** The deadline, as a `performance.now()` time. */
   readonly expiresAt: number | undefined
@@ -42,12 +46,13 @@ export class StreamCall extends MessageStream implements Streaming {
   private claim: MemoryClaim | undefined = undefined
   private readonly onMemoryAvailable = (): void => this.owner.becameWritable(this)
   headersSent = false
-  /** How much of `reservedBytes` its connection has counted. */
+  /** How much of the receive buffer (`reservedBytes`) the connection has already counted toward its limits. */
   countedBytes = 0
   /** When the call arrived, in tenths of a millisecond. */
   readonly began: number
   /** Whether a status has been set. It may still be waiting behind queued messages. */
   isAnswered = false
+  /** The status that ends the call. These three fields are valid once `isAnswered` is set. */
   code: number = Code.ok
   statusMessage = ''
   trailers: Readonly<Record<string, string>> | undefined = undefined
@@ -86,6 +91,7 @@ export class StreamCall extends MessageStream implements Streaming {
     return this.owner.certificateName
   }
 
+  /** The client's timeout in milliseconds. Despite the name, it is a duration, unlike `expiresAt`. */
   get deadline(): number | undefined {
     return this.head.timeoutMs
   }
@@ -94,6 +100,7 @@ export class StreamCall extends MessageStream implements Streaming {
     return this.head.fields.find((field) => field.name === name)?.value
   }
 
+  /** Returns false if the call has ended, or if the handler should wait for `writable` before it sends more. */
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver || this.isAnswered) return false
 
@@ -104,6 +111,7 @@ export class StreamCall extends MessageStream implements Streaming {
     return !this.awaitsWritable
   }
 
+  /** Returns false if the handler should wait for `writable`. An ended call has nothing to wait for. */
   maySend(): boolean {
     return this.isOver || this.memory.admitsMessage(this.onMemoryAvailable)
   }
@@ -138,6 +146,7 @@ export class StreamCall extends MessageStream implements Streaming {
     if (this.queued === undefined) this.owner.finish(this)
   }
 
+  /** Called after each frame of this stream is written. A waiting handler resumes at half of the unsent limit. */
   override sent(): void {
     this.claim?.holdMessages(this.unsentBytes)
 

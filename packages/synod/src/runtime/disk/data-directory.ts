@@ -6,8 +6,12 @@ import { createDirectory, type Enter, NodeDisk } from './node-disk.ts'
 
 /** A data directory that this process has locked. */
 export interface DataDirectory {
-  /** The arguments are those of `NodeDisk`. */
+  /**
+   * Opens the directory's files. Every callback of the disk runs inside `enter`. While `mayBlock` returns false, no
+   * sync runs on the main thread.
+   */
   openDisk(enter: Enter, mayBlock?: () => boolean): Disk & { close(): Promise<void> }
+  /** Unlocks the directory. */
   release(): void
 }
 
@@ -29,6 +33,9 @@ export const dataDirectories: DataDirectories = {
   },
 }
 
+/** How many unexpected files a warning lists. */
+const listedFilesMax = 10
+
 /** Throws if the directory holds another store's data, because a new member would present it as an empty store. */
 function refuseForeignData(directory: string, log: Logger): void {
   const found = findForeignData(directory)
@@ -40,6 +47,6 @@ function refuseForeignData(directory: string, log: Logger): void {
   const stray = strayEntries(directory)
   if (stray.length > 0)
     log.warn(`${directory} has no Synod data, so this member starts empty and leaves the other files untouched`, {
-      files: stray.slice(0, 10),
+      files: stray.slice(0, listedFilesMax),
     })
 }

@@ -64,6 +64,7 @@ test('a second process is refused, and the error names the owner and the directo
 })
 
 test('an owner that was killed with SIGKILL leaves nothing that has to be cleaned up', async () => {
+  // The file stays, but the kernel has released the lock on it.
   const first = await lockInChild()
   await kill(first.process)
   expect(fs.readdirSync(directory)).toContain('.lock')
@@ -119,7 +120,9 @@ test('a foreign file with the name of the lock is left alone and reported', asyn
 test('only the owner can access the lock file', async () => {
   const lock = await lockDirectory(directory)
 
-  for (const name of fs.readdirSync(directory)) expect(fs.statSync(join(directory, name)).mode & 0o077, name).toBe(0)
+  const groupAndOthers = 0o077
+  for (const name of fs.readdirSync(directory))
+    expect(fs.statSync(join(directory, name)).mode & groupAndOthers, name).toBe(0)
   lock.release()
 })
 
@@ -138,6 +141,7 @@ test('the SQLite warning of Node.js 22 is suppressed, and no other', async () =>
 
   const lock = await lockDirectory(directory)
   lock.release()
+  // Once SQLite is loaded, nothing is suppressed any more.
   process.emitWarning('SQLite is an experimental feature, said later')
 
   const warnings = warned.mock.calls.map(([warning]) => warning)
@@ -147,13 +151,14 @@ test('the SQLite warning of Node.js 22 is suppressed, and no other', async () =>
   expect(warnings).toEqual(['something else', 'SQLite is an experimental feature, said later'])
 })
 
-/** As on Node.js 20, until the mocks are restored. */
+/** Hides SQLite, which Node.js 20 lacks, until the mocks are restored. */
 function withoutSqlite(): void {
   vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined)
 }
 
-/** As in an image without util-linux. Earlier releases lock in the same way, with SQLite alone. */
+/** Hides the `flock` program, as in an image without util-linux. The lock is then SQLite's alone. */
 function withoutFlock(): void {
+  // The result of running a program that does not exist.
   const missing = childProcess.spawnSync(join(directory, 'flock'))
   vi.spyOn(childProcess, 'spawnSync').mockReturnValue(missing)
 }
@@ -202,6 +207,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
   })
 })
 
+// Each case has the platform, its flag for an `open` that locks, and its error for a file that is already locked.
 test.each([
   ['darwin', 0x20, 'EAGAIN'],
   ['win32', 0x1000_0000, 'EBUSY'],

@@ -10,8 +10,8 @@ export interface DirectoryLock {
 }
 
 /**
- * The contents of `.lock` while its holder has no SQLite. The text is not a database, so it keeps out the processes
- * that lock with SQLite alone, such as earlier releases.
+ * A holder that has no SQLite writes this notice into `.lock`. SQLite cannot open the text as a database, so it keeps
+ * out the processes that lock with SQLite alone: those without the `flock` program, and 0.1.0 before build d088bcb2.
  */
 const flockNotice = 'This directory is locked with flock on .lock-owner.\n'
 
@@ -34,7 +34,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     for (const lock of held.splice(0).toReversed()) lock.release()
   }
 
-  /** Returns false if this kind of lock is unavailable. */
+  /** Keeps the lock and returns true, or returns false if this kind of lock is unavailable. Throws if it is busy. */
   const tryHold = (attempt: LockAttempt): boolean => {
     if (attempt === 'busy') throw inUse(directory)
     if (attempt === 'unavailable') return false
@@ -53,6 +53,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 
     let isLocked = tryHold(lockWithSqlite(path))
     if (!isLocked) {
+      // There is no SQLite. With the flock, it remains to exclude processes that use only SQLite's lock.
       const fallback = hasFlock ? keepSqliteOut(path, directory) : lockByOpening(path)
       isLocked = tryHold(fallback)
     }
@@ -75,7 +76,10 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   }
 }
 
-/** Exclusive creation never opens an existing file, and so cannot drop a lock of this process. */
+/**
+ * Creates the file for its owner only, unless it exists. The flag `wx` never opens an existing file, so this cannot
+ * drop a lock that this process already holds on it.
+ */
 function createPrivately(path: string): void {
   try {
     fs.closeSync(fs.openSync(path, 'wx', 0o600))
@@ -84,14 +88,14 @@ function createPrivately(path: string): void {
   }
 }
 
-/** The caller holds the flock, so whoever wrote the notice has ended. */
+/** Removes a `flockNotice`, recognized by its size. The caller holds the flock, so whoever wrote it has ended. */
 function removeStaleNotice(path: string): void {
   if (fs.statSync(path).size === flockNotice.length) fs.truncateSync(path)
 }
 
 /**
- * Writes the notice, unless another process has SQLite's lock. It checks again afterward, so that of two processes that
- * start at once, at least one sees the other.
+ * Writes `flockNotice` into `.lock`, unless another process has SQLite's lock. It checks again afterward, so that of
+ * two processes that start at once, at least one sees the other. Releasing the returned lock removes the notice.
  */
 function keepSqliteOut(path: string, directory: string): LockAttempt {
   const isLocked = (): boolean => isListedAsLocked(path, lockOwner(directory))

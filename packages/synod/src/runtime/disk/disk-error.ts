@@ -10,7 +10,7 @@ const codes: Readonly<Record<string, DiskErrorCode>> = {
   ENOENT: 'not-found',
 }
 
-/** Describes the failed operation and its file, and whether it may succeed later. */
+/** Wraps an error from the file system. The message names the operation and the file, and the code classifies it. */
 export function diskError(cause: unknown, operation: string, path: string): DiskError {
   const { code, message } = systemFailure(cause)
   return new DiskError(codes[code ?? ''] ?? 'io', `cannot ${operation} ${path}: ${message}`, cause)

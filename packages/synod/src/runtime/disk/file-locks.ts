@@ -69,6 +69,7 @@ export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' =
       stdio: [descriptor, 'ignore', 'pipe'],
       env: { PATH: `/usr/bin:/bin:${process.env['PATH'] ?? '/usr/local/bin'}` },
     })
+    // There is nothing to release: the lock ends when the caller closes the descriptor.
     if (status === 0) return { release: () => undefined }
     // BusyBox exits with 1 for every failure, but is silent only about a conflict.
     return status === 1 && stderr.length === 0 ? 'busy' : 'unavailable'
@@ -80,8 +81,8 @@ export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' =
 }
 
 /**
- * Linux: whether another program holds an exclusive flock on the file. It tries to take a lock, because the kernel's
- * list is incomplete.
+ * Linux: whether another program holds an exclusive flock on the file. It tries to take a shared lock, and consults the
+ * kernel's list of locks only if that is unavailable, because the list omits the processes of other containers.
  */
 export function hasExclusiveFlock(path: string): boolean {
   const descriptor = fs.openSync(path, 'r')
@@ -95,12 +96,13 @@ export function hasExclusiveFlock(path: string): boolean {
 
 /**
  * Linux: whether the kernel lists a lock on the file. It lists only the processes that this container can see. Btrfs
- * and OverlayFS list another device than `stat` returns, so there the lock is recognized by its expected `owner`.
+ * and OverlayFS list another device than `stat` returns, so a lock on the same inode also counts if its PID is `owner`.
  */
 export function isListedAsLocked(path: string, owner: number | undefined): boolean {
   if (!fs.existsSync('/proc/locks')) return false
 
   const { dev, ino } = fs.statSync(path, { bigint: true })
+  // Split the device number into its major and minor parts, as glibc's `major` and `minor` macros do.
   const major = (dev >> 8n) & 0xfffn
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n)
   const device = [major, minor].map((number) => number.toString(16).padStart(2, '0')).join(':')
@@ -112,14 +114,18 @@ export function isListedAsLocked(path: string, owner: number | undefined): boole
   })
 }
 
-/** O_EXLOCK, which `fs.constants` lacks, as the BSDs and libuv on Windows define it. */
-const bsdExclusive = 0x20 | fs.constants.O_NONBLOCK
+/**
+ * The flags that make `open` lock the file, which `fs.constants` lacks: the BSDs' O_EXLOCK, and libuv's for Windows.
+ */
+const bsdExclusiveLock = 0x20
+const windowsExclusiveLock = 0x1000_0000
+const bsdExclusive = bsdExclusiveLock | fs.constants.O_NONBLOCK
 const exclusiveFlags: Partial<Record<NodeJS.Platform, number>> = {
   darwin: bsdExclusive,
   freebsd: bsdExclusive,
   netbsd: bsdExclusive,
   openbsd: bsdExclusive,
-  win32: 0x1000_0000,
+  win32: windowsExclusiveLock,
 }
 
 /** macOS, the BSDs and Windows can lock a file as they open it. That lock conflicts with SQLite's. */

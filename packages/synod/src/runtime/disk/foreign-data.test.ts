@@ -4,6 +4,8 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { strayEntries } from './foreign-data.ts'
 
+// A member warns about "stray" files when it starts empty in a directory that already has other files.
+
 test('the files of a member that has lost its identity file are not stray', () => {
   const directory = mkdtempSync(join(tmpdir(), 'synod-stray-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))

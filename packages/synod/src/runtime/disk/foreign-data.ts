@@ -3,9 +3,14 @@ import type { Dirent } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { isError } from '../../core/index.ts'
 
-/** Data that a new, empty member would hide. */
+/**
+ * Existing data that was found at a path where a new member is about to start. The member would ignore the data and
+ * start empty, which would look to the operator as if the data were lost.
+ */
 export interface ForeignData {
-  /** `bbolt`: a database file, such as a saved snapshot. `synod`: a member's directory below the given one. */
+  /**
+   * `bbolt`: a file in etcd's database format, such as a saved snapshot. `synod`: a member's directory further down.
+   */
   readonly kind: 'etcd' | 'bbolt' | 'synod' | 'other'
   /** The other program's data directory, or the file. */
   readonly path: string
@@ -46,9 +51,12 @@ export function findForeignData(directory: string): ForeignData | undefined {
   return enclosingTarget ?? findStoreBelow(path, 0) ?? findEtcdFile(path)
 }
 
-/** The entries of a directory without a member that neither Synod nor a file system has put there. */
+/**
+ * Lists the files in a new member's directory that neither Synod nor a file system has put there. The list is empty if
+ * a member has already run in the directory.
+ */
 export function strayEntries(directory: string): string[] {
-  // A member that has lost its identity file does not start empty: it halts.
+  // Only a member creates `openings`. If it is there without the identity file, the member will halt, not start empty.
   if (hasMember(directory) || existsSync(join(directory, 'openings'))) return []
 
   const expected = /^(\.|lost\+found$|\$RECYCLE\.BIN$|System Volume Information$|(identity|peers|journal)\b)/
@@ -64,7 +72,10 @@ export function hasMember(directory: string): boolean {
   return ['identity', 'new-cluster/identity'].some((name) => existsSync(join(directory, name)))
 }
 
-/** etcd owns its directory `member` and everything in it. A directory beside `member` is free. */
+/**
+ * Searches upward, for the case that the path is inside etcd's data. etcd owns the subdirectory `member` of its data
+ * directory and everything in it, but a directory beside `member` may be used.
+ */
 function findEnclosingEtcd(path: string): ForeignData | undefined {
   const parent = dirname(path)
   if (parent === path) return undefined
@@ -81,7 +92,10 @@ function storeAt(path: string): ForeignData | undefined {
   return undefined
 }
 
-/** etcd's `member` has the mode 0700, so another user sees that directory but not its contents. */
+/**
+ * Whether a marker exists, or could be hidden by permissions. etcd's `member` has the mode 0700, so another user sees
+ * that directory but not its contents. An unreadable `member` therefore counts as containing the marker.
+ */
 function mayExist(path: string): boolean {
   if (existsSync(path)) return true
 
@@ -95,7 +109,7 @@ function mayExist(path: string): boolean {
 /** Searches a directory and its subdirectories. Another program's data is reported in preference to Synod's. */
 function findStoreBelow(path: string, depth: number): ForeignData | undefined {
   const here = storeAt(path)
-  // A member that has lost its identity file is reported when its directory is opened.
+  // Synod's marker in the top directory is this member's own. It has lost its identity file, which is reported later.
   if (here !== undefined) return depth === 0 && here.kind === 'synod' ? undefined : here
   if (depth === depthMax) return undefined
 
@@ -108,6 +122,7 @@ function findStoreBelow(path: string, depth: number): ForeignData | undefined {
 /** Looks for a file of etcd's that was copied directly into the directory. */
 function findEtcdFile(path: string): ForeignData | undefined {
   const files = entriesOf(path).flatMap((entry) => (entry.isFile() ? join(path, entry.name) : []))
+  // etcd names a log file after its sequence number and first index, each with 16 hexadecimal digits.
   const wal = files.find((file) => /[\da-f]{16}-[\da-f]{16}\.wal$/.test(file))
   if (wal !== undefined) return { kind: 'other', path: wal, description: "etcd's write-ahead log" }
 

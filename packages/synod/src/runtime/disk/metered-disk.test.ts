@@ -5,6 +5,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { MeteredDisk } from './metered-disk.ts'
 import { NodeDisk } from './node-disk.ts'
 
+// `MeteredDisk` wraps a disk, and records the duration of writes and syncs in histograms, in seconds. Files whose names
+// start with `journal-` are the journal. These tests wrap a real disk in a temporary directory.
+
 let folder = ''
 let disk: NodeDisk
 let metered: MeteredDisk
@@ -49,6 +52,7 @@ test('the hook before a journal write is not counted in its duration', () => {
   withSlowHook.write('snapshot', 0, new Uint8Array(10))
   expect(sizeInHook).toBeUndefined()
 
+  // For the journal, it runs before the write, when the file is still empty.
   withSlowHook.write('journal-1', 0, new Uint8Array(10))
   expect(sizeInHook).toBe(0)
   expect(withSlowHook.journalWrite.sum).toBeLessThan(hookMs / 1000)

@@ -23,7 +23,7 @@ export class MeteredDisk implements Disk, DiskCounters {
   private readonly disk: Disk
   private readonly beforeJournal: () => void
 
-  /** `beforeJournal`: called before each write to the journal; its time is not counted. */
+  /** `beforeJournal` is called before each write to the journal. Its time does not count as part of the write. */
   constructor(disk: Disk, beforeJournal: () => void = () => undefined) {
     this.disk = disk
     this.beforeJournal = beforeJournal

@@ -6,7 +6,12 @@ import { DiskError } from '../../core/index.ts'
 import { createDirectory, NodeDisk } from './node-disk.ts'
 import { QuickSyncs } from './quick-syncs.ts'
 
-// Tests `NodeDisk` on a real temporary directory. Mocks of `node:fs` inject errors and imitate other systems.
+// Tests `NodeDisk` on a real temporary directory. Mocks of `node:fs` inject errors and imitate other systems. The calls
+// are `write(name, offset, bytes)` and `read(name, offset, length, done)`. An operation without a result gives
+// undefined if it succeeds, and a `DiskError` if it fails.
+
+/** How many files a disk keeps open. */
+const openFilesMax = 32
 
 /** Windows has no file modes, and never syncs a directory. */
 const isWindows = process.platform === 'win32'
@@ -61,8 +66,10 @@ test('few files stay open, but a file with unsynced writes always does', async (
 
   const stillOpen = opened.mock.calls.length - closed.mock.calls.length
   const unsyncedDescriptor = opened.mock.results[0]?.value
-  expect(stillOpen).toBe(32)
+  expect(stillOpen).toBe(openFilesMax)
   expect(closed).not.toHaveBeenCalledWith(unsyncedDescriptor)
+
+  // A file that was closed is opened again when it is needed.
   expect(text(await outcome((done) => disk.read('file-0', 0, 9, done)))).toBe('0')
 })
 
@@ -154,6 +161,7 @@ describe('a process that can open no more files', () => {
 })
 
 test('an allocated file has its size, its blocks and only zeros, and replaces any existing file', async () => {
+  // More than the 8 MiB after which the filling syncs, and not a multiple of its writes.
   const size = 9 * 1024 * 1024 + 17
   disk.write('spare', 0, bytes('old'))
 
@@ -169,6 +177,7 @@ test('an allocated file has its size, its blocks and only zeros, and replaces an
 })
 
 test('the leftovers of an interrupted allocation are removed', async () => {
+  // An allocation fills the file under this temporary name.
   fs.writeFileSync(join(directory, '.filling-spare'), 'half')
 
   const again = new NodeDisk(directory, (call) => call())
@@ -187,6 +196,7 @@ test('a short write is continued until it is complete', () => {
   })
 
   expect(disk.write('log', 0, bytes('0123456789'))).toBeUndefined()
+  // Ten bytes, at most three at a time.
   expect(short).toHaveBeenCalledTimes(4)
   expect(fs.readFileSync(join(directory, 'log'), 'utf8')).toBe('0123456789')
 })
@@ -274,6 +284,7 @@ test('after a failed sync no later one of that file succeeds', async () => {
 
 test('a sync on the main thread calls back in a later tick, and its failure is permanent too', async () => {
   vi.spyOn(QuickSyncs.prototype, 'allows').mockReturnValue(true)
+  // A new file's first sync includes its metadata, and so always runs in the pool.
   disk.write('log', 0, bytes('abc'))
   await outcome((done) => disk.sync('log', done))
 
@@ -296,6 +307,7 @@ test('no sync runs on the main thread while the member must stay responsive', as
   const mayBlock = (): boolean => false
   const responsive = new NodeDisk(disk.directory, (call) => call(), mayBlock)
 
+  // The first sync of a new file always runs in the pool, so only the second one tests this.
   for (let i = 0; i < 2; i++) {
     responsive.write('log', 0, bytes('abc'))
     expect(await outcome((done) => responsive.sync('log', done))).toBeUndefined()
@@ -322,6 +334,7 @@ test('closing waits for operations in progress, and releases every descriptor', 
     fs.readdirSync('/proc/self/fd').filter((fd) => {
       try {
         return fs.readlinkSync(`/proc/self/fd/${fd}`).startsWith(directory)
+        // The descriptor was closed after it had been listed.
       } catch {
         return false
       }
@@ -344,6 +357,7 @@ test('a new directory is private, and a path that is a file is refused', () => {
   const inner = join(directory, 'x', 'y')
   createDirectory(inner)
   if (!isWindows) expect(fs.statSync(inner).mode & 0o777).toBe(0o700)
+  // A directory that already exists is accepted.
   createDirectory(inner)
 
   fs.writeFileSync(join(directory, 'file'), '')
@@ -352,6 +366,7 @@ test('a new directory is private, and a path that is a file is refused', () => {
 })
 
 test.runIf(process.platform === 'linux')('a directory that cannot be created is refused without looping', () => {
+  // Below /proc, `mkdir` fails with ENOENT, which makes Node.js's recursive `mkdir` retry forever.
   expect(() => createDirectory('/proc/synod/data')).toThrow('the directory /proc/synod/data cannot be used')
 })
 
@@ -412,6 +427,7 @@ test('on Windows, a file is closed before it is replaced, and a refused rename i
   disk.write('identity', 0, bytes('old'))
   disk.write('aside', 0, bytes('new'))
   vi.spyOn(fs, 'rename').mockImplementationOnce((_from, _to, done) => {
+    // The first file that was opened is `identity`, which the rename replaces.
     expect(closed).toHaveBeenCalledWith(opened.mock.results[0]?.value)
     setImmediate(done, Object.assign(new Error('a virus scanner has the file open'), { code: 'EPERM' }))
   })

@@ -8,13 +8,17 @@ import { isSyncUnsupported, openForSync, syncDirectory } from './sync-directory.
 import { systemFailure } from '../system-error.ts'
 import { fillWithZeros } from './zero-fill.ts'
 
-/** How a completion calls into the member: guarded, and never inside another call. */
+/** Runs a disk callback as a call into the member. An exception halts the member, and such calls must not be nested. */
 export type Enter = (call: () => void) => void
+
+/** Whether `open` creates a file that is missing. */
+const createIfMissing = true
+const mustExist = false
 
 /** A new file's name has this prefix until the file is filled with zeros. */
 const fillingPrefix = '.filling-'
 
-/** A snapshot may have hundreds of files, and clients need the descriptors. */
+/** How many files are kept open. A snapshot may have hundreds of files, and clients need the descriptors. */
 const openFilesMax = 32
 
 /** How often, and at which interval, a rename is retried on Windows. */
@@ -41,12 +45,14 @@ export class NodeDisk implements Disk {
    */
   private readonly directoryOperations: (() => void)[] = []
   private isDirectoryBusy = false
+  /** Kept open for syncing the directory. Undefined on Windows, which cannot sync one. */
   private readonly directoryDescriptor: number | undefined
+  /** The number of asynchronous operations that have not called back yet. */
   private inFlight = 0
   private closed = false
   private whenIdle: (() => void) | undefined
 
-  /** Creates the directory if it does not exist; throws `StartFailed` if it cannot be used. */
+  /** The directory must exist (see `createDirectory`). Throws `StartFailed` if it cannot be used. */
   constructor(directory: string, enter: Enter, mayBlock: () => boolean = () => true) {
     this.directory = resolve(directory)
     this.enter = enter
@@ -83,17 +89,19 @@ export class NodeDisk implements Disk {
 
   read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
     this.begin(() => {
-      const file = this.open(name, false)
+      const file = this.open(name, mustExist)
       if (file instanceof DiskError) this.completeLater(() => done(file))
       else file.read(offset, length, (outcome) => this.complete(() => done(outcome)))
     })
   }
 
+  /** Creates a file of `size` zeros. It is filled under a temporary name, so `name` never refers to a partial file. */
   allocate(name: string, size: number, done: (error: DiskError | undefined) => void): void {
     const temporaryPath = join(this.directory, fillingPrefix + name)
     this.begin(() => {
       const finish = (error: DiskError | undefined): void => this.complete(() => done(error))
       fillWithZeros(temporaryPath, size, (outcome) => {
+        // A number is the descriptor of the filled file.
         if (typeof outcome === 'number') {
           this.giveFinalName(new OpenFile(temporaryPath, outcome), name, finish)
           return
@@ -125,13 +133,13 @@ export class NodeDisk implements Disk {
   }
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
-    const file = this.open(name, true)
+    const file = this.open(name, createIfMissing)
     return file instanceof DiskError ? file : file.write(offset, bytes)
   }
 
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     this.begin(() => {
-      const file = this.open(name, false)
+      const file = this.open(name, mustExist)
       if (file instanceof DiskError) this.completeLater(() => done(file))
       else file.sync((error) => this.complete(() => done(error)), this.mayBlock())
     })
@@ -218,9 +226,9 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Closes the oldest files that are safe to close, until there is a descriptor for another one. */
+  /** Closes the oldest files that have no unsynced writes or pending operations, until another one may be opened. */
   private closeExcessFiles(): void {
-    // A file could not be opened again by a name that is being changed.
+    // A rename may be in progress. A file that was closed now could not be reopened under its old name.
     if (this.isDirectoryBusy) return
 
     for (const [name, file] of this.files) {
@@ -246,6 +254,9 @@ export class NodeDisk implements Disk {
     })
   }
 
+  /**
+   * Updates the open files after a rename: closes the one that was replaced, and files the other under its new name.
+   */
   private trackRename(from: string, to: string): void {
     this.closeFile(to)
     const file = this.files.get(from)
@@ -281,14 +292,17 @@ export class NodeDisk implements Disk {
     operation()
   }
 
-  /** Counts the operation only after `start`: one that throws there never ends, so `close` must not wait for it. */
+  /**
+   * Starts an asynchronous operation, which must end with `complete`. It is counted only after `start` has returned: an
+   * operation that throws there never completes, so `close` must not wait for it.
+   */
   private begin(start: () => void): void {
     assert(!this.closed, 'a closed disk is not asked')
     start()
     this.inFlight++
   }
 
-  /** Calls back from a libuv callback, which already runs in its own tick. */
+  /** Ends an operation and runs its callback. Call it only from a later tick than the one that began the operation. */
   private complete(call: () => void): void {
     this.inFlight--
     this.enter(call)

@@ -12,6 +12,7 @@ type SyncDone = (error: DiskError | undefined) => void
 export class OpenFile {
   path: string
   private readonly descriptor: number
+  /** The file's size in bytes. */
   private length: number
   /** The next sync must include the metadata: the file is new to this process, or has grown. */
   private needsMetadataSync = true
@@ -22,8 +23,8 @@ export class OpenFile {
   /** The callbacks for the next sync. */
   private waiting: SyncDone[] = []
   /**
-   * Kept for all later syncs: after a failed one the kernel may mark the lost pages clean, and a later success would
-   * prove nothing.
+   * The first failure of a sync, which every later sync reports too. After a failed sync, the kernel may mark the lost
+   * pages as clean, so a later success would not prove that they are on the disk.
    */
   private syncFailure: DiskError | undefined
   private operationsInFlight = 0
@@ -36,7 +37,8 @@ export class OpenFile {
   }
 
   /**
-   * Whether it is safe to close. The kernel may report a failed write only to a descriptor that was open at the time.
+   * Whether the file is safe to close: it is idle, and all its writes were synced successfully. Closing it earlier
+   * could hide an error, because the kernel may report a failed write only to a descriptor that was open at the time.
    */
   get isSettled(): boolean {
     return this.operationsInFlight === 0 && this.unsyncedBytes === 0 && this.syncFailure === undefined
@@ -65,7 +67,7 @@ export class OpenFile {
     }
   }
 
-  /** Reads up to `length` bytes, into memory of their own. */
+  /** Reads up to `length` bytes into a new array. The result is shorter if the file ends first. */
   read(offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
     const bytes = new Uint8Array(Math.max(0, Math.min(length, this.length - offset)))
     let filled = 0
@@ -94,41 +96,45 @@ export class OpenFile {
     })
   }
 
-  /** Covers every write that returned before this call. If a sync is already in progress, another one follows it. */
+  /**
+   * Makes every earlier write durable. A sync that is already in progress may have missed some, so another one follows
+   * it. `mayBlock` allows the sync to run on the main thread.
+   */
   sync(done: SyncDone, mayBlock = true): void {
     this.waiting.push(done)
     if (!this.syncing) this.startSync(mayBlock)
   }
 
   private startSync(mayBlock: boolean): void {
-    const covered = this.waiting
+    const callbacks = this.waiting
     this.waiting = []
     this.syncing = true
     this.operationsInFlight++
 
     const needsMetadataSync = this.needsMetadataSync
     const began = loopTime()
-    const isQuick = mayBlock && !needsMetadataSync && this.quickSyncs.allows(this.unsyncedBytes, began)
+    const isOnMainThread = mayBlock && !needsMetadataSync && this.quickSyncs.allows(this.unsyncedBytes, began)
     this.needsMetadataSync = false
     this.unsyncedBytes = 0
 
     const finished = (error?: Error | null): void => {
       this.syncing = false
       if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
-      // Start the next sync before the callbacks run, because they take time.
+      // Start the next sync before the callbacks run, because they take time. It goes to the pool (`mayBlock` is
+      // false).
       if (this.waiting.length > 0) this.startSync(false)
-      for (const done of covered) done(this.syncFailure)
+      for (const done of callbacks) done(this.syncFailure)
       this.endOperation()
     }
 
     const recordAndFinish = (error?: Error | null): void => {
       this.quickSyncs.ended(began, loopTime())
       // The callback must come in a later tick, wherever the sync ran.
-      if (isQuick) setImmediate(finished, error)
+      if (isOnMainThread) setImmediate(finished, error)
       else finished(error)
     }
 
-    if (isQuick) recordAndFinish(this.syncOnMainThread())
+    if (isOnMainThread) recordAndFinish(this.syncOnMainThread())
     else if (needsMetadataSync) fs.fsync(this.descriptor, recordAndFinish)
     else fs.fdatasync(this.descriptor, recordAndFinish)
   }

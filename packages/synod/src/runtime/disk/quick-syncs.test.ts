@@ -9,7 +9,11 @@ class Loop {
   readonly syncs = new QuickSyncs()
   private time = { now: 0, idle: 0 }
 
-  /** Returns whether the main thread runs a sync of this duration, after a pause that includes `work` of busy time. */
+  /**
+   * Simulates a sync of `bytes` bytes that `takes` this long. It begins `pause` after the last one, and the event loop
+   * is busy for `work` of that time. Returns true if the main thread runs it, and false if the thread pool does. The
+   * defaults are a quick disk with a single client.
+   */
   sync({ takes = 0.2, bytes = 400, pause = 1, work = 0.3 } = {}) {
     const began = { now: this.time.now + pause, idle: this.time.idle + pause - work }
     const isOnMainThread = this.syncs.allows(bytes, began)
@@ -19,8 +23,8 @@ class Loop {
     return isOnMainThread
   }
 
-  /** How many quick syncs run in the pool before the main thread runs one. */
-  untilTrusted() {
+  /** Repeats quick syncs until the main thread runs one. Returns how many ran in the pool before that. */
+  syncUntilOnMainThread() {
     let count = 0
     while (!this.sync()) count++
     return count
@@ -30,11 +34,11 @@ class Loop {
 test('a disk has to show that it is quick, and to show it again after one slow sync', () => {
   const loop = new Loop()
 
-  expect(loop.untilTrusted()).toBeGreaterThan(30)
+  expect(loop.syncUntilOnMainThread()).toBeGreaterThan(30)
 
   // The main thread runs this sync, because nothing shows in advance that it will be slow.
   expect(loop.sync({ takes: 1000 })).toBe(true)
-  expect(loop.untilTrusted()).toBeGreaterThan(60)
+  expect(loop.syncUntilOnMainThread()).toBeGreaterThan(60)
 })
 
 test('the main thread never waits for a disk that takes a millisecond', () => {
@@ -49,8 +53,9 @@ test.each([
   ['a long pause', { pause: 5000 }],
 ])('%s: the sync runs in the pool', (_, circumstances) => {
   const loop = new Loop()
-  loop.untilTrusted()
+  loop.syncUntilOnMainThread()
 
   expect(loop.sync(circumstances)).toBe(false)
+  // The next ordinary sync is on the main thread again.
   expect(loop.sync()).toBe(true)
 })

@@ -1,12 +1,16 @@
-/** All times are in milliseconds. A disk is quick if its recent syncs took at most this long on average. */
+// The thresholds for `QuickSyncs`, below. All times are in milliseconds.
+
+/** A disk is quick if its recent syncs took at most this long on average. */
 const quickSync = 0.75
-/** The weight of the newest sync in that average. A one-second sync keeps the disk slow for about 70 more. */
+/**
+ * The weight of the newest sync in that moving average. After a sync of one second, about 70 quick ones must follow.
+ */
 const weight = 1 / 16
-/** A disk that was idle for longer may have gone to sleep. */
+/** After a longer pause since the last sync, the disk may have gone to sleep, so its next sync may be slow. */
 const pauseMax = 100
-/** More bytes than this in one sync mean that there are other clients, which must not wait for the disk. */
+/** More bytes than this in one sync suggest several clients. The main thread must then stay free to serve them. */
 const bytesMax = 2048
-/** So does more work than this between two syncs. */
+/** More busy time than this on the event loop between two syncs also suggests several clients. */
 const workMax = 1
 
 /** An instant, and how long the event loop has waited for events until then. */
@@ -22,12 +26,12 @@ export function loopTime(): LoopTime {
 }
 
 /**
- * Decides whether the main thread syncs a file itself. With a single client, the two thread switches around a sync in
- * libuv's pool cost more than the wait. The price is that a disk that suddenly hangs freezes the member, and its peers
- * continue without it.
+ * Decides whether a file is synced on the main thread, instead of in libuv's thread pool. With a single client and a
+ * quick disk, the two thread switches for the pool cost more than blocking does. The price is that a disk that suddenly
+ * hangs freezes the member, and its peers continue without it.
  */
 export class QuickSyncs {
-  /** A disk counts as slow until it has shown otherwise. */
+  /** The moving average of the syncs' duration. It starts high, so a disk counts as slow until it proves otherwise. */
   private average = 10 * quickSync
   /** When the last sync ended. */
   private last: LoopTime = { now: -Infinity, idle: 0 }

@@ -3,11 +3,14 @@ import { tmpdir } from 'node:os'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { syncDirectory, syncDirectoryAsync } from './sync-directory.ts'
 
+// Syncing a directory makes its file names durable. A failure may be ignored only if the system has no such operation.
+
 afterEach(() => void vi.restoreAllMocks())
 
 /** Makes every sync fail, on a system that is not Windows unless `platform` says so. */
 async function failSyncs(code: string, platform: NodeJS.Platform = 'linux'): Promise<void> {
   const error = Object.assign(new Error(`${code}: fsync`), { code })
+  // Node.js does not export the class of file handles, so any open file serves to reach its prototype.
   await using handle = await fs.promises.open(import.meta.filename)
   const fileHandles = Object.getPrototypeOf(handle) as fs.promises.FileHandle
 

@@ -2,14 +2,17 @@ import fs from 'node:fs'
 import type { DiskError } from '../../core/index.ts'
 import { diskError } from './disk-error.ts'
 
-/** How many bytes are being written at once. */
+/** The file is filled in slices of this size. All the writes of one slice are in flight at the same time. */
 const sliceBytes = 1024 * 1024
 /**
- * Linux makes the page cache's folios as large as the write that creates them. Each later write and sync of a few bytes
- * would process the whole folio, and be charged for it in `/proc/PID/io`.
+ * The source of each write, which is small on purpose. Linux caches a file in units ("folios") as large as the write
+ * that creates them. Each later write and sync of a few bytes would process a whole large folio, and be charged for it
+ * in `/proc/PID/io`.
  */
 const zeros = new Uint8Array(16 * 1024)
-/** One sync of a large new file would delay those of the journal for as long as it takes; many short ones do not. */
+/**
+ * The file is synced after each this many bytes. One long sync at the end would delay the journal's syncs meanwhile.
+ */
 const bytesPerSync = 8 * sliceBytes
 
 /**

@@ -2,12 +2,12 @@ import { statSync, type Stats } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { messageOf, type Logger } from '../../core/index.ts'
 
-/** How often unusable files are read again. A certificate may become valid, or a read error may pass. */
+/** How often unusable files are read again. A certificate may become valid, or a read error may go away. */
 const retryMs = 10_000
 
 /** What the file system says about the files at one moment. */
 export interface FileStates {
-  /** In the order of the paths. A file that cannot be examined has its error message, which reading it will report. */
+  /** In the order of the paths. If `stat` fails for a file, its entry is the error message. */
   readonly stats: readonly (Stats | string)[]
   /** Their inodes, sizes, and modification and change times. */
   readonly fingerprint: string
@@ -42,6 +42,7 @@ export class CertificateFiles {
     this.seenFingerprint = this.initial.fingerprint
   }
 
+  /** Returns the files' current states. It blocks the main thread. */
   examineSync(): FileStates {
     const examine = (path: string): Stats | string => {
       try {
@@ -54,8 +55,9 @@ export class CertificateFiles {
   }
 
   /**
-   * Returns the files' states if they should be loaded now. They are usually replaced one by one, so that is only after
-   * they have stayed the same between two checks, or if the check `isForced`. It does not block the main thread.
+   * Returns the files' states if they should be loaded now, and otherwise undefined. Files are usually replaced one by
+   * one, so changed files are loaded only after they have stayed the same between two checks. With `isForced`, they are
+   * always loaded. This does not block the main thread.
    */
   async check(isForced: boolean): Promise<FileStates | undefined> {
     // One file at a time, so that a mount that hangs occupies only one thread.
@@ -72,7 +74,10 @@ export class CertificateFiles {
     return undefined
   }
 
-  /** Returns the result of `parse`. If that throws, it logs why, and that the old certificate is valid `until` then. */
+  /**
+   * Returns the result of `parse`. If that throws, this logs why and returns undefined. `until` is the old
+   * certificate's expiry date, for that message.
+   */
   load<Loaded>(states: FileStates, until: string, parse: () => Loaded): Loaded | undefined {
     this.triedFingerprint = states.fingerprint
     try {
@@ -90,7 +95,7 @@ export class CertificateFiles {
   }
 
   private get isRetryDue(): boolean {
-    // The remedy may be to set the clock back.
+    // The difference is negative if the operator has set the clock back, which may be what makes the certificate valid.
     return this.failedAt !== undefined && Math.abs(Date.now() - this.failedAt) >= retryMs
   }
 }

@@ -10,13 +10,17 @@ const checkMs = 1000
 /** A check that lasts for this many intervals is reported. */
 const stalledIntervals = 10
 
-/** Checks TLS files for changes. Only one check runs at a time, so files that hang occupy one thread. */
+/**
+ * Checks TLS files for changes, from its creation until `stop`. Only one check runs at a time, so files on a mount that
+ * hangs occupy only one thread of libuv's pool.
+ */
 export class CertificatePoller {
   private readonly credentialsList: readonly Reloadable[]
   private readonly log: Logger
   private readonly failed: (error: unknown) => void
   private readonly timer: NodeJS.Timeout
   private isChecking = false
+  /** How often the timer has fired during the check in progress. */
   private intervalsInCheck = 0
   private isReloadWanted = false
 

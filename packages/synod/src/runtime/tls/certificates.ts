@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 
-// `node:crypto` is loaded on first use, so that importing `connect` does not load it.
+// `node:crypto` is loaded on first use, so that a program that only imports the client's `connect` does not load it.
 
 /** All certificates in a PEM text, in order. Throws if one of them cannot be read. */
 export function certificatesIn(pem: string): X509Certificate[] {
@@ -9,13 +9,13 @@ export function certificatesIn(pem: string): X509Certificate[] {
   return blocks.map((block) => new crypto.X509Certificate(block))
 }
 
-/** Whether the certificate is this CA's own, or has its name and signature as the issuer's. */
+/** Whether the certificate belongs to this CA: it is the CA's own certificate, or the CA has issued and signed it. */
 export function isOf(certificate: X509Certificate, authority: X509Certificate): boolean {
   if (certificate.fingerprint256 === authority.fingerprint256) return true
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
 }
 
-/** Returns why the certificate is not valid now, as the rest of a sentence about its file. */
+/** Returns why the certificate is not valid now, or undefined if it is. The caller puts the file's name before it. */
 export function dateProblem({ validFrom, validTo }: X509Certificate): string | undefined {
   const now = new Date()
   if (new Date(validTo) <= now) return `expired on ${validTo}: renew it (synod certificates create --renew)`

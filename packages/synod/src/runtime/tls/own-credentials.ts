@@ -11,7 +11,7 @@ import { CertificateFiles } from './certificate-files.ts'
 import { CertificatePoller } from './certificate-poller.ts'
 import { certificatesIn, dateProblem, isOf } from './certificates.ts'
 
-/** One generation of certificate, key and CA, parsed for use. */
+/** A certificate, its key and the CA, parsed for use. A reload replaces all of them together. */
 interface Material {
   readonly options: SecureContextOptions
   readonly context: SecureContext
@@ -27,6 +27,7 @@ const fileOptions = ['certFile', 'keyFile', 'caFile'] as const
 export class OwnCredentials {
   private readonly log: Logger
   private readonly member: string | undefined
+  /** The files, or undefined if the options had the contents, which cannot be reloaded. */
   private readonly source: { readonly paths: TlsFiles; readonly files: CertificateFiles } | undefined
   private readonly listeners = new Set<() => void>()
   private material: Material
@@ -55,6 +56,8 @@ export class OwnCredentials {
   get isReloadable(): boolean {
     return this.source !== undefined
   }
+
+  // The next three are arrow functions, so that callers can pass them on without this object.
 
   readonly options = (): SecureContextOptions => this.material.options
 
@@ -96,10 +99,11 @@ export class OwnCredentials {
   }
 
   /**
-   * Throws unless peers would accept the new files. The constructor checks less, because it has no older files to keep.
+   * Parses reloaded files, and throws unless peers would accept them, so that the old ones stay in effect. The
+   * constructor checks less, because it has no older files to fall back on.
    */
   private parseRenewal(paths: TlsFiles, contents: MemberTls): Material {
-    // OpenSSL ignores a CA that is cut off.
+    // OpenSSL would silently ignore a CA certificate that is cut off, as in a file that is still being written.
     if (!isComplete(contents.ca)) throw new Error(`${paths.caFile} ends in the middle of a certificate`)
 
     const material = materialOf(contents)
@@ -128,7 +132,10 @@ function checkedPaths(tls: TlsFiles): TlsFiles {
   return { certFile: resolve(tls.certFile), keyFile: resolve(tls.keyFile), caFile: resolve(tls.caFile) }
 }
 
-/** Reads one file at a time. The result returns a file's contents, or throws the error with which reading it failed. */
+/**
+ * Reads the files, one at a time. Returns a function that gives a file's contents, or throws the error with which
+ * reading it failed. The errors are deferred so that `CertificateFiles.load` reports them like any other bad file.
+ */
 async function readAll(paths: TlsFiles): Promise<(path: string) => string> {
   const results = new Map<string, PromiseSettledResult<string>>()
   for (const name of fileOptions) {

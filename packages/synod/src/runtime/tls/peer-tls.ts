@@ -7,7 +7,9 @@ export function peerTls({ options, context, onRenewed }: OwnCredentials, names: 
     options,
     context,
     onRenewed,
+    // This maps IDs to the names in certificates. Here, an initial member's ID is its name.
     firstNames: Object.fromEntries(names.map((name) => [name, name])),
+    // No certificate that the CA has issued is refused.
     refuses: () => undefined,
   }
 }

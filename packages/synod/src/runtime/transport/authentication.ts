@@ -12,11 +12,11 @@ import { contactIn } from './contact.ts'
 export interface PeerTls {
   /** Returns the current certificate, key and CA. They may be replaced while the member runs. */
   readonly options: () => SecureContextOptions
-  /** For outgoing connections. It is made from these options, unless they have a certificate of their own. */
+  /** The context for outgoing connections. It is made from `options`, unless they use a separate certificate. */
   readonly context: () => SecureContext
-  /** Calls `listener` when they were replaced; the returned function removes the listener. */
+  /** Calls `listener` when the certificates have been replaced. The returned function removes the listener. */
   readonly onRenewed: (listener: () => void) => () => void
-  /** The names of the initial members, for use until each has published its own. */
+  /** The names of the initial members by ID, for use until each has published its own. */
   readonly firstNames: Readonly<Record<NodeId, string>>
   /**
    * Whether a certificate that names no member is accepted for the member whose host it names, as etcd's certificates
@@ -24,8 +24,8 @@ export interface PeerTls {
    */
   readonly identifiesByHost?: boolean
   /**
-   * Whether such a certificate may be valid only for servers or only for clients. Set this only if something else keeps
-   * the certificates of clients out, such as a separate CA.
+   * Whether a certificate that names no member may be valid only for servers or only for clients, instead of for both.
+   * Set this only if something else keeps the certificates of clients out, such as a separate CA.
    */
   readonly acceptsOneUsage?: boolean
   /** Connections are only encrypted. No certificate is verified, so every process that can connect is trusted. */
@@ -44,6 +44,7 @@ export interface Claim {
 
 /** Where members are, according to sources other than the peer that is being checked. */
 export interface HostDirectory {
+  /** The hosts at which the member with this ID and name is known to be. */
   hostsOf(id: NodeId, name: string): readonly string[]
   /** Starts to look for newer information, which a later connection can use. */
   refresh(): void
@@ -82,8 +83,9 @@ export class Authentication {
   }
 
   /**
-   * Checks a certificate that names no member. The address that the peer claims does not count, because a client could
-   * claim the host in its own certificate.
+   * Checks a certificate that names no member: it must name a host at which the member is known to be. The address that
+   * the peer claims does not count, because a client could claim the host in its own certificate. Returns the problem,
+   * or undefined if there is none.
    */
   private hostProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
@@ -96,15 +98,15 @@ export class Authentication {
     return `its certificate names no member, and no known member has confirmed the address of ${id} yet`
   }
 
-  /** Checks a certificate that names one or more members. */
+  /** Checks a certificate that names one or more members. Returns the problem, or undefined if there is none. */
   private nameProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
     const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
-    const certified = memberNamesIn(certificate)
-    const issuedTo = `its certificate was issued to member ${certified.join(' and ')}`
+    const certifiedNames = memberNamesIn(certificate)
+    const issuedTo = `its certificate was issued to member ${certifiedNames.join(' and ')}`
 
     const name = this.nameOf(id, knownContact)
-    if (name !== '') return certified.includes(name) ? undefined : `${issuedTo}, but member ${id} is named ${name}`
+    if (name !== '') return certifiedNames.includes(name) ? undefined : `${issuedTo}, but member ${id} is named ${name}`
 
     // The member has not published a name yet, or is unknown here: it is checked by the address with which it was
     // added, or which it claims.
@@ -113,14 +115,15 @@ export class Authentication {
     if (!hosts.some((host) => namesHost(certificate, host)))
       return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
 
+    // A member that is unknown here may claim no name, or one that its certificate has.
     if (knownContact === undefined) {
       const claimedName = parsed?.name ?? ''
-      if (claimedName === '' || certified.includes(claimedName)) return undefined
+      if (claimedName === '' || certifiedNames.includes(claimedName)) return undefined
       return `${issuedTo}, but it claims to be ${claimedName}`
     }
 
-    // Another member on the same host must not pose as this one.
-    const isCertified = (other: NodeId): boolean => certified.includes(this.nameOf(other, contacts[other]))
+    // The member is known but has no name yet. Another member on the same host must not pose as it.
+    const isCertified = (other: NodeId): boolean => certifiedNames.includes(this.nameOf(other, contacts[other]))
     const actualId = Object.keys(contacts).find((other) => other !== id && isCertified(other))
     return actualId === undefined ? undefined : `${issuedTo}, whose ID is ${actualId}, not ${id}`
   }
@@ -136,7 +139,7 @@ export class Authentication {
   }
 }
 
-/** Returns why this is not a member's certificate, as with a client certificate, or undefined if it may be one. */
+/** Returns why a certificate cannot belong to any member (a client's, for example), or undefined if it can. */
 function certificateProblem(certificate: X509Certificate, tls: PeerTls): string | undefined {
   if (memberNamesIn(certificate).length > 0) return tls.refuses(certificate)
 
@@ -167,7 +170,8 @@ export function membershipProblem(socket: Socket, tls: PeerTls): string | undefi
 }
 
 function certificateOf(socket: Socket): X509Certificate | undefined {
-  // The first test keeps the bundled command from loading TLS for a plaintext connection.
+  // The bundled command loads `node:tls` on first use. Testing for `encrypted` first avoids that for a plaintext
+  // socket.
   const isSecure = 'encrypted' in socket && socket instanceof TLSSocket
   return isSecure ? verifiedCertificate(socket) : undefined
 }

@@ -4,13 +4,14 @@ import { isInstance } from '../../core/index.ts'
 import { hasDnsName } from '../../platform/index.ts'
 
 /**
- * A certificate has the member's name in a URI of its own, and not among the names of hosts. Otherwise a member `a` on
- * a host `b` could act as the member `b`.
+ * A member's certificate has the member's name as a URI with this scheme, and not as a host name. Otherwise the
+ * certificate of a member `a` that runs on a host `b` would also identify the member `b`.
  */
 const scheme = 'synod:member:'
 
 /** The subject alternative name that identifies a member in its certificate, such as `synod:member:a`. */
 export function memberUri(name: string): string {
+  // Node.js would quote a name with an apostrophe (see `alternativeNames`), and `encodeURIComponent` leaves those.
   return `${scheme}${encodeURIComponent(name).replaceAll("'", '%27')}`
 }
 
@@ -28,6 +29,7 @@ export function memberNamesIn(certificate: X509Certificate): string[] {
  */
 export function alternativeNames(certificate: X509Certificate): string[] {
   const text = certificate.subjectAltName ?? ''
+  // An entry runs up to the next comma that is not inside double quotes.
   return Array.from(text.matchAll(/(?:^|, )((?:[^",]|"(?:[^"\\]|\\.)*")+)/g), ([, entry = '']) => entry)
 }
 

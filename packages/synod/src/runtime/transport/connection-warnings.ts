@@ -1,6 +1,6 @@
 import type { Logger, NodeId } from '../../core/index.ts'
 
-/** How many warnings about unknown connections are logged in one period; the rest is counted. */
+/** At most this many different warnings are logged in one period. The rest are only counted. */
 const warningsMax = 10
 
 /**
@@ -13,6 +13,7 @@ export class ConnectionWarnings {
   private readonly logged = new Set<string>()
   private suppressed = 0
 
+  /** `role` says which of the member's two addresses the connections were made to. */
   constructor(log: Logger, role: 'peer' | 'client' = 'peer') {
     this.role = role
     this.log = log

@@ -13,10 +13,15 @@ import {
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
 // Goal: if two processes run with copies of one directory, peers accept the first and refuse the second; a member that
-// was restarted is accepted. Method: transports over real sockets, with short ticks.
+// was restarted is accepted. Method: transports over real sockets, with short ticks. `start('a', { b: port }, limits)`
+// starts a transport for member a, whose `recorder` notes what the member would receive. `dial` opens a raw socket, on
+// which a test sends the `greeting` of a member x. A greeting has a random ID of its process, except from Synod's first
+// release.
 
 const limits = { tick: 20 }
 const hello: Hello = { cluster, from: 'x', to: 'b', diskId: 'disk-x', protocol: 'raft', contact: '' }
+/** The answer to a greeting that is accepted. It names the format version. */
+const accepted = { version: 3 }
 
 afterEach(cleanUp)
 
@@ -29,6 +34,7 @@ test('the second process of a member is refused, once, while the first one lives
   await eventually(() => expect(canSendToB(first)).toBe(true))
 
   const second = await start('a', { b: b.port }, limits)
+  // It retries and is refused several times, but b warns only once.
   await eventually(() => expect(second.recorder.refusals.length).toBeGreaterThan(2))
 
   expect(second.recorder.refusals[0]).toMatchObject({
@@ -56,6 +62,7 @@ test('a restarted member is accepted', async () => {
 })
 
 test('a member is accepted again after its machine vanished without closing its connections', async () => {
+  // b never closes a connection for its silence, so the old one is still open when the new one arrives.
   const b = await start('b', {}, { ...limits, silentTicksMax: 1_000_000 })
   // The old process completes its handshake, and then stays silent.
   const gone = await dial(b.port)
@@ -66,7 +73,7 @@ test('a member is accepted again after its machine vanished without closing its 
   again.write(greeting({ process: 'after', hello }))
   const [bytes] = (await once(again, 'data')) as [Uint8Array]
 
-  expect(readAnswer(bytes)?.answer).toEqual({ version: 3 })
+  expect(readAnswer(bytes)?.answer).toEqual(accepted)
 })
 
 test('earlier releases send no process ID, and are still accepted', async () => {
@@ -76,13 +83,15 @@ test('earlier releases send no process ID, and are still accepted', async () => 
     const socket = await dial(b.port)
     socket.write(greeting({ process, hello }))
     const [bytes] = (await once(socket, 'data')) as [Uint8Array]
-    expect(readAnswer(bytes)?.answer).toEqual({ version: 3 })
+    expect(readAnswer(bytes)?.answer).toEqual(accepted)
   }
 })
 
 test('a peer of the first release is refused while the cluster uses features that it lacks', async () => {
   let reason: string | undefined
-  const b = await start('b', {}, limits, 0, {}, { refuseFirstRelease: () => reason })
+  const anyPort = 0
+  const noConfiguredAddresses = {}
+  const b = await start('b', {}, limits, anyPort, noConfiguredAddresses, { refuseFirstRelease: () => reason })
   const answerTo = async (process: string | undefined): Promise<unknown> => {
     const socket = await dial(b.port)
     socket.write(greeting({ process, hello }))
@@ -90,9 +99,10 @@ test('a peer of the first release is refused while the cluster uses features tha
     return readAnswer(bytes)?.answer
   }
 
-  expect(await answerTo(undefined)).toEqual({ version: 3 })
+  const firstRelease = undefined
+  expect(await answerTo(firstRelease)).toEqual(accepted)
 
   reason = 'the cluster has users'
-  expect(await answerTo(undefined)).toEqual({ refusal: { code: 'version', message: reason } })
-  expect(await answerTo('new')).toEqual({ version: 3 })
+  expect(await answerTo(firstRelease)).toEqual({ refusal: { code: 'version', message: reason } })
+  expect(await answerTo('new')).toEqual(accepted)
 })

@@ -4,15 +4,15 @@ import type { NodeId } from '../../core/index.ts'
 export interface ProcessConnection {
   /** The member that the process claims to be. */
   readonly from: NodeId | undefined
-  /** A random ID for each start of a process. Earlier releases send none. */
+  /** A random ID for each start of a process. The first release (0.1.0, build 78bc5fe) sends none. */
   readonly process: string | undefined
   /** Bytes received so far. A live process sends something in nearly every tick. */
   readonly received: number
 }
 
 /**
- * The older process counts as alive if it sends something in this many ticks. One is not enough, since bytes may have
- * been in flight when the newer process connected.
+ * The older process counts as alive once it has sent something in this many ticks of the transport's timer. One is not
+ * enough, since bytes of a dead process may still have been in flight when the newer process connected.
  */
 const activeTicksMin = 2
 /** After this many ticks without that proof, the older process counts as dead, and the newer one replaces it. */
@@ -44,7 +44,10 @@ export class DuplicateProcesses<Connection extends ProcessConnection> {
     this.current = current
   }
 
-  /** Calls `answer` with the connection of another live process, or with undefined if there is none. */
+  /**
+   * Calls `answer` with the connection of another live process of the same member, or with undefined if there is none.
+   * If there may be one, the answer takes a few ticks.
+   */
   ask(newer: Connection, answer: (rival: Connection | undefined) => void): void {
     const rival = this.duplicateOf(newer)
     if (rival === undefined) answer(undefined)
@@ -67,7 +70,7 @@ export class DuplicateProcesses<Connection extends ProcessConnection> {
     }
   }
 
-  /** Returns the member's current connection if it comes from another process. */
+  /** Returns the member's current connection if both have a process ID and the IDs differ, and otherwise undefined. */
   private duplicateOf({ from = '', process }: Connection): Connection | undefined {
     const current = this.current(from)
     const isOther = process !== undefined && current?.process !== undefined && current.process !== process

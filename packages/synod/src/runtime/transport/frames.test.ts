@@ -4,7 +4,8 @@ import { Malformed } from '../../core/index.ts'
 import { FrameBatch, FrameReader, frameMax } from './frames.ts'
 
 // Frames between members are a little-endian length of four bytes, followed by that many bytes. These tests write them
-// with `FrameBatch`, and read them with `FrameReader`.
+// with `FrameBatch`, and read them with `FrameReader`. `batch.add(parts, size)` adds one frame, and `gathered` returns
+// the bytes of all frames. An empty frame is a probe, which is not delivered.
 
 const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 60 }), { maxLength: 8 })
 
@@ -99,6 +100,7 @@ test('a batch never changes bytes that it has handed out', () => {
   batch.add([Uint8Array.of(1, 2)], 2)
   const given = batch.gathered()
 
+  // `replace` is for a socket that still holds the bytes.
   batch.replace()
   batch.add([Uint8Array.of(9, 9, 9)], 3)
 
@@ -107,12 +109,14 @@ test('a batch never changes bytes that it has handed out', () => {
 })
 
 test('a batch shares large constant parts, and copies the others', () => {
+  // A part is shared if it has at least 32 KiB, is declared constant, and is not the first of its frame.
   const head = new Uint8Array(40_000).fill(1)
   const large = new Uint8Array(40_000).fill(2)
   const parts = [head, large, large, Uint8Array.of(3), large]
   const whole = Buffer.concat(parts)
   const batch = new FrameBatch()
-  batch.add(parts, whole.length, true)
+  const isPayloadConstant = true
+  batch.add(parts, whole.length, isPayloadConstant)
   batch.add([Uint8Array.of(4), head], 1 + head.length)
   const expected = encodeFrames([whole, Buffer.concat([Uint8Array.of(4), head])])
   expect(batch.length).toBe(expected.length)

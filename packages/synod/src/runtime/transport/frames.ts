@@ -5,10 +5,10 @@ import { Malformed } from '../../core/index.ts'
  * `IncomingConnection` reads them with `FrameReader`, and `OutgoingConnection` writes them with `FrameBatch`.
  */
 
-/** The greatest length of a frame, in both directions. Earlier releases accept only 16 MiB. */
+/** The greatest length of a frame, in both directions. Builds of 0.1.0 before d088bcb2 accept only 16 MiB. */
 export const frameMax: number = 40 * 1024 * 1024
 
-/** A frame's length, before its bytes: u32, little-endian. */
+/** The size of a frame's head, which is its length as a little-endian u32. */
 export const frameHead = 4
 
 /**
@@ -17,7 +17,7 @@ export const frameHead = 4
  * which is counted but not delivered.
  */
 export class FrameReader {
-  /** A frame's length that spans chunks, and how much of it has arrived. */
+  /** Collects a frame's head if it spans chunks. `headLength` of its bytes have arrived. */
   private readonly head = new Uint8Array(frameHead)
   private headLength = 0
   /** The frame that spans chunks, and how much of it has arrived. */
@@ -88,7 +88,9 @@ function lengthAt(bytes: Uint8Array, at: number): number {
   )
 }
 
-/** A smaller part costs less to copy than to write as a separate piece. */
+/**
+ * A part of at least this size may be shared instead of copied. A smaller one costs less to copy than to write alone.
+ */
 const sharedMin = 32 * 1024
 
 /** The sizes of a batch's buffer: at first, at most after `replace`, and at most after `clear`. */
@@ -96,13 +98,16 @@ const initialCapacity = 16 * 1024
 const replacedCapacityMax = 256 * 1024
 const keptCapacityMax = 1024 * 1024
 
-/** A part that is sent from its own memory. It follows the first `at` copied bytes. */
+/** A part that is sent from the caller's memory, without a copy. It belongs after the first `at` copied bytes. */
 interface SharedPart {
   readonly at: number
   readonly part: Uint8Array
 }
 
-/** Collects the frames of one tick, so that they cost one write. All but large constant parts go into one buffer. */
+/**
+ * Collects the frames of one tick, so that they cost one write. The caller passes each frame as a list of parts. These
+ * are copied into one buffer, except for large parts that will never change, which are shared.
+ */
 export class FrameBatch {
   private bytes: Uint8Array
   /** How much of `bytes` is in use. */
@@ -121,8 +126,8 @@ export class FrameBatch {
 
   /**
    * Adds one frame, whose parts have `size` bytes in all. It copies them, because the caller may reuse them at once,
-   * while a socket may keep its bytes for long. With `isPayloadConstant`, large parts after the first are shared
-   * instead.
+   * while a socket may keep its bytes for long. `isPayloadConstant` promises that the parts after the first will never
+   * change, so large ones among them are shared instead.
    */
   add(parts: readonly Uint8Array[], size: number, isPayloadConstant = false): void {
     this.length += frameHead + size
@@ -152,7 +157,7 @@ export class FrameBatch {
     return this.bytes.subarray(0, this.copied)
   }
 
-  /** Empties the batch, and returns its bytes in pieces that never change. */
+  /** Empties the batch. Returns its bytes in order, as copies and shared parts, which a socket may keep. */
   takePieces(): Uint8Array[] {
     const copy = this.bytes.slice(0, this.copied)
     const pieces: Uint8Array[] = []
@@ -190,7 +195,7 @@ export class FrameBatch {
     const needed = this.copied + more
     if (needed <= this.bytes.length) return
 
-    // The margin takes the probe that follows a large frame.
+    // The extra `frameHead` leaves space for the probe that follows a large frame, so it causes no second copy.
     const larger = new Uint8Array(Math.max(this.bytes.length * 2, needed + frameHead))
     larger.set(this.bytes.subarray(0, this.copied))
     this.bytes = larger

@@ -12,7 +12,10 @@ import {
   readGreetingHead,
 } from './handshake.ts'
 
-// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decode both.
+// The side that dials a peer sends a greeting, and the other side an answer. These tests encode and decode both. The
+// decoders return undefined while more bytes are needed.
+
+const littleEndian = true
 
 const id = fc.string({ minLength: 1, maxLength: 16, unit: 'grapheme-ascii' })
 const greeting: fc.Arbitrary<Greeting> = fc.record({
@@ -102,7 +105,7 @@ test('unknown trailing fields are ignored', () => {
   // Append three bytes, and add them to the body's length at offset 12. The body starts at offset 16.
   const longer = new Uint8Array(bytes.length + 3)
   longer.set(bytes)
-  new DataView(longer.buffer).setUint32(12, bytes.length - 16 + 3, true)
+  new DataView(longer.buffer).setUint32(12, bytes.length - 16 + 3, littleEndian)
 
   expect(decode(longer)).toEqual(original)
 })
@@ -113,7 +116,10 @@ const valid = encodeGreeting({
   channel: 'urgent',
 })
 
-/** Offsets in `valid`. Each text starts with its length. */
+/**
+ * Offsets in `valid`. Each text starts with a length of four bytes. The greeting ends with the channel (1 byte), the
+ * empty contact (4) and the engine "x" (5).
+ */
 const offsets = {
   lowestVersion: 4,
   bodyLength: 12,
@@ -135,27 +141,43 @@ test.each([
   ['wrong magic', new TextEncoder().encode('GET / HTTP/1.1\r\n'), /begins with "GET \/ HT" instead of SYNP/u],
   ['wrong magic, one byte', Uint8Array.of(0x16), /instead of SYNP/u],
   ['an answer in place of a greeting', encodeAnswer({ version: 1 }), /instead of SYNP/u],
-  ['version 0', broken((view) => view.setUint32(offsets.lowestVersion, 0, true)), /invalid version range 0 to 1/u],
+  [
+    'version 0',
+    broken((view) => view.setUint32(offsets.lowestVersion, 0, littleEndian)),
+    /invalid version range 0 to 1/u,
+  ],
   [
     'a reversed range',
-    broken((view) => view.setUint32(offsets.lowestVersion, 5, true)),
+    broken((view) => view.setUint32(offsets.lowestVersion, 5, littleEndian)),
     /invalid version range 5 to 1/u,
   ],
   [
     'a body too long',
-    broken((view) => view.setUint32(offsets.bodyLength, 16 * 1024 + 1, true)),
+    broken((view) => view.setUint32(offsets.bodyLength, 16 * 1024 + 1, littleEndian)),
     /16385 bytes exceeds the limit of 16384/u,
   ],
-  ['a body of 4 GiB', broken((view) => view.setUint32(offsets.bodyLength, 0xffff_ffff, true)), /4294967295 bytes/u],
-  ['an invalid cluster ID', broken((view) => view.setUint8(offsets.clusterText, 0x58)), /16 hexadecimal digits/u],
-  ['a text beyond the body', broken((view) => view.setUint32(offsets.cluster, 5000, true)), /5000 bytes expected/u],
-  ['an empty id', broken((view) => view.setUint32(offsets.sender, 0, true)), /sender's ID has 0 bytes/u],
+  [
+    'a body of 4 GiB',
+    broken((view) => view.setUint32(offsets.bodyLength, 0xffff_ffff, littleEndian)),
+    /4294967295 bytes/u,
+  ],
+  [
+    'an invalid cluster ID',
+    broken((view) => view.setUint8(offsets.clusterText, 'X'.charCodeAt(0))),
+    /16 hexadecimal digits/u,
+  ],
+  [
+    'a text beyond the body',
+    broken((view) => view.setUint32(offsets.cluster, 5000, littleEndian)),
+    /5000 bytes expected/u,
+  ],
+  ['an empty id', broken((view) => view.setUint32(offsets.sender, 0, littleEndian)), /sender's ID has 0 bytes/u],
   [
     'an id too long',
-    broken((view) => view.setUint32(offsets.sender, 65, true)),
+    broken((view) => view.setUint32(offsets.sender, 65, littleEndian)),
     /sender's ID has 65 bytes, expected 1 to 64/u,
   ],
-  ['no engine', broken((view) => view.setUint32(offsets.engine, 0, true)), /engine's ID has 0 bytes/u],
+  ['no engine', broken((view) => view.setUint32(offsets.engine, 0, littleEndian)), /engine's ID has 0 bytes/u],
   ['an unknown channel', broken((view) => view.setUint8(offsets.channel, 9)), /unknown channel 9/u],
 ])('an invalid greeting is explained: %s', (_, bytes, message) => {
   expect(() => decode(bytes)).toThrow(Malformed)

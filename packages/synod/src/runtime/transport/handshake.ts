@@ -11,11 +11,12 @@ import {
   writeWatermark,
 } from '../../core/index.ts'
 
-/**
+/*
  * The handshake between two peers. The side that dials sends a greeting, and the other side answers it once:
  *
  * - greeting: `'SYNP'`, u32 lowest version, u32 highest version, u32 length, and a body with cluster, from, to, diskId,
- *   channel, contact, protocol, process and the receiver's watermark
+ *   channel, contact, protocol, process and the receiver's watermark (the latest progress of the receiver's disk that
+ *   the sender has seen, from which the receiver can tell that it was started on an old copy of its directory)
  * - answer: `'SYNA'`, u32 chosen version (0 for a refusal), u32 length, and a body that is empty or has the refusal's
  *   code and message
  *
@@ -32,8 +33,8 @@ export interface Greeting {
   readonly hello: Hello
   readonly channel: Channel
   /**
-   * Random for each start of a process. It distinguishes two processes that run with copies of one directory. Earlier
-   * releases do not send it.
+   * Random for each start of a process. It distinguishes two processes that run with copies of one directory. The first
+   * release (0.1.0, build 78bc5fe) does not send it.
    */
   readonly process?: string | undefined
 }
@@ -41,7 +42,10 @@ export interface Greeting {
 /** The answer of the side that was dialed. */
 export type Answer = { readonly version: number } | { readonly refusal: Refusal }
 
-/** The lengths of the magic and the numbers before a body. */
+/** The "version" in an answer that is a refusal. */
+const refusalVersion = 0
+
+/** A message's head is its magic and the numbers before its body. These are their lengths in bytes. */
 const magicLength = 4
 const greetingHead = 16
 const answerHead = 12
@@ -51,6 +55,7 @@ const answerHead = 12
  */
 const bodyMax = 16 * 1024
 const idMax = 64
+/** The greatest length of a refusal's message, in bytes. */
 const textMax = 900
 
 /** The most bytes that either side sends before the frames. */
@@ -100,7 +105,7 @@ export function encodeAnswer(answer: Answer): Uint8Array {
 
   body.text(answer.refusal.code)
   body.text(truncate(answer.refusal.message))
-  return encodeMessage('SYNA', [0], body)
+  return encodeMessage('SYNA', [refusalVersion], body)
 }
 
 /** Writes the magic, the numbers, and the body with its length. */
@@ -108,11 +113,12 @@ function encodeMessage(magic: string, numbers: readonly number[], body: Writer):
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
   for (const number of numbers) out.u32(number)
+  // `control` is the buffer into which a `Writer` writes.
   out.bytes(body.control.subarray(0, body.length))
   return out.control.slice(0, out.length)
 }
 
-/** Cuts a text that is too long for a body. UTF-8 takes at most three bytes for each UTF-16 unit. */
+/** Cuts a text to `textMax` bytes, and ends it with "...". UTF-8 takes at most three bytes for each UTF-16 unit. */
 function truncate(text: string): string {
   if (encodeUtf8(text).length <= textMax) return text
   return `${text.slice(0, Math.floor(textMax / 3) - 3).toWellFormed()}...`
@@ -153,7 +159,7 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // Earlier releases end the greeting here, and the watermark is optional too.
+  // The first release ends the greeting here. The watermark after the process ID is optional too.
   const isAtEnd = (): boolean => input.at === head.length - greetingHead
   if (isAtEnd()) return greeting
   const process = readId(input, 'process')
@@ -170,13 +176,13 @@ export function readAnswer(bytes: Uint8Array): { answer: Answer; length: number 
   const version = head.u32()
   const length = answerHead + readBodyLength(head)
   if (bytes.length < length) return undefined
-  if (version !== 0) return { answer: { version }, length }
+  if (version !== refusalVersion) return { answer: { version }, length }
 
   const body = new Reader(bytes.subarray(answerHead, length))
   const codeText = body.text()
   const code = refusals.find((known) => known === codeText)
   const reason = body.text()
-  // A later version may have other codes, which are treated as temporary here.
+  // A later version may have other codes. They are treated as 'busy', which is a temporary refusal.
   const refusal: Refusal =
     code === undefined ? { code: 'busy', message: `${reason} (${codeText})` } : { code, message: reason }
   return { answer: { refusal }, length }
@@ -188,6 +194,7 @@ function expectMagic(bytes: Uint8Array, magic: string): void {
   }
 }
 
+/** Quotes the first eight bytes for an error message, with a dot for each one that is not printable ASCII. */
 function printable(bytes: Uint8Array): string {
   const text = Array.from(bytes.subarray(0, 8), (byte) => (byte > 31 && byte < 127 ? String.fromCharCode(byte) : '.'))
   return JSON.stringify(text.join(''))
@@ -203,7 +210,7 @@ function readId(input: Reader, whose: string): string {
   const bytes = input.u32()
   if (bytes === 0 || bytes > idMax) throw new Malformed(`the ${whose}'s ID has ${bytes} bytes, expected 1 to ${idMax}`)
 
-  // `text` reads the length again.
+  // Step back over the u32 length, because `text` reads it again.
   input.at -= 4
   return input.text()
 }

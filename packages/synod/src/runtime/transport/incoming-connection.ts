@@ -18,7 +18,7 @@ import type { TransportContext } from './peer.ts'
 export interface IncomingEvents {
   /** Asks whether another process is running as the same member. The response may take several ticks. */
   findRival(incoming: IncomingConnection, answer: (rival: IncomingConnection | undefined) => void): void
-  /** This connection replaces an older one of the same peer and channel. */
+  /** The peer was accepted. This connection replaces any older one of the same peer and channel. */
   welcomed(incoming: IncomingConnection): void
   closed(incoming: IncomingConnection): void
   /** Follows `closed` if the peer or the network has ended a working connection. */
@@ -27,6 +27,7 @@ export interface IncomingEvents {
   warn(message: string, fields: { readonly from: NodeId | undefined }): void
   /** The number of the current event loop iteration. Paused connections are resumed when the next one begins. */
   turn(): number
+  /** The connection has paused its socket, and must be resumed in the next iteration. */
   paused(incoming: IncomingConnection): void
 }
 
@@ -34,7 +35,8 @@ export interface IncomingEvents {
 const tlsHandshake = 22
 
 /**
- * Bytes count toward `turnBytesMax` in steps of this size, because counting costs a callback at the end of the tick.
+ * Received bytes count toward the limit for one event loop iteration (`turnBytesMax`) only in steps of this size,
+ * because counting costs a callback at the end of the iteration.
  */
 const bytesPerCount = 4096
 
@@ -55,7 +57,9 @@ export class IncomingConnection {
   /** Known once the greeting was read. */
   from: NodeId | undefined
   channel: Channel | undefined
-  /** The peer's process ID. It is undefined for earlier releases, which do not send one. */
+  /**
+   * A random ID of the peer's process. It is undefined for the first release (0.1.0, build 78bc5fe), which has none.
+   */
   process: string | undefined
   /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
@@ -66,15 +70,18 @@ export class IncomingConnection {
   private readonly events: IncomingEvents
   private readonly frames = new FrameReader()
   private state: State = 'greeting'
+  /** Closes the connection if the handshake takes too long, or if a refused peer does not close it. */
   private timer: NodeJS.Timeout | undefined
+  /** The part of the greeting that has arrived. */
   private buffered: Uint8Array = new Uint8Array(0)
   /** Bytes received since the handshake. */
   received = 0
   /** The count in the last receipt. */
   private acknowledged = 0
-  /** The values of the two counts at the last tick. */
+  /** The values of `received` and `acknowledged` at the last tick of the transport's timer. */
   private receivedAtTick = 0
   private acknowledgedAtTick = 0
+  /** For how many ticks in a row nothing has arrived. */
   private silentTicks = 0
   /** An iteration of the event loop, and how many bytes this connection has delivered in it. */
   private turn = 0
@@ -116,7 +123,9 @@ export class IncomingConnection {
     if (this.state !== 'closed') this.socket.resume()
   }
 
-  /** Acknowledges everything that was read, unless a probe has had a receipt since the last tick. */
+  /**
+   * Closes the connection if the peer is silent. Otherwise sends a receipt, unless one was sent since the last tick.
+   */
   tick(): void {
     if (this.state !== 'open') return
 
@@ -138,6 +147,7 @@ export class IncomingConnection {
 
     const receipt = new Writer(receiptLength)
     receipt.u53(this.received)
+    // `control` is the writer's buffer, which holds exactly the receipt.
     this.socket.write(receipt.control)
     this.acknowledged = this.received
   }
@@ -164,10 +174,12 @@ export class IncomingConnection {
 
   /** Collects the first bytes until they are a complete greeting, or a joining process's request for the membership. */
   private readGreeting(bytes: Uint8Array): void {
+    // One byte beyond the longest greeting is enough to notice below that the peer has sent too much.
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
     if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')
 
+    // For this check and the next, undefined means that more bytes are needed.
     const asksForMembership = isQuestion(buffered)
     if (asksForMembership === undefined) return
     if (asksForMembership) {
@@ -191,7 +203,7 @@ export class IncomingConnection {
     this.checkGreeting(readGreeting(buffered, head), this.version)
   }
 
-  /** Answers a process that wants to join and asks for the members, and then closes. */
+  /** Sends the membership to a process that wants to join, and closes. 'refused' only means that nothing follows. */
   private introduce(): void {
     this.state = 'refused'
     this.socket.end(encodeIntroduction(this.context.host.introduce()))

@@ -14,22 +14,27 @@ import type { Address } from '../../member/index.ts'
 import { startTimeout } from '../../platform/index.ts'
 import { dialPeer, membershipProblem, type PeerTls } from './authentication.ts'
 
-/**
+/*
  * The request with which a joining process, which knows only the addresses of seed peers, learns the cluster's
  * membership. It connects to a peer address, sends a question, and gets one answer:
  *
  * - question: `'SYNQ'`, u32 version
- * - answer: `'SYNI'`, u32 version (0 if the membership is not known yet), u32 length, and a body that is empty or has
- *   cluster, decided, membership and protocol
+ * - answer, or "introduction": `'SYNI'`, u32 version (0 if the membership is not known yet), u32 length, and a body
+ *   that is empty or has the cluster's ID, the commit index (`decided`), the membership and the engine's name
+ *   (`protocol`)
  */
+
 const questionMagic = 'SYNQ'
 const answerMagic = 'SYNI'
 const version = 2
+/** The "version" in the answer of a seed that is still starting. */
+const stillStarting = 0
 const questionLength = 8
 const answerHead = 12
 /** More than a membership of thousands needs. */
 const bodyMax = 4 * 1024 * 1024
 
+/** Starts a message with its magic and some u32 numbers. The bytes are in the writer's buffer, named `control`. */
 function writeHead(magic: string, ...numbers: readonly number[]): Writer {
   const out = new Writer(256)
   for (const character of magic) out.u8(character.charCodeAt(0))
@@ -45,6 +50,7 @@ export function isQuestion(bytes: Uint8Array): boolean | undefined {
   return bytes.length < questionLength ? undefined : true
 }
 
+/** Encodes the answer. `introduction` is undefined if this member is still starting. */
 export function encodeIntroduction(introduction: Introduction | undefined): Uint8Array {
   const body = new Writer(1024)
   if (introduction !== undefined) {
@@ -54,13 +60,14 @@ export function encodeIntroduction(introduction: Introduction | undefined): Uint
     body.text(introduction.protocol)
   }
 
-  const out = writeHead(answerMagic, introduction === undefined ? 0 : version)
+  const out = writeHead(answerMagic, introduction === undefined ? stillStarting : version)
   out.bytes(body.control.subarray(0, body.length))
   return out.control.slice(0, out.length)
 }
 
 /**
- * Returns undefined if more bytes are needed. `said` is undefined if the seed is still starting. Throws `Malformed`.
+ * Decodes a seed's answer. Returns undefined if more bytes are needed. In a complete answer, `said` is the seed's
+ * introduction, or undefined if the seed is still starting. Throws `Malformed`.
  */
 export function readIntroduction(bytes: Uint8Array): { readonly said: Introduction | undefined } | undefined {
   for (let i = 0; i < Math.min(answerMagic.length, bytes.length); i++) {
@@ -70,13 +77,13 @@ export function readIntroduction(bytes: Uint8Array): { readonly said: Introducti
 
   const input = new Reader(bytes.subarray(answerMagic.length))
   const responseVersion = input.u32()
-  if (responseVersion !== 0 && responseVersion !== version)
+  if (responseVersion !== stillStarting && responseVersion !== version)
     throw new Malformed(`it responds in version ${responseVersion}, but this release supports version ${version}`)
 
   const length = input.u32()
   if (length > bodyMax) throw new Malformed(`a response of ${length} bytes exceeds the limit of ${bodyMax}`)
   if (bytes.length < answerHead + length) return undefined
-  if (responseVersion === 0) return { said: undefined }
+  if (responseVersion === stillStarting) return { said: undefined }
 
   const body = new Reader(bytes.subarray(answerHead, answerHead + length))
   const cluster = body.text()
@@ -86,7 +93,7 @@ export function readIntroduction(bytes: Uint8Array): { readonly said: Introducti
   return { said: { cluster, protocol, decided, membership } }
 }
 
-/** Returns the responses on which at least `witnesses` seeds agree. */
+/** Returns the answers on whose cluster, engine and membership at least `witnesses` seeds agree. */
 export function saidBy(witnesses: number, answers: readonly Introduction[]): readonly Introduction[] {
   return answers.filter(({ cluster, protocol, membership }) => {
     const agreeing = answers.filter(

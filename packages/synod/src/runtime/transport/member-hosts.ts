@@ -5,12 +5,14 @@ import { contactIn } from './contact.ts'
 import { askForIntroduction } from './introduction.ts'
 import { type AddressBook, peerOf } from './peer.ts'
 
+/** Each member's contact by its ID. A contact is the text in which a member publishes its name and peer URLs. */
 type Contacts = Readonly<Record<NodeId, string>>
 
 interface MemberHostsOptions {
   readonly cluster: string
   readonly self: NodeId
   readonly contacts: () => Contacts
+  /** The peer URLs that the operator has configured, by member name. */
   readonly given: AddressBook
   readonly tls: PeerTls
   readonly timeoutMs: number
@@ -44,6 +46,7 @@ export class MemberHosts implements HostDirectory {
     return [...new Set(hosts)]
   }
 
+  /** Starts to ask the other members for their membership. Later calls of `hostsOf` use the responses. */
   refresh(): void {
     if (!this.isAsking) void this.askAll()
   }
@@ -61,6 +64,7 @@ export class MemberHosts implements HostDirectory {
     this.isAsking = false
   }
 
+  /** Returns the contacts that this member reports. They are empty if it does not respond, or is in another cluster. */
   private async ask(address: Address): Promise<Contacts> {
     const { cluster, timeoutMs, tls, log } = this.options
     try {

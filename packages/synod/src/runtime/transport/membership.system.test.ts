@@ -72,7 +72,9 @@ test('of several addresses, one that responds is used', async () => {
 
 test('a peer that moved without telling the cluster is found at its configured address', async () => {
   const b = await start('b')
-  const a = await start('a', {}, {}, 0, { b: [`http://127.0.0.1:${b.port}`] })
+  const anyPort = 0
+  const configuredAddresses = { b: [`http://127.0.0.1:${b.port}`] }
+  const a = await start('a', {}, {}, anyPort, configuredAddresses)
 
   a.transport.reconfigure({ b: writeContact({ name: 'b', peerUrls: ['http://127.0.0.1:1'] }) })
   await eventually(() => expect(a.recorder.connections).toEqual(['b']))
@@ -81,9 +83,11 @@ test('a peer that moved without telling the cluster is found at its configured a
 test('after requireHandshake, a peer is ignored until it repeats the handshake', async () => {
   const b = await start('b')
   const a = await start('a', { b: b.port })
+  // Each of the three channels sends its own greeting.
   await eventually(() => expect(b.recorder.greetings).toHaveLength(3))
   await eventually(() => expect(a.transport.send('b', 'urgent', [utf8('x')])).toBe(true))
 
+  // From now on, b's member refuses every greeting.
   b.recorder.welcome = (_, answer) => answer({ code: 'removed', message: 'member a was removed' })
   b.transport.requireHandshake('a')
 
@@ -96,20 +100,22 @@ test('after requireHandshake, a peer is ignored until it repeats the handshake',
 test('a joining member is told the membership, unless the peer is still starting', async () => {
   const a = await start('a')
   const address = { host: '127.0.0.1', port: a.port, secure: false }
+  const timeoutMs = 1000
 
-  await expect(askForIntroduction(address, 1000)).rejects.toThrow('still starting')
+  await expect(askForIntroduction(address, timeoutMs)).rejects.toThrow('still starting')
 
   const membership = simpleMembership(['a'], { a: contactAt(a.port) })
   const introduction = { cluster: '0123456789abcdef', protocol: 'raft', decided: 7, membership }
   a.recorder.introduction = introduction
-  expect(await askForIntroduction(address, 1000)).toEqual(introduction)
+  expect(await askForIntroduction(address, timeoutMs)).toEqual(introduction)
 
-  await expect(askForIntroduction({ host: '127.0.0.1', port: 1, secure: false }, 1000)).rejects.toThrow('ECONNREFUSED')
+  const nobody = { host: '127.0.0.1', port: 1, secure: false }
+  await expect(askForIntroduction(nobody, timeoutMs)).rejects.toThrow('ECONNREFUSED')
 
   // A process that only asks does not count as a member.
   expect(a.recorder.greetings).toEqual([])
 
-  // Neither does an incomplete question cause a warning.
+  // The first three bytes of a question ("SYNQ") cause no warning.
   const slow = await dial(a.port)
   for (const byte of utf8('SYN')) slow.write(Uint8Array.of(byte))
   expect(a.warnings).toEqual([])
@@ -124,6 +130,7 @@ test('an introduction in any pieces is read, and other bytes are refused', () =>
     expect(readIntroduction(bytes.subarray(0, length))).toBeUndefined()
   expect(readIntroduction(bytes)).toEqual({ said: introduction })
 
+  // The version is a little-endian u32 after the magic of four bytes.
   for (const version of [1, 3]) {
     const other = bytes.slice()
     new DataView(other.buffer).setUint32(4, version, true)

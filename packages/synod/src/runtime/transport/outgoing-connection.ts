@@ -27,20 +27,25 @@ export const receiptLength = 8
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
 
-/** For a peer that was never reached, a warning is logged at this consecutive failure, after about two seconds. */
+/** For a peer that was never reached, a warning is logged after this many failures in a row: about two seconds. */
 const reportedFailure = 5
 
 /**
- * On the bulk channel, a probe follows this many bytes. To a distant peer, one also follows after this many
- * milliseconds.
+ * On the bulk channel, a probe (an empty frame) is sent after this many bytes. If the peer is distant, one is also sent
+ * after this many milliseconds.
  */
 const probeAfter = { bytes: 64 * 1024, time: 50 }
 
+/** An attempt goes through the first four states in order. A failure leads back to 'waiting', and 'closed' is final. */
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
 
 /**
- * When a failure is logged as a warning. With `once`, only the urgent channel warns. With `if it lasts`, it warns only
- * after several failures, because members that start together cannot reach each other at first.
+ * When a failure is logged as a warning, instead of at the debug level:
+ *
+ * - `on every channel`: always.
+ * - `once`: only on the urgent channel, and only for the first such failure since the last successful handshake.
+ * - `if it lasts`: like `once`, but only if an open connection was lost or several attempts have failed, because
+ *   members that start together cannot reach each other at first.
  */
 type WarningPolicy = 'on every channel' | 'once' | 'if it lasts'
 
@@ -66,9 +71,11 @@ export class OutgoingConnection {
   private readonly flushSoon: (outgoing: OutgoingConnection) => void
   private state: State = 'waiting'
   private socket: Socket | undefined
-  /** Whether the socket still holds the last buffer that it was given. */
+  /** Whether the socket could not send the last write at once, and so still refers to its bytes. */
   private socketKeeps = false
+  /** Either the timeout for the current step of connecting, or the delay until the next attempt. */
   private timer: NodeJS.Timeout | undefined
+  /** The delay before the next attempt, in milliseconds. It doubles with each failure. */
   private backoff: number
   /** Number of failures since the last successful handshake. */
   private failures = 0
@@ -79,10 +86,13 @@ export class OutgoingConnection {
   private readonly batch = new FrameBatch()
   /** The start of a handshake response or a receipt that has not arrived completely. */
   private buffered: Uint8Array = new Uint8Array(0)
-  /** Bytes written since the handshake: now, at the last tick, and according to the last receipt. */
+  /** The bytes written since the handshake. */
   private sent = 0
+  /** The value of `sent` at the last tick of the transport's timer. */
   private sentAtTick = 0
+  /** How many of the sent bytes the peer has read, according to its last receipt. */
   private acknowledged = 0
+  /** For how many ticks in a row bytes have been outstanding without any new receipt. */
   private unacknowledgedTicks = 0
   private readonly traffic: ReturnType<Traffic['of']>
   /** On the urgent channel, ticks since the round trip was measured. On the others, idle ticks since the last probe. */
@@ -108,7 +118,8 @@ export class OutgoingConnection {
   }
 
   /**
-   * Returns false if the frame was dropped because there is no connection or the queue is full. One frame always fits.
+   * Queues one frame, made of these parts. Returns false if it was dropped because there is no connection or the queue
+   * is full. An empty queue accepts any frame. With `isPayloadConstant`, large parts after the first are not copied.
    */
   send(parts: readonly Uint8Array[], isPayloadConstant: boolean): boolean {
     let size = 0
@@ -148,7 +159,7 @@ export class OutgoingConnection {
 
     const bytes = this.batch.gathered()
     const keptBefore = this.socketKeeps
-    // A socket that holds on to its input, as a TLS socket always does, gets an exact-size copy.
+    // A socket that held on to the last write, as a TLS socket always does, gets a copy, so the batch keeps its buffer.
     this.socket.write(keptBefore ? Buffer.from(bytes) : bytes)
 
     // If nothing is queued, the kernel has copied everything, and the batch's buffer can be reused.
@@ -165,14 +176,19 @@ export class OutgoingConnection {
     this.socketKeeps = socket.writableLength > 0
   }
 
-  /** Ends the batch with a probe, if it may take long to arrive. Receipts alone come only once per tick. */
+  /**
+   * Ends the batch with a probe if one is due, to measure how long the batch takes to arrive. Without a probe, the peer
+   * would send its receipt only at its next tick.
+   */
   private measureBacklog(): void {
     const { last } = this.probes
+    // The round trip is 0 unless the peer is distant.
     const roundTrip = this.context.roundTrip(this.peer.id)
     const isLarge = this.sent + this.batch.length - last.end >= probeAfter.bytes
     const isDue = isLarge || (roundTrip !== 0 && performance.now() - last.at >= probeAfter.time)
     if (!isDue) return
 
+    // A frame without bytes is a probe.
     this.batch.add([], 0)
     this.probes.sent(this.sent + this.batch.length)
   }
@@ -250,7 +266,10 @@ export class OutgoingConnection {
     socket.write(encodeGreeting(greeting))
   }
 
-  /** With TLS 1.3, the side that dials has finished its handshake before the other side has checked its certificate. */
+  /**
+   * The reason to log when the peer closes the connection. With TLS 1.3, the side that dials finishes its TLS handshake
+   * before the other side checks its certificate, so a rejected certificate shows only as a close during the greeting.
+   */
   private get closedByPeer(): string {
     const mayBeCertificate = this.address.secure && this.state === 'greeting'
     const hint = mayBeCertificate ? '; see its log, it may have rejected the certificate' : ''
@@ -282,7 +301,8 @@ export class OutgoingConnection {
   }
 
   /**
-   * The urgent channel shows the peer in every tick that this process is alive. The others need not wake it as often.
+   * Probes an idle connection. The urgent channel does so in every tick, to show the peer that this process is alive.
+   * The others do so only five times within the silence after which the peer would close them, to wake it less often.
    */
   private probeIdle(): void {
     if (this.channel !== 'urgent') {
@@ -293,7 +313,7 @@ export class OutgoingConnection {
     this.sendProbe()
   }
 
-  /** Sends a probe, which the peer acknowledges at once. On the urgent channel, it does not wait behind entries. */
+  /** Sends a timed probe if one is due. Only the urgent channel measures, because its probes wait behind no entries. */
   private measureRoundTrip(): void {
     if (this.channel !== 'urgent' || this.state !== 'open') return
 
@@ -435,6 +455,7 @@ export class OutgoingConnection {
     const took = this.probes.acknowledged(this.acknowledged)
     if (took === undefined || this.channel !== 'urgent') return
 
+    // The traffic's counters are in seconds.
     this.traffic.roundTrip.record(took / 1000)
     this.traffic.lastRoundTrip = took / 1000
     this.traffic.shortestRoundTrip = this.probes.shortest / 1000
@@ -458,6 +479,7 @@ export class OutgoingConnection {
     this.batch.clear()
     this.buffered = new Uint8Array(0)
 
+    // Wait between half of the backoff and all of it.
     const delay = this.backoff * (0.5 + random() / 2)
     this.backoff = Math.min(this.backoff * 2, limits.backoffMax)
     this.timer = startTimeout(() => this.dial(), delay)

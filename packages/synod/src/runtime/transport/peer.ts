@@ -55,11 +55,13 @@ export interface TransportLimits {
   readonly connectTimeout: Milliseconds
   /** How long the handshake may take, on either side. The response has to wait for a disk sync. */
   readonly handshakeTimeout: Milliseconds
+  /** The delay before reconnecting starts at the minimum, and doubles with each failure up to the maximum. */
   readonly backoffMin: Milliseconds
   readonly backoffMax: Milliseconds
   /**
-   * Interval at which receipts and probes are sent and checked. Silence is counted in ticks instead of clock time, so
-   * that a pause of this process does not make its peers look silent.
+   * The period of the transport's timer. At each tick, acknowledgements ("receipts") and empty frames ("probes") are
+   * sent and checked. Silence is counted in ticks instead of clock time, so that a pause of this process does not make
+   * its peers look silent.
    */
   readonly tick: Milliseconds
   /** How often the round trip to a peer is measured, in ticks. */
@@ -95,10 +97,11 @@ export const defaultLimits: TransportLimits = {
 /** What the connections of a transport share. */
 export interface TransportContext {
   readonly identity: Identity
-  /** Random for this start of the process: `Greeting.process`. */
+  /** A random ID for this start of the process, which lets peers detect two processes that run as the same member. */
   readonly process: string
   /** This member's contact in the membership at the moment. */
   readonly contact: () => string
+  /** The member, which receives the frames and decides on handshakes. */
   readonly host: GuardedHost
   /** Authenticates the peers that are dialed with TLS. It is undefined if there are no certificates. */
   readonly authentication: Authentication | undefined
@@ -108,8 +111,12 @@ export interface TransportContext {
    */
   readonly incomingAuthentication: Authentication | undefined
   readonly limits: TransportLimits
+  /**
+   * Returns why a peer that runs the first release (0.1.0, build 78bc5fe) must be refused, or undefined to accept it.
+   */
   readonly refuseFirstRelease: () => string | undefined
   readonly traffic: Traffic
+  /** The round-trip time to a peer, or 0 if it is unknown or as short as on a local network. */
   readonly roundTrip: (to: NodeId) => Milliseconds
   readonly log: Logger
   readonly random: () => number

@@ -1,6 +1,9 @@
 import { expect, test, vi } from 'vitest'
 import { Probes } from './probes.ts'
 
+// `Probes` estimates the round trip to a peer as the shortest of its last 32 measurements. Three similar measurements
+// that are much longer mean that the network route has changed, and replace the older ones.
+
 /**
  * Sends one probe for each of these round-trip times, in milliseconds. Returns the state after each: the estimate, and
  * whether another probe should follow at once.
@@ -9,6 +12,7 @@ function measure(times: number[]) {
   using now = vi.spyOn(performance, 'now')
   const probes = new Probes()
   return times.map((took, i) => {
+    // One probe each second. `i` stands for its offset in the stream, by which the acknowledgement names it.
     now.mockReturnValue(1000 * i)
     probes.sent(i)
     now.mockReturnValue(1000 * i + took)
@@ -18,11 +22,22 @@ function measure(times: number[]) {
 }
 
 test('three similar measurements in quick succession confirm a longer route', () => {
-  // The route is short after a slow start, then takes about 60 ms, and then is short again.
-  const states = measure([180, 1, 62, 60, 61, 63, 1])
+  const steps = [
+    // A slow start. There are too few measurements to trust it, so another probe follows.
+    { took: 180, shortest: 180, probesAgain: true },
+    { took: 1, shortest: 1, probesAgain: false },
+    // The route becomes longer, and the third measurement confirms that.
+    { took: 62, shortest: 1, probesAgain: true },
+    { took: 60, shortest: 1, probesAgain: true },
+    { took: 61, shortest: 60, probesAgain: true },
+    { took: 63, shortest: 60, probesAgain: false },
+    // A shorter route counts at once.
+    { took: 1, shortest: 1, probesAgain: false },
+  ]
 
-  expect(states.map(({ shortest }) => shortest)).toEqual([180, 1, 1, 1, 60, 60, 1])
-  expect(states.map(({ probesAgain }) => probesAgain)).toEqual([true, false, true, true, true, false, false])
+  const states = measure(steps.map(({ took }) => took))
+
+  expect(states).toEqual(steps.map(({ shortest, probesAgain }) => ({ shortest, probesAgain })))
 })
 
 test('uneven delays cost one more probe each, and count only if they last', () => {
@@ -32,5 +47,6 @@ test('uneven delays cost one more probe each, and count only if they last', () =
 
   // The estimate rises only when the first measurement has left the window of 32.
   expect(states.findIndex(({ shortest }) => shortest > 1)).toBe(32)
+  // Each 40 may be a longer route, so it causes another probe. The 9 that follows shows that it was load.
   expect(states.slice(0, 5).map(({ probesAgain }) => probesAgain)).toEqual([false, true, false, true, false])
 })

@@ -2,11 +2,11 @@ import { significantRoundTrip, type Milliseconds } from '../../core/index.ts'
 
 /** The round trip is the shortest of this many measurements, because a busy process delays some of them. */
 const samplesMax = 32
-/** The first measurements are taken while both processes are busy starting. */
+/** With fewer measurements than this, more are needed: the first ones are taken while both processes are starting. */
 const samplesMin = 4
 /**
- * Load delays probes unevenly, and distance evenly. The route has changed if this many consecutive measurements exceed
- * the shortest by `factor`, and each other by no more than `spread`.
+ * Tells a longer network route from load: load delays probes unevenly, and distance evenly. The route has changed if
+ * `samples` measurements in a row are more than `factor` times the shortest, and within `spread` times each other.
  */
 const longerRoute = { samples: 3, factor: 1.5, spread: 1.15 }
 
@@ -19,6 +19,7 @@ export class Probes {
   roundTrip: Milliseconds = 0
   /** Where in the stream the last probe ended, and when it was sent. */
   last: { readonly end: number; readonly at: Milliseconds } = { end: 0, at: -Infinity }
+  /** The unacknowledged probes, the oldest first. */
   private readonly inFlight: Probes['last'][] = []
   private samples: Milliseconds[] = []
   /** The latest measurements, while they suggest a longer route. */
@@ -38,7 +39,7 @@ export class Probes {
     return Math.min(...this.samples)
   }
 
-  /** How long the oldest unacknowledged probe has waited, or 0 if there is none. */
+  /** For how long the oldest unacknowledged probe has waited. It is at least 1, because 0 means that there is none. */
   get backlog(): Milliseconds {
     const [oldest] = this.inFlight
     return oldest === undefined ? 0 : Math.max(1, performance.now() - oldest.at)
@@ -50,7 +51,10 @@ export class Probes {
     this.inFlight.push(this.last)
   }
 
-  /** Returns how long the newest probe within these bytes took, or undefined if there was none. */
+  /**
+   * Records that the peer has read this many bytes of the stream. Returns the round trip of the newest probe that this
+   * acknowledges, or undefined if it acknowledges none.
+   */
   acknowledged(bytes: number): Milliseconds | undefined {
     let newest: Probes['last'] | undefined
     while ((this.inFlight[0]?.end ?? Infinity) <= bytes) newest = this.inFlight.shift()
@@ -60,6 +64,7 @@ export class Probes {
     this.samples.push(took)
     if (this.samples.length > samplesMax) this.samples.shift()
     this.followRoute(took)
+    // `significantRoundTrip` rounds a time of a few milliseconds down to 0.
     this.roundTrip = significantRoundTrip(this.shortest)
     return took
   }

@@ -3,7 +3,7 @@ import { cleanUp, frame, start } from '../../../test/fixtures/transport/transpor
 import { eventually } from '../../../test/fixtures/transport/eventually.ts'
 
 // Checks the counters behind the peer metrics, with transports over real sockets. `start('a', { b: port }, limits)`
-// starts a transport for member a, which connects to b.
+// starts a transport for member a, which opens three connections to b, one for each channel. A probe is an empty frame.
 
 afterEach(cleanUp)
 
@@ -30,8 +30,8 @@ test('traffic between two members is counted on both sides', async () => {
   await eventually(() => expect(a.transport.send('b', 'bulk', [frame(1, 2, 3)])).toBe(true))
   await eventually(() => expect(b.recorder.frames).toHaveLength(1))
 
-  // The frame has three bytes and a length of four, and a probe of four bytes precedes it.
-  expect(b.transport.traffic.of('a').receivedBytes).toBeGreaterThanOrEqual(11)
+  // The frame has a head of four bytes and a payload of seven. Any probes add to that.
+  expect(b.transport.traffic.of('a').receivedBytes).toBeGreaterThanOrEqual(4 + 7)
   expect(toB.sentBytes).toBeGreaterThanOrEqual(b.transport.traffic.of('a').receivedBytes)
 })
 
@@ -45,7 +45,7 @@ test('a lost peer counts as a disconnection, and frames for it count as dropped'
   })
 
   await b.transport.close()
-  await eventually(() => expect(toB).toMatchObject({ connected: false, disconnections: 3 }))
+  await eventually(() => expect(toB).toMatchObject({ connected: false, disconnections: channels.length }))
 
   const before = toB.sendFailures
   expect(a.transport.send('b', 'urgent', [frame(1)])).toBe(false)

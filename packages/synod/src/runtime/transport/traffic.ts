@@ -20,6 +20,7 @@ export interface PeerTraffic {
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 
+/** The histogram's buckets in seconds, from a tenth of a millisecond to about three seconds. */
 const roundTripBounds = doublingBounds(0.0001, 16)
 
 /** The traffic with all peers since the start. */

@@ -20,9 +20,19 @@ import { freePorts } from '../../../../../verify/free-ports.ts'
 
 // Tests the transport between members over real sockets. `start('a', { b: port }, limits)` starts a transport for
 // member a, whose `recorder` notes what the member would receive. `RawPeer` and `dial` are bare sockets that play a
-// peer which misbehaves. Each frame has a length of four bytes, and a probe is an empty frame.
+// peer which misbehaves. A member opens three connections to each peer, one for each channel, and begins each with a
+// greeting. `recorder.welcome` answers greetings, and undefined accepts one. A fourth argument of `start` is its port.
 
 const mebibyte = 1024 * 1024
+const channelCount = 3
+/** Each frame starts with its length. A probe is an empty frame, so it consists of only this head. */
+const headBytes = 4
+const probeBytes = headBytes
+/** The offset of the body's length in a greeting, and of the body itself. */
+const greetingLengthAt = 12
+const greetingBodyAt = 16
+/** Nothing listens at this port. */
+const unusedPort = 1
 
 afterEach(cleanUp)
 
@@ -64,7 +74,7 @@ test('frames on every channel arrive whole, with their sender', async () => {
 
   await eventually(() => expect(receivedTexts(b).toSorted()).toEqual(['a: entries', 'a: piece', 'a: vote']))
   expect(a.recorder.connections).toEqual(['b'])
-  expect(b.recorder.greetings.length).toBe(3)
+  expect(b.recorder.greetings.length).toBe(channelCount)
   expect(b.recorder.greetings[0]).toEqual({
     cluster,
     from: 'a',
@@ -82,6 +92,7 @@ test('a peer that closes its connections is reported once, after its last frame'
   for (const channel of ['urgent', 'snapshot', 'bulk'] as const) await sendWhenConnected(a, 'b', channel, text(channel))
   await a.transport.close()
 
+  // `frames` is how many had arrived when the disconnection was reported.
   await eventually(() => expect(b.recorder.disconnections).toEqual([{ from: 'a', frames: 3 }]))
 })
 
@@ -91,7 +102,7 @@ test('parts may be reused as soon as send returns, even if the kernel has not ta
   const part = new Uint8Array(300_000)
   await sendWhenConnected(a, 'b', 'bulk', part)
   // A probe follows a large frame.
-  await eventually(() => expect(peer.received.bulk).toBe(300_008))
+  await eventually(() => expect(peer.received.bulk).toBe(headBytes + part.length + probeBytes))
 
   // From now on, note each frame's value, or -1 if its bytes are not all the same.
   peer.channels.bulk?.pause()
@@ -127,18 +138,20 @@ test('the frames of one tick are sent in one write', async () => {
   const a = await start('a', { b: await peer.listen() })
   await sendWhenConnected(a, 'b', 'urgent', text('first'))
   // The connection begins with a probe.
-  await eventually(() => expect(peer.received.urgent).toBe(13))
+  const firstBytes = probeBytes + headBytes + 'first'.length
+  await eventually(() => expect(peer.received.urgent).toBe(firstBytes))
 
   const chunks: number[] = []
   peer.channels.urgent?.on('data', (bytes) => chunks.push(bytes.length))
   for (let i = 0; i < 50; i++) a.transport.send('b', 'urgent', [text('tenletters')])
 
-  await eventually(() => expect(peer.received.urgent).toBe(13 + 50 * 14))
-  expect(chunks).toEqual([50 * 14])
+  const burstBytes = 50 * (headBytes + 'tenletters'.length)
+  await eventually(() => expect(peer.received.urgent).toBe(firstBytes + burstBytes))
+  expect(chunks).toEqual([burstBytes])
 })
 
 test('without a connection, a frame is dropped and send returns false', async () => {
-  const a = await start('a', { b: 1 })
+  const a = await start('a', { b: unusedPort })
 
   expect(a.transport.send('b', 'urgent', [text('x')])).toBe(false)
   expect(a.transport.send('nobody', 'urgent', [text('x')])).toBe(false)
@@ -165,6 +178,7 @@ test('a restarted peer is dialed again, and the member is notified', async () =>
 test('a peer that connects is dialed immediately, whatever the backoff', async () => {
   const port = await freePorts(1)
   const a = await start('a', { b: port }, { backoffMin: 3_600_000, backoffMax: 3_600_000 })
+  // Let a's first attempt fail. Its next one would be in an hour.
   await pause(50)
   expect(a.recorder.connections).toEqual([])
 
@@ -195,9 +209,10 @@ test('a hung peer has a bounded queue, and stalls no other peer', async () => {
 
   expect(a.transport.queued('b', 'bulk')).toBeGreaterThan(queueBytesMax.bulk - 2 * entries.length)
 
+  // The hung peer's other channel, and the other peer, still work.
   await sendWhenConnected(a, 'b', 'urgent', text('vote'))
   await sendWhenConnected(a, 'c', 'bulk', text('entries'))
-  await eventually(() => expect(hung.received.urgent).toBe(12))
+  await eventually(() => expect(hung.received.urgent).toBe(probeBytes + headBytes + 'vote'.length))
   await eventually(() => expect(receivedTexts(c)).toEqual(['a: hello', 'a: entries']))
 })
 
@@ -235,7 +250,8 @@ test('busy and idle connections stay open', async () => {
     expect(a.transport.send('b', 'urgent', [text('x')])).toBe(true)
   }
 
-  expect(b.recorder.greetings.length).toBe(3)
+  // No connection was opened a second time.
+  expect(b.recorder.greetings.length).toBe(channelCount)
   expect(a.recorder.connections.length).toBe(1)
 })
 
@@ -265,7 +281,11 @@ test('a large frame counts as a backlog until the peer has acknowledged it, or t
   const a = await start('a', { b: await hung.listen(), c: c.port })
 
   for (const to of ['c', 'b']) await sendWhenConnected(a, to, 'bulk', new Uint8Array(100_000))
-  await eventually(() => expect([a.transport.backlog('b') > 0, a.transport.backlog('c')]).toEqual([true, 0]))
+  // c acknowledges its frame, and the hung peer b does not.
+  await eventually(() => {
+    expect(a.transport.backlog('b')).toBeGreaterThan(0)
+    expect(a.transport.backlog('c')).toBe(0)
+  })
 
   hung.channels.bulk?.destroy()
   await eventually(() => expect(a.transport.backlog('b')).toBe(0))
@@ -276,7 +296,8 @@ test('an impossible receipt closes the connection', async () => {
   const a = await start('a', { b: await peer.listen() })
   await sendWhenConnected(a, 'b', 'urgent', text('x'))
 
-  // A receipt for 2 ** 32 bytes.
+  // A receipt says how many bytes the peer has read. This one claims 2 ** 32, but only 9 were sent: a probe and the
+  // frame.
   peer.channels.urgent?.write(Uint8Array.of(0, 0, 0, 0, 1, 0, 0, 0))
   await eventually(() => expect(a.warnings.join()).toContain('acknowledges 4294967296 bytes, expected 0 to 9'))
 })
@@ -329,7 +350,7 @@ test.each([
   ['a frame before the welcome', Buffer.concat([greeting(), frame(1, 2)]), 'before the handshake completed'],
   [
     'a body too long',
-    Buffer.concat([greeting().subarray(0, 12), Uint8Array.of(255, 255, 255, 255)]),
+    Buffer.concat([greeting().subarray(0, greetingLengthAt), Uint8Array.of(255, 255, 255, 255)]),
     '4294967295 bytes',
   ],
 ])('an invalid connection is closed and the reason logged: %s', async (_, bytes, reason) => {
@@ -346,6 +367,7 @@ test.each([
 test('frames that arrive before the handshake completes are refused', async () => {
   const a = await start('a')
   const answers: (() => void)[] = []
+  // The member delays its answers, so the handshake stays incomplete.
   a.recorder.welcome = (_, answer) => void answers.push(() => answer(undefined))
 
   const socket = await dial(a.port)
@@ -413,7 +435,7 @@ test('random input from non-members never reaches the member', async () => {
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 80 }), fc.boolean(), async (bytes, hasValidHead) => {
       const socket = await dial(a.port)
-      socket.end(hasValidHead ? Buffer.concat([greeting().subarray(0, 16), bytes]) : bytes)
+      socket.end(hasValidHead ? Buffer.concat([greeting().subarray(0, greetingBodyAt), bytes]) : bytes)
       await untilClosed(socket)
     }),
     { numRuns: 60 },
@@ -452,6 +474,7 @@ test('a new connection of the same peer and channel replaces the old one', async
 test('one connection delivers a limited number of bytes per tick', async () => {
   const b = await start('b', {}, { turnBytesMax: 64 * 1024 })
   const a = await start('a', { b: b.port })
+  // Record how many bytes b receives in each iteration of the event loop.
   const perTurn: number[] = []
   let inTurn = 0
   b.recorder.arrived = (_, bytes) => {

@@ -39,16 +39,19 @@ export interface TransportOptions {
   readonly limits?: Partial<TransportLimits>
   /** Whether a peer's traffic counters are deleted when it is no longer among the contacts. Default: false. */
   readonly forgetsFormerPeers?: boolean
-  /** Returns why a peer that runs the first release must be refused now, or undefined to accept it. */
+  /**
+   * Returns why a peer that runs the first release (0.1.0, build 78bc5fe) must be refused, or undefined to accept it.
+   */
   readonly refuseFirstRelease?: () => string | undefined
 }
 
-/** A minute, with ticks of the default length. */
+/** The period for which warnings are rate-limited, in ticks of the transport's timer. It is a minute by default. */
 const warningPeriodTicks = 120
 
 /**
  * Links to the peers over TCP. Each pair of members has one connection per channel and direction, opened by the sender.
- * A vote therefore never waits behind entries, nor entries behind a snapshot.
+ * There are three channels, `urgent`, `bulk` and `snapshot`, so that a vote never waits behind entries, nor entries
+ * behind a snapshot.
  *
  * This is the `Links` port of a real member, which `startMember` creates. The member names its peers in `reconfigure`,
  * and sends through `OutgoingConnection`s. Each `IncomingConnection` passes the frames that arrive to `options.host`.
@@ -64,6 +67,7 @@ export class Transport implements Links {
   private readonly handshakes = new Map<string, Socket>()
   /** Incoming connections that deliver frames, by `connectionKey`. */
   private readonly accepted = new Map<string, IncomingConnection>()
+  /** Outgoing connections that have frames waiting for `flush`. */
   private readonly unflushed: OutgoingConnection[] = []
   /** Incoming connections that have used up their share of this iteration of the event loop. */
   private readonly paused: IncomingConnection[] = []
@@ -72,12 +76,16 @@ export class Transport implements Links {
   private readonly unwatchers: (() => void)[] = []
   /** Set by `start`. */
   private context: TransportContext | undefined
+  /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
   private ticker: NodeJS.Timeout | undefined
-  /** Counts the iterations of the event loop in which a connection has asked for that number. */
+  /**
+   * Numbers the iterations ("turns") of the event loop. It advances only after one in which a connection has read it.
+   */
   private turn = 1
   private isTurnEndScheduled = false
   private readonly warnings: ConnectionWarnings
+  /** It watches a peer's urgent connection, on which a live process sends something in nearly every tick. */
   private readonly duplicateProcesses = new DuplicateProcesses((from) => this.accepted.get(`urgent ${from}`))
   private ticks = 0
   private closed = false
@@ -112,6 +120,7 @@ export class Transport implements Links {
     for (const at of this.options.alsoListen ?? []) {
       if (!this.closed) await this.open(at, context)
     }
+    // The transport may have been closed while it was waiting to listen.
     if (this.closed) return port
 
     this.context = context
@@ -155,7 +164,8 @@ export class Transport implements Links {
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
 
-    const setCertificates = (): void => setServerCertificates(server, tls.options(), true)
+    const verifiesClients = true
+    const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
     setCertificates()
     this.unwatchers.push(tls.onRenewed(setCertificates))
 
@@ -170,22 +180,27 @@ export class Transport implements Links {
     return server
   }
 
+  /** Returns false if the frame was dropped: the peer is unknown or not connected, or its queue is full. */
   send(to: NodeId, channel: Channel, parts: readonly Uint8Array[], isPayloadConstant = false): boolean {
     return this.outgoing.get(to)?.[channel].send(parts, isPayloadConstant) ?? false
   }
 
+  /** The format version that was agreed in the channel's last handshake, or undefined if there was none. */
   version(to: NodeId, channel: Channel): number | undefined {
     return this.outgoing.get(to)?.[channel].version
   }
 
+  /** The round-trip time in milliseconds, or 0 if it is unknown or as short as on a local network. */
   roundTrip(to: NodeId): number {
     return this.outgoing.get(to)?.urgent.probes.roundTrip ?? 0
   }
 
+  /** For how many milliseconds the oldest bulk data to the peer has been in transit, or 0 if none is. */
   backlog(to: NodeId): number {
     return this.outgoing.get(to)?.bulk.probes.backlog ?? 0
   }
 
+  /** Connects to exactly these members. Before `start`, it only stores them. */
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void {
     this.contacts = contacts
     const { context } = this
@@ -202,13 +217,16 @@ export class Transport implements Links {
     }
   }
 
-  /** Frames that are queued for a former member are still sent. */
+  /** Closes the connections to a peer gracefully, so frames that are queued for it are still sent. */
   private disconnect(id: NodeId): void {
     for (const connection of Object.values(this.outgoing.get(id) ?? {})) void connection.end()
     this.outgoing.delete(id)
   }
 
-  /** Keeps the connections to a peer whose addresses are unchanged, and replaces them otherwise. */
+  /**
+   * Keeps the connections to a peer whose addresses are unchanged, and replaces them otherwise. `peer` is undefined if
+   * its contact has no usable address, and then they are only closed.
+   */
   private connect(id: NodeId, peer: Peer | undefined, context: TransportContext): void {
     const channels = this.outgoing.get(id)
     const hasSameAddresses = JSON.stringify(channels?.urgent.peer.addresses) === JSON.stringify(peer?.addresses)
@@ -271,6 +289,7 @@ export class Transport implements Links {
   /** Writes once for each channel, after the member's flush has returned and before the event loop goes on. */
   private flushSoon(connection: OutgoingConnection): void {
     this.unflushed.push(connection)
+    // If the list was not empty, a flush is already scheduled.
     if (this.unflushed.length > 1) return
     process.nextTick(() => this.flush())
   }
@@ -340,7 +359,8 @@ export class Transport implements Links {
       const key = connectionKey(incoming)
       if (this.accepted.get(key) === incoming) this.accepted.delete(key)
     },
-    // Waits for the last channel, because a frame that arrives after the report would look like a sign of life.
+    // The member is told only when the peer's last channel is lost. A frame that arrived on another channel after the
+    // report would look like a sign of life.
     lost: (from) => {
       const hasOtherChannel = [...this.accepted.values()].some((incoming) => incoming.from === from)
       if (!hasOtherChannel) this.options.host.disconnected(from)
