@@ -10,11 +10,14 @@ export class Batch {
   words: Int32Array = new Int32Array(1024)
   /** The end offset of each state. */
   ends: Int32Array = new Int32Array(64)
-  /** For each state, the result of its lookup. During the lookup, it holds the low half of the fingerprint. */
+  /**
+   * For each state, the result of its lookup: its index if it is new, or else a negative number. During the lookup, it
+   * holds the low half of the fingerprint, which is the state's 64-bit hash.
+   */
   numbers: Int32Array = new Int32Array(64)
   /** The high half of each state's fingerprint. */
   highs: Int32Array = new Int32Array(64)
-  /** The index of each state's parent. */
+  /** For each state, the index of the visited state from which it was generated. */
   parents: Int32Array = new Int32Array(64)
 
   clear(): void {

@@ -1,6 +1,9 @@
 import { checkValue, oneOf } from '../core/index.ts'
 
-/** Throws unless each property has a known kind, and one of the functions that `functions` lists for that kind. */
+/**
+ * Validates the properties that a user gives to the model checker. Throws unless each has a known kind, and one of the
+ * functions that `functions` lists for that kind, as in `{ always: ['broken'], sometimes: ['seen'] }`.
+ */
 export function checkProperties(
   properties: readonly { readonly name: string; readonly kind: string }[],
   functions: Readonly<Record<string, readonly string[]>>,

@@ -4,7 +4,9 @@ import type { Space } from './space.ts'
 export interface Parameter {
   readonly name: string
   readonly description: string
+  /** The default value. */
   readonly fallback: number
+  /** The smallest and the largest allowed value. */
   readonly least: number
   readonly most: number
 }
@@ -17,6 +19,7 @@ export interface Explorable {
   readonly name: string
   readonly description: string
   readonly parameters: readonly Parameter[]
+  /** Builds the state space for these values of the parameters. */
   readonly space: (chosen: Chosen) => Space
 }
 

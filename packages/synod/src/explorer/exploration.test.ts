@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { ExplorationUnreadable, isExploration, readExploration, writeExploration } from './exploration.ts'
 
-// Goal: a replay file survives a round trip exactly, and invalid files are rejected. Method: events that contain all
-// kinds of numbers, and damaged copies of a valid file.
+// Goal: a replay file of the model checker survives a round trip exactly, and invalid files are rejected. The file
+// stores each event's text as a template and the numbers in it. Method: events that contain all kinds of numbers, and
+// damaged copies of a valid file.
 
 const events = [
   'a receives {"round":1} from b',
@@ -32,6 +33,7 @@ test('events that differ only in their numbers share a template', () => {
 
   const text = writeExploration({ ...exploration, path })
 
+  // Under 20 characters for each event, whose text has about 30.
   expect(text.length).toBeLessThan(20_000)
 })
 

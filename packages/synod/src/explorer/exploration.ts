@@ -13,6 +13,7 @@ export interface Exploration {
   readonly text: string
   /** The number of the initial state. */
   readonly start: number
+  /** The events as text. `alternative` selects among the results of an event whose handler makes random choices. */
   readonly path: readonly Pick<Step, 'event' | 'alternative'>[]
 }
 
@@ -26,7 +27,7 @@ export class ExplorationUnreadable extends Error {
  * long run repeats a few events with different rounds and ballots. For example, the event "1 sends 2b in 7" has the
  * form `["", " sends ", "b in ", ""]` and the numbers 1, 2 and 7.
  */
-type WrittenEvent = readonly [form: number, alternative: number, ...numbers: number[]]
+type WrittenEvent = readonly [form: number, alternative: number, ...integerPattern: number[]]
 
 /** An event template: the parts of its text between the numbers. */
 type Form = readonly string[]
@@ -40,14 +41,14 @@ interface Written extends Omit<Exploration, 'path'> {
 }
 
 /** Matches integers that survive a round trip through JSON: no leading zeros, and at most 15 digits. */
-const numbers = /(?<!\d)(0|[1-9]\d{0,14})(?!\d)/
+const integerPattern = /(?<!\d)(0|[1-9]\d{0,14})(?!\d)/
 
 /** Returns the text of a replay file, with one line for each form and each event. */
 export function writeExploration({ path, ...rest }: Exploration): string {
   const forms = new Map<string, number>()
   const events = path.map(({ event, alternative }): WrittenEvent => {
     // The pattern has a capturing group, so the parts alternate between text and numbers.
-    const parts = event.split(numbers)
+    const parts = event.split(integerPattern)
     const form = JSON.stringify(parts.filter((_, i) => i % 2 === 0))
     const values = parts.filter((_, i) => i % 2 === 1).map(Number)
 
@@ -56,11 +57,11 @@ export function writeExploration({ path, ...rest }: Exploration): string {
     return [formIndex, alternative, ...values]
   })
 
-  const headFields = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
+  const headerFields = JSON.stringify({ synod: 'exploration', version: explorationVersion, ...rest }).slice(1, -1)
   const lines = (items: readonly string[]): string => (items.length === 0 ? '[]' : `[\n  ${items.join(',\n  ')}\n ]`)
   const formLines = lines([...forms.keys()])
   const pathLines = lines(events.map((event) => JSON.stringify(event)))
-  return `{${headFields},\n "forms":${formLines},\n "path":${pathLines}\n}\n`
+  return `{${headerFields},\n "forms":${formLines},\n "path":${pathLines}\n}\n`
 }
 
 /** Whether the text looks like a model checker replay file, of any version. */
@@ -72,6 +73,7 @@ export function isExploration(text: string): boolean {
 export function readExploration(text: string): Exploration {
   if (!isExploration(text)) throw new ExplorationUnreadable('it does not begin with {"synod":"exploration", …')
 
+  // A file of version 1 has no `version` field.
   const { version, forms, path, ...rest } = parseJson(text)
   if (version !== explorationVersion)
     throw new ExplorationUnreadable(
@@ -107,6 +109,7 @@ function parseJson(text: string): Partial<Written> {
   }
 }
 
+/** Restores an event's text, by putting its numbers between the parts of its form. `at` is its index in the path. */
 function eventText(event: WrittenEvent, forms: readonly Form[], at: number): string {
   const [formIndex, , ...values] = event
   const form = forms[formIndex]

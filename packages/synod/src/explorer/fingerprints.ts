@@ -10,13 +10,14 @@ export class Fingerprints {
   private readonly seed: number
   /** Triples of the fingerprint's two halves and the state's index plus 1, which is 0 in an empty slot. */
   private slots = new Int32Array(3 * 1024)
+  /** The number of slots minus 1. That number is a power of two, so `& mask` turns a hash into a slot. */
   private mask = 1023
   private count = 0
   /** The two halves of the fingerprint that `hash` computed last. Returning them would allocate. */
   private high = 0
   private low = 0
   /** Stores the result of the prefetching reads, so that the JIT compiler cannot eliminate them. */
-  protected read = 0
+  protected prefetched = 0
 
   /**
    * Each seed selects a different hash function. Equal state counts for two seeds are strong evidence against a
@@ -49,6 +50,7 @@ export class Fingerprints {
   find(state: Int32Array): number {
     this.hash(state, 0, state.length)
     const found = this.probe(this.high, this.low, false)
+    // `probe` returns a known index as its complement.
     return found < 0 ? ~found : -1
   }
 
@@ -61,6 +63,7 @@ export class Fingerprints {
     const { slots, mask } = this
     let read = 0
 
+    // Hash all states. `numbers` holds the low halves until the lookups replace them.
     for (let i = 0; i < batch.count; i++) {
       const from = i === 0 ? 0 : (batch.ends[i - 1] ?? 0)
       this.hash(batch.words, from, batch.ends[i] ?? 0)
@@ -70,7 +73,7 @@ export class Fingerprints {
 
     // Prefetch the slots.
     for (let i = 0; i < batch.count; i++) read |= slots[3 * ((batch.numbers[i] ?? 0) & mask) + 2] ?? 0
-    this.read = read
+    this.prefetched = read
 
     for (let i = 0; i < batch.count; i++)
       batch.numbers[i] = this.probe(batch.highs[i] ?? 0, batch.numbers[i] ?? 0, true)
@@ -81,7 +84,10 @@ export class Fingerprints {
     while (8 * (this.count + more) > 5 * (this.mask + 1)) this.grow()
   }
 
-  /** Hashes the words up to `to`, ignoring trailing zeros, into `high` and `low`. */
+  /**
+   * Hashes the words from `from` up to `to` into `high` and `low`. Trailing zeros are ignored, because states grow
+   * longer during a search, and a padded state must equal the original.
+   */
   private hash(words: Int32Array, from: number, to: number): void {
     let end = to
     while (end > from && words[end - 1] === 0) end--

@@ -6,8 +6,10 @@ import { encode } from './encoding.ts'
  * values, because millions of states share only thousands of values.
  */
 export class Interner<T> {
+  /** Maps each value's text to its ID. */
   private readonly numbers = new Map<string, number>()
   private readonly values: T[] = []
+  /** The IDs of frozen objects, for `cachedNumber`. */
   private readonly frozen = new WeakMap<object, number>()
 
   get size(): number {

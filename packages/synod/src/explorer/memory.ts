@@ -15,7 +15,7 @@ export function zeros(count: number): Int32Array<ArrayBuffer> {
   }
 }
 
-/** Runs `act`; returns whether there was enough memory. */
+/** Runs `act`. Returns true if it finished, or false if it threw `OutOfMemory`. */
 export function withinMemory(act: () => void): boolean {
   try {
     act()

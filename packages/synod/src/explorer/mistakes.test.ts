@@ -5,7 +5,8 @@ import { randomWalk } from './search/random-walk.ts'
 import { search, type SearchReport } from './search/search.ts'
 import { searchWithSleepSets } from './search/sleep-sets.ts'
 
-// Goal: a mistake that only a type check would catch is refused, instead of passing a search that tests nothing.
+// JavaScript users have no type check. So the model checker must refuse a mistake in its options, instead of passing a
+// search that tests nothing. Each row of the tables has faulty options, and a part of the error message.
 
 /** Searches a valid system of one node, after `change` has replaced some options and `handlers` some methods. */
 function searchSystem(change: object, handlers: object = {}): SearchReport {
@@ -33,7 +34,7 @@ function searchModel(change: object): SearchReport {
 }
 
 const returnsPromise = async (): Promise<boolean> => false
-/** Options with one property, which is named "p". */
+/** Options with one property of this kind, which is named "p". `test` holds its function. */
 const property = (kind: string, test: object): object => ({ properties: [{ kind, name: 'p', ...test }] })
 
 describe('a system', () => {
@@ -82,6 +83,7 @@ describe('a system', () => {
 
   test("may have the caller's own fields, which cause warnings, and inputs that return a value", () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    // Unlike above, `bounds.crashes` is set, so the unknown fields cannot be misspellings that turn off the crashes.
     const bounds = { crashes: 1, maxCrashes: 1, terms: 2, inputs: [{ name: 'go', call: () => false }] }
 
     expect(searchSystem({ crashes: 1, invariants: [], bounds }).complete).toBe(true)

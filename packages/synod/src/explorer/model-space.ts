@@ -80,6 +80,10 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     notPromise(result, 'the function', 'actions')
   }
 
+  /**
+   * Returns the properties among `open` that this state decides, by violating an `always` property or satisfying a
+   * `sometimes` one. Both are bit masks, with bit i for property i.
+   */
   judge(state: Int32Array, open: number): number {
     if (this.tests.length === 0) return 0
 
@@ -116,7 +120,9 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     return { text: this.eventText(event) }
   }
 
-  /** A specification's messages have no sender and no receiver. */
+  /**
+   * Shows no messages, because those of a specification have no sender and no receiver. `liars` are Byzantine nodes.
+   */
   scene(state: Int32Array): Scene {
     const { processes } = this.decoded(state)
     const { names = [], liars = [] } = this.model
@@ -135,6 +141,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     return { 'process values': this.processes.size, 'shared values': this.shared.size, messages: this.messages.size }
   }
 
+  /** Turns a state's IDs and bits back into the model's values. */
   private decoded(state: Int32Array): ModelState<Process, Shared, Message> {
     const processes: Process[] = []
     for (let i = 0; i < this.slots - 1; i++) processes.push(this.processes.value(state[i] ?? 0))
@@ -150,6 +157,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     return { processes, shared: this.shared.value(state[this.slots - 1] ?? 0), messages }
   }
 
+  /** Applies an action's change to `next`. */
   private apply({ process, shared, sends = [] }: Change<Process, Shared, Message>): void {
     if (process !== undefined) {
       const [index, value] = process
@@ -159,6 +167,7 @@ export class ModelSpace<Process, Shared, Message> implements Space, Shows {
     this.send(sends)
   }
 
+  /** Sets the bits of these messages in `next`, which grows if a message is new. */
   private send(messages: readonly Message[]): void {
     for (const message of messages) {
       const number = this.messages.cachedNumber(message)

@@ -4,7 +4,11 @@ import { zeros } from './memory.ts'
 const chunkBits = 16
 const chunkLength = 1 << chunkBits
 
-/** An append-only list of integers, stored in chunks so that it is never copied as a whole. */
+/**
+ * A growing list of 32-bit integers, for the model checker's data on each of millions of states. It is stored in
+ * chunks, so that it is never copied as a whole. An index's high bits select the chunk, and its low bits the place in
+ * it.
+ */
 export class Numbers {
   private readonly chunks: Int32Array[] = []
   private count = 0

@@ -7,6 +7,7 @@ import { zeros } from './memory.ts'
 export class PairMap {
   /** Triples of the two keys and the value plus 1, which is 0 in an empty slot. */
   private slots = new Int32Array(3 * 256)
+  /** The number of slots minus 1. That number is a power of two, so `& mask` turns a hash into a slot. */
   private mask = 255
   private count = 0
 
@@ -19,8 +20,8 @@ export class PairMap {
     const { slots, mask } = this
     for (let at = hash(a, b) & mask; ; at = (at + 1) & mask) {
       const slot = 3 * at
-      const value = slots[slot + 2] ?? 0
-      if (value === 0 || (slots[slot] === a && slots[slot + 1] === b)) return value - 1
+      const valuePlusOne = slots[slot + 2] ?? 0
+      if (valuePlusOne === 0 || (slots[slot] === a && slots[slot + 1] === b)) return valuePlusOne - 1
     }
   }
 
@@ -32,13 +33,13 @@ export class PairMap {
     this.put(a, b, value + 1)
   }
 
-  private put(a: number, b: number, stored: number): void {
+  private put(a: number, b: number, valuePlusOne: number): void {
     const { slots, mask } = this
     let at = hash(a, b) & mask
     while (slots[3 * at + 2] !== 0) at = (at + 1) & mask
     slots[3 * at] = a
     slots[3 * at + 1] = b
-    slots[3 * at + 2] = stored
+    slots[3 * at + 2] = valuePlusOne
   }
 
   private grow(): void {

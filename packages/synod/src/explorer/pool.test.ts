@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { Pool } from './pool.ts'
 
-// Goal: values are interned together exactly if they are equal. Method: values that differ slightly, also in nested
-// parts.
+// Goal: values are interned together exactly if they are equal. `intern` returns a value's canonical object, and a
+// `text` that identifies it. Method: values that differ slightly, also in nested parts.
 
 test('equal values share one object, also when nested', () => {
   const pool = new Pool()
@@ -24,6 +24,7 @@ test('an undefined field equals a missing one', () => {
 })
 
 test('values that differ have different texts', () => {
+  // Some strings imitate the pool's own texts, such as `#0` for its first object.
   const simple = [0, -1, '0', '', '#0', '#1', '[]', true, null, undefined]
   const lists = [[], [0], ['0'], [0, 0], [[0]], [[], 0], ['<0>']]
   const records = [{}, { a: 0 }, { a: '0' }, { a: { a: 0 } }, { 'a:0,': 0 }, { a: [0] }]

@@ -14,7 +14,10 @@ interface Field {
   readonly label: string
 }
 
-/** A node of a trie of key sequences. It stands for the objects that list the same keys in the same order. */
+/**
+ * Stands for the objects that list the same keys in the same order, so that their keys are sorted only once. The shapes
+ * form a trie, whose root is the empty object.
+ */
 interface Shape {
   /** The shapes with one more key. */
   readonly longer: Map<string, Shape>
@@ -30,6 +33,7 @@ interface Shape {
  * under the text `[#0,3]`.
  */
 export class Pool {
+  /** Maps the text under which a value is looked up to its canonical object and its short string. */
   private readonly known = new Map<string, Pooled>()
   private readonly keys = new Interner<string>()
   private readonly shapes: Shape = { longer: new Map(), fields: undefined }
@@ -87,6 +91,7 @@ export class Pool {
     return (shape.fields ??= keys.toSorted().map((key) => ({ key, label: `,${this.keys.number(key)}:` })))
   }
 
+  /** Makes a new value the canonical one for its text, and gives it the next short string. */
   private enter(text: string, value: unknown): Pooled {
     const pooled = { value, text: `#${this.known.size}` }
     this.known.set(text, pooled)

@@ -13,7 +13,8 @@ import { searchWithSleepSets } from './search/sleep-sets.ts'
 import type { Space } from './space.ts'
 
 // Goal: state space reductions hide no finding. Method: search small models with and without each reduction, and check
-// that an unsound reduction is rejected.
+// that an unsound reduction is rejected. Sleep sets try only one order of events that commute. Symmetry merges states
+// that differ only in node names. The option `dead` drops messages that can no longer affect their recipient.
 
 type CreateSpace = () => Space
 
@@ -55,6 +56,7 @@ type Message = { readonly type: 'ask' | 'yes' }
 type Env = Environment<Message, NodeId>
 interface State {
   vote: NodeId | undefined
+  /** The other nodes that have voted for this one. With its own vote, one of them makes a majority. */
   granted: NodeId[]
 }
 
@@ -100,7 +102,9 @@ class Voter implements Protocol<State, Message, NodeId> {
 
 const voters = ['a', 'b', 'c']
 
-/** An election among three `Voter`s, in which at most one may get a majority. */
+/**
+ * An election among three `Voter`s, in which at most one may get a majority. `change` replaces options of the system.
+ */
 function votes(
   bounds: System<Voter, Env>['bounds'] = {},
   { prefers = false, ...change }: Partial<System<Voter, Env>> & { prefers?: boolean } = {},
@@ -139,6 +143,7 @@ describe('symmetry', () => {
       const reduced = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never' })
       const depthFirst = search(new ActorSpace(votes(bounds, { symmetric: true })), { stop: 'never', order: 'depth' })
 
+      // A state that some permutations leave unchanged is merged with fewer than five others.
       expect(reduced.states).toBeLessThan(full.states / 4)
       expect(reduced.states).toBeGreaterThanOrEqual(full.states / 6)
       expect(reduced.depth).toBe(full.depth)
@@ -197,6 +202,7 @@ describe('durable before sent', () => {
   test('holds messages until the sync, which keeps an election safe across a crash', () => {
     const space = new ActorSpace(votes({ crashes: 1 }))
 
+    // At the start, only timers and crashes are possible.
     const events = new Set<string>()
     let state = new Int32Array(0)
     space.starts((start) => (state = start.slice()))
@@ -210,7 +216,8 @@ describe('durable before sent', () => {
   test('sending before the sync can elect two nodes', () => {
     const withoutWaiting = (env: Env): Env =>
       Object.assign(Object.create(env) as Env, { send: env.sendAhead.bind(env) })
-    const system = votes({ crashes: 1 }, { make: (env) => new Voter(withoutWaiting(env), false) })
+    const prefers = false
+    const system = votes({ crashes: 1 }, { make: (env) => new Voter(withoutWaiting(env), prefers) })
 
     const { findings } = search(new ActorSpace(system))
 
@@ -227,7 +234,8 @@ describe('durable before sent', () => {
   })
 })
 
-// Two servers may respond to the same put, and an ordered network delivers the second response too.
+// Two servers may respond to the same put, and an ordered network delivers the second response too. Counting that one
+// as a response to the client's next operation would report a false violation.
 describe('a response enters the history when its client accepts it', () => {
   test.each([
     ['accepted', undefined],

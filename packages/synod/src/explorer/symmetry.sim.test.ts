@@ -11,6 +11,7 @@ import { permutations } from './symmetry.ts'
 // an _orbit_. Method: compare the orbit counts of breadth-first search, depth-first search and an independent
 // enumeration. Also reproduce a published checker's order-dependent count, which comes from sorting by only one field.
 
+/** A state of two-phase commit: the resource managers' states, the transaction manager's state, and the messages. */
 type World = ModelState<Manager, Transaction, Message>
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
 interface Transaction {
@@ -41,7 +42,8 @@ describe('two-phase commit', () => {
   test('has the same number of orbits when they are counted in the full graph', () => {
     const orbits = new Set<string>()
 
-    walk(4, 'breadth', (world) => void orbits.add(canonicalText(world)), encode)
+    const managers = 4
+    walk(managers, 'breadth', (world) => void orbits.add(canonicalText(world)), encode)
 
     expect(orbits.size).toBe(166)
   })
@@ -50,7 +52,8 @@ describe('two-phase commit', () => {
     const countStates = (order: 'breadth' | 'depth'): number => {
       const visited: World[] = []
       const key = (world: World): string => encode(sortedByState(world))
-      walk(5, order, (world) => void visited.push(world), key)
+      const fiveManagers = 5
+      walk(fiveManagers, order, (world) => void visited.push(world), key)
       return visited.length
     }
 
@@ -61,10 +64,14 @@ describe('two-phase commit', () => {
 
 test('the Voting specification has the same orbits depth first', () => {
   const model = lamportVoting({ acceptors: 3, values: 2, maxBallot: 1, symmetric: true })
+  // 77 is the published count, which comes from a breadth-first search.
   expect(search(new ModelSpace(model), { order: 'depth', stop: 'never' }).states).toBe(77)
 })
 
-/** A search that merges states with the same key, and expands the first one found without canonicalizing it. */
+/**
+ * An independent search of two-phase commit, which calls `visit` for each state. States with the same `key` count as
+ * one, of which the first that is found is expanded as it is.
+ */
 function walk(
   managers: number,
   order: 'breadth' | 'depth',

@@ -1,7 +1,10 @@
 import { lowestBit } from './bits.ts'
 import { PairMap } from './pair-map.ts'
 
-/** A permutation of the participants, applied to the interned IDs in a state. */
+/**
+ * A permutation of the nodes, applied to a model checker state. Such a state begins with _slots_, each holding the ID
+ * of a value (a _component_), and ends with a bit set that has one bit for each _item_, such as a message in flight.
+ */
 export interface Renaming {
   /** The new slot of a value. */
   slot(slot: number): number
@@ -12,9 +15,9 @@ export interface Renaming {
 }
 
 /**
- * Represents states that differ only in node names by the smallest of _all_ their renamings. Sorting by one field would
- * make the result depend on the search order (three orders gave 665, 508 and 314 states for one model). Models have few
- * nodes, so there are few renamings.
+ * Symmetry reduction: represents all states that differ only in node names by one of them, the smallest of their
+ * renamings. It tries every renaming, which is affordable because models have few nodes. Sorting the nodes by one field
+ * would be faster, but would make the number of states depend on the search order.
  */
 export class Symmetry {
   /** The number of slots in a state. The bit set of items follows them. */
@@ -49,27 +52,28 @@ export class Symmetry {
     return this.least
   }
 
-  /** Writes the state under renaming number `which` to `renamed`. */
-  private rename(state: Int32Array, which: number): void {
+  /** Writes the state under the renaming with this index to `renamed`. */
+  private rename(state: Int32Array, renamingIndex: number): void {
     const { slots } = this
-    const renaming = this.renamings[which]
+    const renaming = this.renamings[renamingIndex]
     if (renaming === undefined) return
 
     if (this.renamed.length < this.least.length) this.renamed = new Int32Array(this.least.length)
     this.renamed.fill(0)
 
     for (let slot = 0; slot < slots; slot++)
-      this.renamed[renaming.slot(slot)] = this.component(renaming, which, slot, state[slot] ?? 0)
+      this.renamed[renaming.slot(slot)] = this.component(renaming, renamingIndex, slot, state[slot] ?? 0)
 
     for (let word = slots; word < state.length; word++)
       for (let bits = state[word] ?? 0; bits !== 0; bits &= bits - 1) {
         const item = 32 * (word - slots) + lowestBit(bits)
-        this.set(this.item(renaming, which, item))
+        this.set(this.item(renaming, renamingIndex, item))
       }
   }
 
-  private component(renaming: Renaming, which: number, slot: number, number: number): number {
-    const key = which * this.slots + slot
+  /** Returns the renamed ID of a slot's value. The cache returns -1 if it has no entry yet. */
+  private component(renaming: Renaming, renamingIndex: number, slot: number, number: number): number {
+    const key = renamingIndex * this.slots + slot
     const known = this.components.get(key, number)
     if (known >= 0) return known
 
@@ -78,12 +82,12 @@ export class Symmetry {
     return renamed
   }
 
-  private item(renaming: Renaming, which: number, item: number): number {
-    const known = this.items.get(which, item)
+  private item(renaming: Renaming, renamingIndex: number, item: number): number {
+    const known = this.items.get(renamingIndex, item)
     if (known >= 0) return known
 
     const renamed = renaming.item(item)
-    this.items.set(which, item, renamed)
+    this.items.set(renamingIndex, item, renamed)
     return renamed
   }
 

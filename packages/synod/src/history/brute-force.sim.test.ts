@@ -52,10 +52,10 @@ function isLinearizable<Operation, Result, State>(
 ): boolean {
   const all = candidates.map((_, i) => i)
   // Sets of calls are bit sets. For each call: the required calls that precede it, and all calls that follow it.
-  const before = all.map((i) =>
+  const predecessors = all.map((i) =>
     bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))),
   )
-  const behind = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
+  const successors = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
   const needed = bits(all.filter((i) => candidates[i]?.isRequired === true))
   const deadEnds = new Set<string>()
 
@@ -68,8 +68,8 @@ function isLinearizable<Operation, Result, State>(
 
     const canExtend = candidates.some(({ call }, i) => {
       const isPlaced = ((placed >>> i) & 1) === 1
-      const lacksPredecessor = ((before[i] ?? 0) & ~placed) !== 0
-      const isOvertaken = ((behind[i] ?? 0) & placed) !== 0
+      const lacksPredecessor = ((predecessors[i] ?? 0) & ~placed) !== 0
+      const isOvertaken = ((successors[i] ?? 0) & placed) !== 0
       if (isPlaced || lacksPredecessor || isOvertaken) return false
 
       const after = model.step(state, call.operation, call.result)
@@ -82,11 +82,14 @@ function isLinearizable<Operation, Result, State>(
   return extend(0, model.initial)
 }
 
+/** Returns the bit set of these positions. */
 function bits(places: readonly number[]): number {
   return places.reduce((sum, place) => sum | (1 << place), 0)
 }
 
-/** The real-time order. Events with the same timestamp are ordered only within one client. */
+/**
+ * Whether call `i` precedes call `k` in real time. Events with the same timestamp are ordered only within one client.
+ */
 function precedes(candidates: readonly Candidate<unknown, unknown>[], i: number, k: number): boolean {
   const a = candidates[i]?.call
   const b = candidates[k]?.call
@@ -98,6 +101,7 @@ function precedes(candidates: readonly Candidate<unknown, unknown>[], i: number,
 interface Workload<Operation, Result, State> {
   readonly model: Model<Operation, Result, State>
   readonly operation: (random: RandomState) => Operation
+  /** A correct result in this state, and a random one that may be wrong. */
   readonly answer: (state: State, operation: Operation, random: RandomState) => Result
   readonly guess: (operation: Operation, random: RandomState) => Result
   /** The changes that an observer sees between two states. */
@@ -117,6 +121,7 @@ function randomHistory<Operation, Result, State>(
   const events = 6 + choose(random, 8)
   const clients = 2 + choose(random, 3)
   const timeStep = 1 + choose(random, 3)
+  // Of ten operations, this many time out. Of `resultsPerGuess` results, one is a guess.
   const timeoutsInTen = [0, 1, 4, 7][choose(random, 4)] ?? 0
   const resultsPerGuess = [2, 4, 8][choose(random, 3)] ?? 2
   let { initial: state } = model
@@ -153,6 +158,7 @@ function randomHistory<Operation, Result, State>(
       recorder.unknown(client, time, 'timeout')
       if (result === undefined) late.push(operation)
     } else if (fate === 9 && (result === undefined || choose(random, 3) === 0)) {
+      // One in ten is rejected. Sometimes it has taken effect nevertheless, which the checkers must notice.
       recorder.rejected(client, time, 'no leader')
     } else {
       const truth = result === undefined ? execute(operation) : result
@@ -255,6 +261,7 @@ function expectProofs<Operation, Result, State>(
   expect(isImpossible, 'the window, after the earlier calls').toBe(true)
 }
 
+/** Whether the call is in flight at this time, and completes later. */
 function isOpen({ invoked, returned, outcome }: Call, time: number): boolean {
   return outcome === 'ok' && invoked <= time && returned > time
 }

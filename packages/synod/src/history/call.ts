@@ -6,7 +6,8 @@ export interface Call<Operation = unknown, Result = unknown> {
   readonly invoked: number
   /**
    * The time of the response, in milliseconds. It is `Infinity` if the outcome is unknown, because the call may take
-   * effect at any later time. `explain` also uses unknown calls with a finite time, which took effect by then or never.
+   * effect at any later time. Only `explain` creates unknown calls with a finite time: such a call either took effect
+   * by that time, or never.
    */
   readonly returned: number
   readonly outcome: 'ok' | 'unknown' | 'rejected'

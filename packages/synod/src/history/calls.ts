@@ -4,8 +4,9 @@ import type { Call } from './call.ts'
 import type { Model } from './model.ts'
 
 /**
- * Pairs a history's events into calls, in order of invocation. Rejected calls are included, and observations become
- * calls by `observer`. Throws `MalformedHistory` if the events do not pair up.
+ * Pairs a history's events into calls, in order of invocation. Rejected calls are included. An observation, such as a
+ * watch event, becomes an instantaneous call of the client `observer`, or is skipped if there is no `observe` to
+ * convert it. Throws `MalformedHistory` if the events do not pair up.
  */
 export function callsOf<Operation, Result>(
   history: History<Operation, Result>,
@@ -59,7 +60,7 @@ export function happenedOf<Operation, Result>(
   return calls.filter(({ outcome }) => outcome !== 'rejected')
 }
 
-/** Lets the model preprocess the calls that may have taken effect. */
+/** Lets the model simplify the calls that may have taken effect, with what it learns from all of them together. */
 export function prepared<Operation, Result, State>(
   happened: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,
@@ -67,7 +68,10 @@ export function prepared<Operation, Result, State>(
   return model.prepare?.(happened) ?? happened
 }
 
-/** Groups the calls by partition, in order of first appearance. */
+/**
+ * Groups the calls by partition, in order of first appearance. A partition is an independent part of the state, such as
+ * one key. A model without partitions has a single one, whose name is empty.
+ */
 export function partition<Operation, Result, State>(
   calls: readonly Call<Operation, Result>[],
   model: Model<Operation, Result, State>,

@@ -11,8 +11,9 @@ import type {
   RegisterResult,
 } from './index.ts'
 
-// Goal: pin the semantics of outcomes, equal timestamps and limits, and avoid known bugs of other checkers. Method:
-// short histories with an obvious verdict, and large ones that are checked under limits with a fake clock.
+// Goal: pin the semantics of outcomes, equal timestamps and limits, and avoid known bugs of other checkers, whose
+// issues the titles name. Method: short histories with an obvious verdict, and large ones that are checked under limits
+// with a fake clock. A recorder's methods take the client, the time, and the operation or its result.
 
 type Event = HistoryEvent<RegisterOperation, RegisterResult>
 
@@ -103,6 +104,7 @@ describe('identical operations with an unknown outcome are interchangeable', () 
 
     const verdict = check(recorder.history(), keyValue())
 
+    // Trying the twelve appends in every order would take thousands of steps.
     expect(verdict.outcome).toBe('not-linearizable')
     expect(verdict.steps).toBeLessThan(200)
   })
@@ -144,7 +146,9 @@ describe('porcupine#40: events at one instant are not ordered', () => {
   })
 })
 
-/** Many clients append at once, then a read returns a value that was never appended: every order leads to another state. */
+/**
+ * Many clients append at once, and a read then returns an impossible value. Each order of appends gives another state.
+ */
 function intractable(writes: number): History<KeyValueOperation, KeyValueResult> {
   const recorder = new Recorder<KeyValueOperation, KeyValueResult>('key-value')
   for (let i = 0; i < writes; i++) recorder.invoke(`w${i}`, 0, { type: 'append', key: 'k', value: `${i} ` })
@@ -207,7 +211,8 @@ describe('limits', () => {
   })
 
   test('the incremental checker reports unknown at its limit', () => {
-    const checker = new IncrementalChecker(keyValue(), 100)
+    const configurationsMax = 100
+    const checker = new IncrementalChecker(keyValue(), configurationsMax)
 
     for (const event of intractable(40).events) checker.feed(event)
 
@@ -216,7 +221,7 @@ describe('limits', () => {
 })
 
 test('knossos#10: the cache key includes the state, not only the placed calls', () => {
-  // Both writes are placed before the reads are; only the second order that is tried leaves 1.
+  // Both orders of the writes place the same calls, but only one of them leaves the value 1 for the read.
   expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11')).toBe('linearizable')
   expect(outcome('w2 a 0 9', 'w1 b 0 9', 'r1 c 10 11')).toBe('linearizable')
   expect(outcome('w1 a 0 9', 'w2 b 0 9', 'r1 c 10 11', 'r2 c 12 13')).toBe('not-linearizable')
@@ -244,6 +249,7 @@ test('knossos#25, #26: an infinite model is evaluated only in the states that ar
   recorder.unknown('b', 301, 'timeout')
 
   expect(check(recorder.history(), counter).outcome).toBe('linearizable')
+  // One step for each completed increment. The unknown one is never needed.
   expect(stepCalls).toBe(100)
 })
 

@@ -66,6 +66,8 @@ export function check<Operation, Result, State>(
   })
 
   let tasks = [...parts].map(([name, part]) => new PartitionSearch(name, part, model))
+  // The partitions that were given up because of a limit, and the last such limit. `limit` matters only if there is
+  // one.
   const unfinished: string[] = []
   let limit: Exhausted = 'memory'
   for (let budget = firstBudget; tasks.length > 0; budget *= 2) {
@@ -84,7 +86,8 @@ export function check<Operation, Result, State>(
       } else if (found !== 'linearizable') {
         limit = found
         unfinished.push(task.name)
-        // Another partition may still find a violation with the memory that this one frees.
+        // The limits on steps and time end the whole check. After the limit on memory, another partition may still find
+        // a violation with the memory that this one has freed.
         if (found !== 'memory')
           return { ...cost(), outcome: 'unknown', limit, unfinished: tasks.map(({ name }) => name) }
       }
@@ -128,6 +131,7 @@ class PartitionSearch<Operation, Result, State> {
     }
   }
 
+  /** Drops the search, and returns its memory to the meter. A search that found a violation is kept for the verdict. */
   private release(meter: Meter): void {
     this.search = undefined
     meter.release(this.bytes)

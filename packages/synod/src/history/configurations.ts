@@ -25,7 +25,7 @@ type Token = number
 interface Placed {
   readonly id: number
   readonly token: Token
-  /** For a non-deterministic model: the state after the call. */
+  /** The ID of the state after the call if the model is nondeterministic, and otherwise -1. */
   readonly after: number
 }
 
@@ -210,30 +210,33 @@ export class JustInTime<Operation, Result> {
     this.texts = []
     this.transitions = new Map()
 
-    // `move` interns a value of the old tables again, and returns its new ID.
-    const moved = new Map<number, number>()
-    const move = (id: number): number => {
+    // Interns a value of the old tables again, and returns its new ID. The -1 of `Placed.after` is no ID, and stays.
+    const newIds = new Map<number, number>()
+    const reintern = (id: number): number => {
       if (id < 0) return id
-      const to = moved.get(id) ?? this.intern(texts[id], values[id])
-      moved.set(id, to)
+      const to = newIds.get(id) ?? this.intern(texts[id], values[id])
+      newIds.set(id, to)
       return to
     }
 
     const all = from.all.map(({ state, placed, idle, used }) => ({
-      state: move(state),
-      placed: placed.map(({ id, token, after }) => ({ id, token: move(token), after: move(after) })),
-      idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(move) })),
+      state: reintern(state),
+      placed: placed.map(({ id, token, after }) => ({ id, token: reintern(token), after: reintern(after) })),
+      idle: idle.map(({ id, tokens }) => ({ id, tokens: tokens.map(reintern) })),
       used,
     }))
 
     // Keep the cached transitions whose two states have both survived.
     for (const [state, steps] of transitions) {
-      const kept = [...steps].flatMap(([text, to]): [string, number][] => (moved.has(to) ? [[text, move(to)]] : []))
-      if (moved.has(state) && kept.length > 0) this.transitions.set(move(state), new Map(kept))
+      const kept = [...steps].flatMap(([text, to]): [string, number][] =>
+        newIds.has(to) ? [[text, reintern(to)]] : [],
+      )
+      if (newIds.has(state) && kept.length > 0) this.transitions.set(reintern(state), new Map(kept))
     }
     return { open: from.open, all }
   }
 
+  /** Returns the model's state that a configuration's state ID stands for. */
   stateOf(configuration: Configuration): unknown {
     return this.values[configuration.state]
   }
@@ -253,7 +256,10 @@ export class JustInTime<Operation, Result> {
     return [...new Set(from.all.map(({ state }) => text(this.values[state])))]
   }
 
-  /** Places an open call next if that changes the state, in each possible way. */
+  /**
+   * Returns the configurations in which this open call is placed next. There are none if it cannot be placed yet, has
+   * already taken effect, or would not change the state. An awaited call is placed even if it changes nothing.
+   */
   private place(
     call: OpenCall<Operation>,
     configuration: Configuration,
@@ -316,6 +322,7 @@ export class JustInTime<Operation, Result> {
     return after !== undefined && this.encode !== undefined && this.encode(after) === this.encode(value)
   }
 
+  /** Returns the `Token` that identifies the call's result if it takes effect in this state. */
   private tokenOf(state: number, { operation }: OpenCall<Operation>): Token {
     if (this.model.answer === undefined || this.model.nondeterministic !== undefined) return state
     return this.intern(encodeResult(this.model.answer(this.values[state], operation)), undefined)
@@ -357,6 +364,7 @@ export class JustInTime<Operation, Result> {
     return this.intern(this.encode === undefined ? undefined : `state ${this.encode(state)}`, state)
   }
 
+  /** Returns the ID of a state or result. One without a `text` cannot be looked up, and always gets a new ID. */
   private intern(text: string | undefined, value: unknown): number {
     const known = text === undefined ? undefined : this.ids.get(text)
     if (known !== undefined) return known
@@ -387,6 +395,7 @@ function isReady<Operation>(
   return after === undefined || !open.has(after) || configuration.placed.some(({ id }) => id === after)
 }
 
+/** Returns the configuration without this call among its placed and idle ones. */
 function without(configuration: Configuration, id: number): Configuration {
   return {
     ...configuration,
@@ -395,6 +404,7 @@ function without(configuration: Configuration, id: number): Configuration {
   }
 }
 
+/** Returns the configuration with this call placed, and no longer idle. */
 function withPlaced(configuration: Configuration, entry: Placed): Configuration {
   const { placed, ...rest } = without(configuration, entry.id)
   return { ...rest, placed: [...placed, entry].toSorted((a, b) => a.id - b.id) }

@@ -42,8 +42,9 @@ export interface DrawnCall {
 /** A partial linearization: a legal order of some of a partition's calls. */
 export interface Partial {
   /** Indexes into `Drawing.calls`. */
+  /** The calls in their order, as indexes into `Drawing.calls`. */
   readonly order: readonly number[]
-  /** The initial state, followed by the state after each call. */
+  /** The initial state and the state after each call, as indexes into `Drawing.states`. -1 means that there is none. */
   readonly states: readonly number[]
 }
 
@@ -56,7 +57,9 @@ const partialCallsMax = 300_000
 /** The default step limit for finding partial linearizations. */
 const drawingSteps = 300_000
 
-/** The rest of a partial linearization is skipped after this many consecutive calls that already have one as long. */
+/**
+ * The backward scan of an order stops after this many consecutive calls that are already in an order at least as long.
+ */
 const knownInARow = 64
 
 /**
@@ -110,7 +113,10 @@ function markOf<Operation, Result>(
   return proof.some((other) => isSame(other, call)) ? 'window' : undefined
 }
 
-/** A client has one operation at a time; operations without duration are distinguished by their contents. */
+/**
+ * Whether two objects stand for the same call. A client has one call at a time, so its invocation time identifies the
+ * call. Only calls without any duration can share that time, and those are told apart by their operations.
+ */
 function isSame(a: Call, b: Call): boolean {
   return a.client === b.client && a.invoked === b.invoked && (a.operation === b.operation || a.returned > a.invoked)
 }
@@ -121,7 +127,7 @@ class Draft<Operation, Result, State> {
   private readonly lanes: string[] = []
   private readonly calls: DrawnCall[] = []
   /** Each call's index in `calls`, under two keys: the call itself, and its `timingKey`. */
-  private readonly places = new Map<Call<Operation, Result> | string, number>()
+  private readonly drawnIndexes = new Map<Call<Operation, Result> | string, number>()
   private readonly partials: Partial[] = []
   private readonly states: string[] = []
   private readonly stateIds = new Map<string, number>()
@@ -136,8 +142,8 @@ class Draft<Operation, Result, State> {
     const { client, operation, result, invoked, returned, outcome, reason } = call
     const lane = indexIn(this.lanes, this.laneIds, client)
 
-    this.places.set(call, this.calls.length)
-    this.places.set(timingKey(call), this.calls.length)
+    this.drawnIndexes.set(call, this.calls.length)
+    this.drawnIndexes.set(timingKey(call), this.calls.length)
     this.calls.push({
       lane,
       partition: this.model.partition?.(operation) ?? '',
@@ -154,17 +160,19 @@ class Draft<Operation, Result, State> {
   linearize(part: readonly Call<Operation, Result>[], meter: Meter): void {
     const problem = arrange(part, this.model)
     const longest = problem.calls.map((): Int32Array => new Int32Array(0))
-    const keep = (order: Int32Array): void => {
+    // The search reports each order that it cannot extend. It reuses the array, so an order that is kept must be
+    // copied.
+    const recordOrder = (order: Int32Array): void => {
       let copy: Int32Array | undefined
       // Scan backward: early calls usually have a linearization of this length already, so the scan can stop soon.
-      let known = 0
-      for (let i = order.length - 1; i >= 0 && known < knownInARow; i--) {
+      let coveredInARow = 0
+      for (let i = order.length - 1; i >= 0 && coveredInARow < knownInARow; i--) {
         const call = order[i] ?? 0
         if ((longest[call]?.length ?? 0) >= order.length) {
-          known++
+          coveredInARow++
           continue
         }
-        known = 0
+        coveredInARow = 0
         copy ??= order.slice()
         longest[call] = copy
       }
@@ -172,8 +180,8 @@ class Draft<Operation, Result, State> {
 
     const bytesBefore = meter.bytes
     try {
-      const search = new Search(problem, this.model, meter, this.model.initial, keep)
-      if (search.run(Infinity) === 'linearizable') keep(search.linearization)
+      const search = new Search(problem, this.model, meter, this.model.initial, recordOrder)
+      if (search.run(Infinity) === 'linearizable') recordOrder(search.linearization)
     } catch (error) {
       if (!(error instanceof LimitReached)) throw error
     } finally {
@@ -182,7 +190,7 @@ class Draft<Operation, Result, State> {
     this.addPartials(problem.calls, longest)
   }
 
-  /** Adds the distinct orders in `longest`, the longest first, and links each call to its own. */
+  /** Adds the distinct orders in `longest`, the longest first, and gives each drawn call the index of its own order. */
   private addPartials(calls: readonly Call<Operation, Result>[], longest: readonly Int32Array[]): void {
     const places = calls.map((call) => this.placeOf(call))
     for (const order of [...new Set(longest)].toSorted((a, b) => b.length - a.length)) {
@@ -222,9 +230,12 @@ class Draft<Operation, Result, State> {
     return indexIn(this.states, this.stateIds, text)
   }
 
-  /** The model's `prepare` may have copied the call, so fall back to its client and times. */
+  /**
+   * Returns a call's index in `calls`, or -1 if it is not drawn. The model's `prepare` may have copied the call, so it
+   * is also looked up by its client and times.
+   */
   private placeOf(call: Call<Operation, Result>): number {
-    return this.places.get(call) ?? this.places.get(timingKey(call)) ?? -1
+    return this.drawnIndexes.get(call) ?? this.drawnIndexes.get(timingKey(call)) ?? -1
   }
 }
 

@@ -21,6 +21,8 @@ import { Search } from './search.ts'
 // Goal: a violation comes with a readable explanation. Method: small histories, and recorded ones with a stale read.
 // The window (the calls around the violation) and the proof (the same from the initial state) must be non-linearizable
 // and minimal.
+// The blocked call is the first whose response no order explains. A recorder's methods take the client, the time, and
+// the operation or its result.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
@@ -28,6 +30,9 @@ function read(name: string): History {
   return parseHistory(readFileSync(join(folder, name), 'utf8'))
 }
 
+/**
+ * Checks a history that must not be linearizable. Returns the explanation, and the report that `synod check` prints.
+ */
 function explained(history: History): { explanation: Explanation; text: string } {
   const model = modelOf(history)
   const verdict = check(history, model)
@@ -102,6 +107,7 @@ describe.each(['register-stale-read.jsonl', 'appends-stale-read.jsonl'])('%s', (
 
 test('a proof includes the write that overwrote the stale value', () => {
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
+  // This read is in flight throughout.
   recorder.invoke('long', 0, { type: 'read' })
   const recordCall = (
     client: string,
@@ -116,7 +122,8 @@ test('a proof includes the write that overwrote the stale value', () => {
 
   recordCall('a', 0, 1, { type: 'write', value: 1 }, null)
   recordCall('b', 1.5, 2, { type: 'write', value: 0 }, null)
-  // This call fits anywhere. Placing it too early would pass the deadline of `write 1`.
+  // This call changes nothing, and fits anywhere. Placed too early, it would make the search think that `write 1`,
+  // which the proof treats as optional, can no longer take effect.
   recordCall('c', 3, 4, { type: 'cas', from: 5, to: 6 }, false)
   recordCall('d', 5, 6, { type: 'read' }, 1)
   recorder.ok('long', 9, 0)
@@ -152,6 +159,7 @@ describe('a proof for the store model is self-contained', () => {
 
 test('with too many configurations to track, the explanation starts from the initial state', () => {
   const recorder = new Recorder<KeyValueOperation, string | null>('key-value')
+  // Eight concurrent appends have 40,320 orders, each with a state of its own. At most 10,000 are tracked.
   for (let i = 0; i < 8; i++) recorder.invoke(`c${i}`, 0, { type: 'append', key: 'k', value: `${i}` })
   for (let i = 0; i < 8; i++) recorder.ok(`c${i}`, 1, null)
   recorder.invoke('r', 2, { type: 'get', key: 'k' })
@@ -182,6 +190,7 @@ test('a long window shows only its last fifty operations', () => {
 })
 
 describe('a timeline', () => {
+  // A write completes and another times out. A read then returns 9, which nobody wrote, and a third write is rejected.
   const recorder = new Recorder<RegisterOperation, RegisterResult>('register')
   recorder.invoke('a', 0, { type: 'write', value: 1 })
   recorder.invoke('b', 0, { type: 'write', value: 2 })
@@ -215,9 +224,10 @@ describe('a timeline', () => {
       return partial?.order.map((id, i) => `${calls[id]?.text ?? ''}: ${states[partial.states[i + 1] ?? -1] ?? ''}`)
     }
 
-    expect(stepsThrough(0)).toHaveLength(2)
-    expect(stepsThrough(1)).toContain('write 2: 2')
-    expect(stepsThrough(2)).toBeUndefined()
+    const [writeOf1, writeOf2, blockedRead] = [0, 1, 2]
+    expect(stepsThrough(writeOf1)).toHaveLength(2)
+    expect(stepsThrough(writeOf2)).toContain('write 2: 2')
+    expect(stepsThrough(blockedRead)).toBeUndefined()
   })
 
   test('of more than ten thousand operations shows only those around the violation', () => {

@@ -47,9 +47,10 @@ const startsMax = 32
 const configurationsMax = 10_000
 
 /**
- * Reduces a violation to a small window of operations that cannot be linearized. The window starts at the last moment
- * with nothing in flight, ends at the blocked call's response, and contains only the calls that matter. If a limit is
- * reached, the explanation is still valid but may be longer. The default limit is 1,000,000 steps.
+ * Reduces a violation to a small window of operations that cannot be linearized. The _blocked_ call is the first whose
+ * response no order explains. The window starts at the last moment with nothing in flight, ends at that response, and
+ * contains only the calls that matter. If a limit is reached, the explanation is still valid but may be longer. The
+ * default limit is 1,000,000 steps.
  */
 export function explain<Operation, Result, State>(
   { calls, blocked, partition }: Refuted<Operation, Result>,
@@ -63,25 +64,25 @@ export function explain<Operation, Result, State>(
   const prepare: Prepare<Operation, Result> = (some) => prepared(some, model)
   const identity: Prepare<Operation, Result> = (some) => some
 
-  // Calls outside the window count too, as evidence about calls with an unknown outcome.
-  const known = upTo(prepare(calls), blocked)
-  const { starts, possible } = findStarts(known, blocked, model)
+  // All calls are prepared before the later ones are cut off, because those are evidence about unknown outcomes too.
+  const preparedPrefix = upTo(prepare(calls), blocked)
+  const { starts, possible } = findStarts(preparedPrefix, blocked, model)
   // `findStarts` ignores responses after the blocked call's, so its states may allow a linearization. Then start from
   // the initial state.
   const shrunk =
     shrink(starts, blocked, model, windowMeter, identity) ??
-    shrink([initialStart(known, model)], blocked, model, windowMeter, identity)
+    shrink([initialStart(preparedPrefix, model)], blocked, model, windowMeter, identity)
 
-  // The proof must be self-contained. If the prefix is linearizable by itself, the violation depends on a later
-  // response.
+  // The proof must be self-contained, so its calls are prepared again in each trial, without outside evidence. If the
+  // calls up to the blocked one are linearizable by themselves, the violation depends on a later response.
   const prefix = upTo(calls, blocked)
   const proof =
     shrink([initialStart(prefix, model)], blocked, model, proofMeter, prepare) ??
     shrink([initialStart(calls, model)], blocked, model, proofMeter, prepare)
 
-  const windowStarts = shrunk?.starts ?? [initialStart(known, model)]
+  const windowStarts = shrunk?.starts ?? [initialStart(preparedPrefix, model)]
   const before = [...new Set(windowStarts.map(({ text }) => text))]
-  const window = completedOf(shrunk?.window ?? known)
+  const window = completedOf(shrunk?.window ?? preparedPrefix)
   const others = prefix.length - window.length
   return { partition, blocked, window, before, possible, others, proof: completedOf(proof?.window ?? []) }
 }
@@ -94,7 +95,7 @@ function upTo<Operation, Result>(
   calls: readonly Call<Operation, Result>[],
   blocked: Call<Operation, Result>,
 ): readonly Call<Operation, Result>[] {
-  return calls.filter(({ invoked }) => invoked <= blocked.returned).map((call) => cut(call, blocked))
+  return calls.filter(({ invoked }) => invoked <= blocked.returned).map((call) => asKnownAt(call, blocked))
 }
 
 function completedOf<Operation, Result>(calls: readonly Call<Operation, Result>[]): Call<Operation, Result>[] {
@@ -102,7 +103,7 @@ function completedOf<Operation, Result>(calls: readonly Call<Operation, Result>[
 }
 
 /** Treats a call as unknown if it was still in flight when the blocked call returned. */
-function cut<Operation, Result>(
+function asKnownAt<Operation, Result>(
   call: Call<Operation, Result>,
   blocked: Call<Operation, Result>,
 ): Call<Operation, Result> {
@@ -114,7 +115,7 @@ function asOptional<Operation, Result>(call: Call<Operation, Result>): Call<Oper
   return { ...call, outcome: 'unknown' }
 }
 
-/** A possible state at a quiescent moment, with the calls that can take effect afterwards. */
+/** A possible state at a moment with nothing in flight (a quiescent one), with the calls that can take effect later. */
 interface Start<Operation, Result, State> {
   readonly state: State
   readonly text: string
@@ -137,6 +138,8 @@ function findStarts<Operation, Result, State>(
     if (checker.verdict === 'unknown') return { starts, possible: [] }
     if (checker.verdict === 'not-linearizable') break
 
+    // `now.all` lists the configurations: the ways to linearize the calls so far. Each has a state, and the unknown
+    // calls that it has `used`.
     const { now, search } = checker
     const isQuiescent = isLast && checker.isQuiescent
     if (!isQuiescent || now.all.length > startsMax || time >= blocked.returned) continue
@@ -147,8 +150,10 @@ function findStarts<Operation, Result, State>(
       const value = search.stateOf(configuration)
       // The state of a determinized model is a list of the original model's states.
       const state = (model.nondeterministic === undefined ? value : [value]) as State
-      const open = prefix.filter(({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !used.includes(i))
-      return { state, text: textOf(state, model), calls: [...open, ...later] }
+      const unusedUnknown = prefix.filter(
+        ({ outcome, invoked }, i) => outcome !== 'ok' && invoked <= time && !used.includes(i),
+      )
+      return { state, text: textOf(state, model), calls: [...unusedUnknown, ...later] }
     })
   }
   return { starts, possible: checker.search.describe(checker.before) }
@@ -202,11 +207,13 @@ function shrink<Operation, Result, State>(
   meter: Meter,
   prepare: Prepare<Operation, Result>,
 ): Shrunk<Operation, Result, State> | undefined {
-  // Starts differ only in which calls of unknown outcome are open.
+  // The starts differ only in their calls of unknown outcome, so the first one has all completed calls.
   let window = starts[0]?.calls.filter(({ outcome }) => outcome === 'ok') ?? []
   // Maps each removed call to its replacement: an optional call, or undefined if it is dropped.
   const removed = new Map<Call<Operation, Result>, Call<Operation, Result> | undefined>()
 
+  // Returns true if the remaining calls have no linearization from any start. A search that runs out of steps gives
+  // false.
   const isIllegal = (steps: number): boolean =>
     starts.every(({ state, calls }) => {
       const kept = calls.flatMap((call) => {
@@ -242,6 +249,7 @@ function shrink<Operation, Result, State>(
   return trialLimit === undefined ? undefined : { starts, window }
 }
 
+/** Whether the call is known to change no state, as a read is. */
 function isPure<Operation, Result, State>(
   call: Call<Operation, Result>,
   model: Model<Operation, Result, State>,
@@ -255,7 +263,10 @@ function isSameCall(a: Call, b: Call): boolean {
   return JSON.stringify([a.operation, a.result]) === JSON.stringify([b.operation, b.result])
 }
 
-/** Removes as many candidates as it can. It tries whole halves first, since most of a long window is irrelevant. */
+/**
+ * Removes as many candidates as it can. `tryWithout` tries to remove some, and returns whether it has. This tries whole
+ * halves first, since most of a long window is irrelevant.
+ */
 function minimize<T>(candidates: readonly T[], tryWithout: (some: readonly T[]) => boolean): void {
   if (candidates.length === 0) return
 

@@ -27,6 +27,7 @@ function read(...path: string[]): string {
   return readFileSync(join(folder, ...path), 'utf8')
 }
 
+// Each line of this file has a log's name and its verdict.
 const jepsen: Expected[] = read('jepsen-etcd', 'expected.tsv')
   .split('\n')
   .flatMap((line) => {
@@ -34,6 +35,7 @@ const jepsen: Expected[] = read('jepsen-etcd', 'expected.tsv')
     return name.endsWith('.log') ? [{ name, history: parseHistory(read('jepsen-etcd', name)), verdict }] : []
   })
 
+// A file's name gives its verdict, as in `c10-ok.txt` for 10 clients.
 const keyValues: Expected[] = readdirSync(join(folder, 'linearizability'))
   .filter((name) => name.endsWith('.txt'))
   .map((name) => {
@@ -83,7 +85,8 @@ describe('the incremental checker agrees', () => {
   test.each(all.filter(({ name }) => bounded.has(name)))(
     'on $name, unless it reaches its limit',
     ({ history, verdict }) => {
-      const checker = new IncrementalChecker(modelOf(history), 1000)
+      const configurationsMax = 1000
+      const checker = new IncrementalChecker(modelOf(history), configurationsMax)
       for (const event of history.events) checker.feed(event)
 
       expect([verdict, 'unknown']).toContain(checker.verdict)

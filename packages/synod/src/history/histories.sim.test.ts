@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest'
 import { check, IncrementalChecker, modelOf, parseHistory } from './index.ts'
 import type { History } from './index.ts'
 
-// Goal: both checkers give the right verdict on hundreds of operations, and the search stays within its step budget.
-// Method: recorded clients, with and without one stale read. `npm run reference` adds the histories of Porcupine and
-// Jepsen.
+// Goal: both linearizability checkers, the search (`check`) and the incremental one, give the right verdict on hundreds
+// of operations, and the search stays within its step budget. Method: recorded clients, with and without one stale
+// read. `npm run reference` adds the histories of Porcupine and Jepsen.
 
 const folder = join(import.meta.dirname, '../../testdata/histories')
 
@@ -30,7 +30,8 @@ describe.each([
   })
 
   test('by the incremental checker, unless it reaches its limit', () => {
-    const checker = new IncrementalChecker(modelOf(history), 10_000)
+    const configurationsMax = 10_000
+    const checker = new IncrementalChecker(modelOf(history), configurationsMax)
     for (const event of history.events) checker.feed(event)
 
     // Concurrent appends may need more configurations than the limit allows.

@@ -18,7 +18,7 @@ export type PartEvent<Operation, Result> =
   | { readonly type: 'rejected' | 'unknown'; readonly id: number; readonly client: string }
 
 /** Below this many states and results, discarding unused ones is not worth the work. */
-const keptMin = 256
+const compactionSizeMin = 256
 
 /** The maximum number of configurations after one response. */
 const configurationsMax = 20_000
@@ -26,7 +26,8 @@ const configurationsMax = 20_000
 /**
  * Checks a history while it is being recorded, with a verdict after each event. It agrees with `check`, but cannot use
  * later events, so it does not call the model's `prepare`. Memory use is bounded: states that are no longer needed are
- * discarded, and beyond `most` configurations (default: 20,000) the verdict is `unknown`.
+ * discarded. The checker tracks every way to linearize the calls so far, each of which is a _configuration_. With more
+ * than `most` of them (default: 20,000), the verdict is `unknown`.
  *
  * ```ts
  * const checker = new IncrementalChecker(register())
@@ -38,6 +39,7 @@ export class IncrementalChecker<Operation, Result, State> {
   verdict: IncrementalVerdict = 'linearizable'
   private readonly model: Model<Operation, Result, State>
   private readonly most: number
+  /** One checker for each partition, which is an independent part of the state, such as a key. */
   private readonly parts = new Map<string, PartChecker<Operation, Result>>()
   private readonly inFlight = new Map<string, { readonly id: number; readonly part: PartChecker<Operation, Result> }>()
   private invocations = 0
@@ -118,7 +120,7 @@ export class IncrementalChecker<Operation, Result, State> {
 export class PartChecker<Operation, Result> {
   verdict: IncrementalVerdict = 'linearizable'
   readonly search: JustInTime<Operation, Result>
-  /** The configurations before the last outcome was processed. */
+  /** The configurations before the last response was processed. After a violation, they show what was possible then. */
   before: Configurations<Operation>
   /** The configurations after all events so far. */
   now: Configurations<Operation>
@@ -128,7 +130,7 @@ export class PartChecker<Operation, Result> {
   /** The events of the current instant. */
   private events: PartEvent<Operation, Result>[] = []
   /** The number of states and results that survived the last compaction. */
-  private kept = 0
+  private sizeAfterCompaction = 0
 
   constructor(model: Model<Operation, Result, unknown>, most: number) {
     this.search = new JustInTime(model, most)
@@ -140,6 +142,7 @@ export class PartChecker<Operation, Result> {
   feed(time: number, event: PartEvent<Operation, Result>): void {
     if (time < this.instant) throw new MalformedHistory(`time goes back from ${this.instant} to ${time}`)
     if (time > this.instant) this.settle(time)
+    // Neither a reached limit nor a violation at an earlier instant can be undone by further events.
     if (this.verdict === 'unknown' || this.settled.all.length === 0) return
 
     this.events.push(event)
@@ -152,7 +155,7 @@ export class PartChecker<Operation, Result> {
     }
   }
 
-  /** Whether no call is in flight, so that every later call follows all completed ones. */
+  /** Whether no call is in flight, so that every later call follows all completed ones. Unknown calls do not count. */
   get isQuiescent(): boolean {
     return [...this.now.open.values()].every(({ isUnknown }) => isUnknown)
   }
@@ -161,9 +164,10 @@ export class PartChecker<Operation, Result> {
   private settle(time: number): void {
     this.instant = time
     this.events = []
-    if (this.search.size > 2 * this.kept + keptMin) {
+    // Unused states and results are discarded whenever their number has doubled.
+    if (this.search.size > 2 * this.sizeAfterCompaction + compactionSizeMin) {
       this.now = this.search.compact(this.now)
-      this.kept = this.search.size
+      this.sizeAfterCompaction = this.search.size
     }
     this.settled = this.now
   }

@@ -1,6 +1,6 @@
-/** The limits of a check. When one is reached, the verdict is `unknown`. */
+/** The limits of a linearizability check. When one is reached, the verdict is `unknown`. */
 export interface Limits {
-  /** The maximum number of attempts to place an operation. Default: no limit. */
+  /** The maximum number of steps. A step is one attempt to append an operation to the order. Default: no limit. */
   readonly steps?: number
   /** The time limit in milliseconds. It requires `clock`, or a `TypeError` is thrown. Default: no limit. */
   readonly milliseconds?: number
@@ -56,12 +56,12 @@ export class Meter {
     if (this.steps % stepsPerReading === 0) this.readClock()
   }
 
-  /** Called before the model, which may take any time (porcupine#44). */
+  /** Checks the time limit. It is called before each call of the model, which may take any time. */
   readClock(): void {
     if (this.clock !== undefined && this.clock() >= this.deadline) throw new LimitReached('time')
   }
 
-  /** Called before memory is allocated. */
+  /** Counts memory that is about to be allocated. */
   take(bytes: number): void {
     if (this.bytes + bytes > this.bytesLimit) throw new LimitReached('memory')
     this.bytes += bytes

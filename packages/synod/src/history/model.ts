@@ -45,8 +45,9 @@ export interface Model<Operation, Result, State> {
    */
   answer?(state: State, operation: Operation): Result
   /**
-   * Returns true if placing the operation later cannot help: either no state from here on allows the result, or this
-   * one does and the operation is pure. If results only grow, as revisions do, this avoids trying every unknown write.
+   * An optimization. Returns true if placing the operation later in the order cannot help: either no state from here on
+   * allows the result, or this one does and the operation is pure. If results only grow, as revisions do, the search
+   * can then give up an order without trying every write of unknown outcome first.
    */
   isPast?(state: State, result: Result): boolean
   /** Estimates the bytes that a state does not share with other states. Default: twice the length of its encoding. */

@@ -20,8 +20,9 @@ export interface CallClass<Operation, Result> {
  */
 export interface Problem<Operation, Result> {
   readonly calls: readonly Call<Operation, Result>[]
-  /** The number of completed calls. */
+  /** The number of completed calls, which have the numbers below this one. */
   readonly known: number
+  /** The rank of each call's invocation, and that of each completed call's return. */
   readonly invokedRank: Int32Array
   readonly returnedRank: Int32Array
   /** For each call, its index in `classes`. */
@@ -29,7 +30,10 @@ export interface Problem<Operation, Result> {
   readonly classes: readonly CallClass<Operation, Result>[]
   /** For each unknown call, indexed from 0, the rank after which it cannot take effect, or `noDeadline`. */
   readonly deadline: Int32Array
-  /** For each call, the same client's call that returned exactly when this one was invoked, or -1. */
+  /**
+   * For each call, the same client's call that returned exactly when this one was invoked, or -1. The two look
+   * concurrent by their ranks, but that call must be placed first.
+   */
   readonly previous: Int32Array
   /** For each unknown call, an identical call that must be placed first, or -1. See `twinsOf`. */
   readonly twin: Int32Array
@@ -120,24 +124,25 @@ function previousOf(unordered: readonly Call[], calls: readonly Call[]): Int32Ar
 }
 
 /**
- * Breaks the symmetry between identical unknown calls. A call's twin is an earlier one that can be placed wherever the
- * call can. Any linearization can be rewritten to place the twin first, by swapping the two. Each swap moves a lower
- * number forward, so the rewriting terminates.
+ * Computes `Problem.twin`, which spares the search from trying identical unknown calls in every order. A call's twin is
+ * an earlier identical call that can be placed wherever the call can. The search may insist on placing the twin first,
+ * because swapping the two turns any linearization into one that does.
  *
- * A twin that was invoked no later is open whenever the call is, but it must also be ready. If it has a `previous`
- * call, it is not ready until that one is placed. A call with a later invocation time follows that call anyway, but one
- * with the same time need not.
+ * An earlier call qualifies unless it might still have to wait for its `previous` call. That can happen only if both
+ * were invoked at the same time: a call that was invoked later follows that `previous` call anyway.
  */
 function twinsOf(calls: readonly Call[], classOf: Int32Array, previous: Int32Array, known: number): Int32Array {
   const earlier = new Map<number, number[]>()
-  return classOf.map((id, i) => {
+  return classOf.map((classId, i) => {
     const call = calls[i]
     if (i < known || call?.returned !== Infinity) return -1
 
-    const group = earlier.get(id) ?? []
-    const twin = group.findLast((one) => previous[one] === -1 || (calls[one]?.invoked ?? Infinity) < call.invoked)
+    const group = earlier.get(classId) ?? []
+    const twin = group.findLast(
+      (candidate) => previous[candidate] === -1 || (calls[candidate]?.invoked ?? Infinity) < call.invoked,
+    )
     group.push(i)
-    earlier.set(id, group)
+    earlier.set(classId, group)
     return twin ?? -1
   })
 }

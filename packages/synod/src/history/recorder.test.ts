@@ -4,11 +4,13 @@ import { parseHistory, Recorder, writeHistory } from './index.ts'
 import type { StoreOperation, StoreResult } from './index.ts'
 
 // Goal: a history has exactly what was recorded, and only valid events can be recorded. Method: record, write, parse,
-// compare.
+// compare. The recorder's methods take the client, the time, and then the operation, its result or the reason of a
+// failure. `observed` takes the time, a revision and its changes.
 
 /** A recorder with eight events of all kinds. The last is at time 6, and leaves an operation of client b in flight. */
 function recorded(): Recorder<StoreOperation, StoreResult> {
   const recorder = new Recorder<StoreOperation, StoreResult>('store')
+  // The value contains characters that need escaping in HTML or JSON.
   recorder.invoke('a', 0, { type: 'put', key: 'k', value: '</script>"\u2028' })
   recorder.invoke('b', 0.5, { type: 'get', key: 'k', end: '\0' })
   recorder.ok('a', 1, { type: 'put', revision: 2 })

@@ -16,6 +16,7 @@ import type { Change, History, HistoryEvent } from './history.ts'
 export class Recorder<Operation, Result> {
   readonly model: string
   private readonly events: HistoryEvent<Operation, Result>[] = []
+  /** The clients that have an operation in flight. */
   private readonly waiting = new Set<string>()
   private now = Number.NEGATIVE_INFINITY
 
@@ -33,13 +34,13 @@ export class Recorder<Operation, Result> {
 
   /** Records that the client's operation succeeded with this result. */
   ok(client: string, time: number, result: Result): void {
-    this.settle(client)
+    this.endOperation(client)
     this.record({ type: 'ok', time, client, result })
   }
 
   /** Records that the client's operation did not take effect and never will. */
   rejected(client: string, time: number, reason: string): void {
-    this.settle(client)
+    this.endOperation(client)
     this.record({ type: 'rejected', time, client, reason })
   }
 
@@ -47,7 +48,7 @@ export class Recorder<Operation, Result> {
    * Records that the client's operation may have taken effect, or may still. Use it for timeouts and lost connections.
    */
   unknown(client: string, time: number, reason: string): void {
-    this.settle(client)
+    this.endOperation(client)
     this.record({ type: 'unknown', time, client, reason })
   }
 
@@ -61,8 +62,9 @@ export class Recorder<Operation, Result> {
     return { model: this.model, events: [...this.events] }
   }
 
-  private settle(client: string): void {
-    assert(this.waiting.delete(client), `recorder: ${client} has no operation in flight to record an outcome for`)
+  private endOperation(client: string): void {
+    const wasInFlight = this.waiting.delete(client)
+    assert(wasInFlight, `recorder: ${client} has no operation in flight to record an outcome for`)
   }
 
   private record(event: HistoryEvent<Operation, Result>): void {

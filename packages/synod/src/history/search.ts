@@ -21,6 +21,9 @@ export type OnStuck = (order: Int32Array) => void
  * search is a loop instead of a recursion, so that it can pause. At each depth, `phase` goes through the pure calls
  * (which change no state), the other completed calls, and then the unknown calls.
  *
+ * A _rank_ is an event's position in the order of all invocations and returns. An unknown call may have a _deadline_:
+ * the rank after which it can no longer take effect. A _configuration_ is a model state with the set of placed calls.
+ *
  * Three rules prune the search:
  *
  * - A pure call that fits is placed immediately, and no alternative is tried. It changes no state, so it rules out
@@ -32,7 +35,10 @@ export type OnStuck = (order: Int32Array) => void
 export class Search<Operation, Result, State> {
   readonly problem: Problem<Operation, Result>
   readonly states: States<Operation, Result, State>
-  /** The completed call whose return no linearization has passed so far, or -1 if there is none yet. */
+  /**
+   * The completed call with the latest return that the search has reached, or -1 at first. If the search fails, no
+   * order gets past that return, so this is the call to blame.
+   */
   blockedBy = -1
   private readonly model: Model<Operation, Result, State>
   private readonly meter: Meter
@@ -49,10 +55,10 @@ export class Search<Operation, Result, State> {
   /** The completed calls that are placed, and the unknown ones, the latter numbered from 0. */
   private readonly placed: CallSet
   private readonly placedUnknown: CallSet
-  /** `placedUnknown` without the calls whose deadline has passed, which no longer affect the search. */
-  private readonly live: CallSet | undefined
-  /** For each depth, the last invocation of a placed call: a call that returned before it can no longer take effect. */
-  private readonly newest: Int32Array
+  /** `placedUnknown` without the calls whose deadline has passed. Undefined if no call has a deadline. */
+  private readonly unexpiredUnknown: CallSet | undefined
+  /** For each depth, the highest invocation rank of a placed call. A deadline before that rank has passed. */
+  private readonly latestInvocation: Int32Array
   /** A random number for each completed call. `hash` is the XOR of those of the placed calls (Zobrist hashing). */
   private readonly zobrist: Int32Array
   private hash = 0
@@ -80,14 +86,17 @@ export class Search<Operation, Result, State> {
     this.meter = meter
     this.onStuck = onStuck
 
+    // An estimate of the bytes that the arrays below take for each call.
     meter.take(48 * calls.length)
     this.states = new States(model, problem, meter)
     this.state = this.states.intern(initial)
 
     this.placed = new CallSet(known)
     this.placedUnknown = new CallSet(calls.length - known)
-    this.live = problem.deadline.some((rank) => rank < noDeadline) ? new CallSet(calls.length - known) : undefined
-    this.newest = new Int32Array(calls.length + 1).fill(-1)
+    this.unexpiredUnknown = problem.deadline.some((rank) => rank < noDeadline)
+      ? new CallSet(calls.length - known)
+      : undefined
+    this.latestInvocation = new Int32Array(calls.length + 1).fill(-1)
     this.visited = new Visited(this.placed.words.length, this.placedUnknown.words.length, meter)
 
     const seed = seeded(known)
@@ -114,6 +123,7 @@ export class Search<Operation, Result, State> {
     while (this.meter.steps < until) {
       switch (this.phase) {
         case 'pure':
+          // An empty list means that every completed call is placed.
           if (this.cursor === this.head) return 'linearizable'
           if (!this.placePure() && !this.backtrack()) return 'not-linearizable'
           break
@@ -151,6 +161,7 @@ export class Search<Operation, Result, State> {
       const after = this.tryCall(call)
       if (after >= 0) {
         assert(after === this.state, 'model: a pure operation must not change the state')
+        // The 1 marks the placement as forced, so backtracking tries no alternative to it.
         this.place(call, after, 1)
         this.cursor = this.at(this.next, call)
         return true
@@ -164,14 +175,15 @@ export class Search<Operation, Result, State> {
   /** One step of the `answered` phase: tries to place the completed call at the cursor. */
   private tryCompleted(): void {
     const call = this.cursor
+    // The list has reached a return, so no further completed call can come next.
     if (call >= this.problem.known) {
       this.phase = 'unknown'
       this.cursor = this.problem.known
       return
     }
 
-    // A pure call that fits is placed by now, unless there are deadlines.
-    const isCandidate = (this.live !== undefined || !this.isPure(call)) && this.isReady(call)
+    // The `pure` phase has already placed every pure call that fits, unless it skipped one because of a deadline.
+    const isCandidate = (this.unexpiredUnknown !== undefined || !this.isPure(call)) && this.isReady(call)
     const after = isCandidate ? this.tryCall(call) : -1
     if (after < 0) this.cursor = this.at(this.next, call)
     else this.descend(call, after)
@@ -185,7 +197,8 @@ export class Search<Operation, Result, State> {
 
     const earlierTwin = this.at(twin, call)
     const isOpen =
-      !this.placedUnknown.has(call - known) && this.at(deadline, call - known) >= this.at(this.newest, this.depth)
+      !this.placedUnknown.has(call - known) &&
+      this.at(deadline, call - known) >= this.at(this.latestInvocation, this.depth)
     const isUseful = isOpen && (earlierTwin < 0 || this.placedUnknown.has(earlierTwin - known))
     const after = isUseful && this.isReady(call) ? this.tryCall(call) : -1
     if (after < 0 || after === this.state || this.isOverwritten(call, after)) this.cursor++
@@ -193,7 +206,7 @@ export class Search<Operation, Result, State> {
     return true
   }
 
-  /** Whether this call overwrites the unknown call just before it, which makes that one redundant. */
+  /** Whether the last placed call is an unknown one without which this call would lead to the same state, `after`. */
   private isOverwritten(call: number, after: number): boolean {
     const last = this.order[this.depth - 1]
     if (this.depth === 0 || last === undefined || last < this.problem.known) return false
@@ -234,7 +247,10 @@ export class Search<Operation, Result, State> {
     this.statesBefore[this.depth] = this.state
     this.forced[this.depth] = forced
     this.depth++
-    this.newest[this.depth] = Math.max(this.at(this.newest, this.depth - 1), this.at(this.problem.invokedRank, call))
+    this.latestInvocation[this.depth] = Math.max(
+      this.at(this.latestInvocation, this.depth - 1),
+      this.at(this.problem.invokedRank, call),
+    )
     this.state = after
 
     if (call >= known) {
@@ -287,23 +303,25 @@ export class Search<Operation, Result, State> {
 
   /** Returns the placed unknown calls that still matter for telling configurations apart. */
   private relevantUnknown(): CallSet {
-    const { live } = this
-    if (live === undefined) return this.placedUnknown
+    const { unexpiredUnknown } = this
+    if (unexpiredUnknown === undefined) return this.placedUnknown
     const { deadline } = this.problem
-    const newest = this.at(this.newest, this.depth)
+    const latestInvocation = this.at(this.latestInvocation, this.depth)
     for (const [i, rank] of deadline.entries()) {
-      if (this.placedUnknown.has(i) && rank >= newest) live.add(i)
-      else live.delete(i)
+      if (this.placedUnknown.has(i) && rank >= latestInvocation) unexpiredUnknown.add(i)
+      else unexpiredUnknown.delete(i)
     }
-    return live
+    return unexpiredUnknown
   }
 
   /** Whether an open call of unknown outcome can be placed before this one, but not after it. */
   private passesDeadline(call: number): boolean {
-    if (this.live === undefined) return false
-    const newest = this.at(this.newest, this.depth)
+    if (this.unexpiredUnknown === undefined) return false
+    const latestInvocation = this.at(this.latestInvocation, this.depth)
     const invoked = this.at(this.problem.invokedRank, call)
-    return this.problem.deadline.some((rank, i) => rank >= newest && rank < invoked && !this.placedUnknown.has(i))
+    return this.problem.deadline.some(
+      (rank, i) => rank >= latestInvocation && rank < invoked && !this.placedUnknown.has(i),
+    )
   }
 
   /** Whether the call fits neither this state nor, according to the model's `isPast`, any later one. */

@@ -50,7 +50,9 @@ export class States<Operation, Result, State> {
     meter.take(this.slots.byteLength + this.steps.byteLength)
   }
 
-  /** Returns the state's ID, assigning one if the state is new. */
+  /**
+   * Returns the state's ID, assigning one if the state is new. With `lineage`, states are not compared, so each is new.
+   */
   intern(state: State): number {
     const { encode } = this.model
     if (encode === 'lineage') return this.add(state, '', 0)
@@ -75,7 +77,7 @@ export class States<Operation, Result, State> {
     return present(this.values[id], 'an interned state must have a value')
   }
 
-  /** The state after a call of this class, or -1 if the call cannot be placed here. */
+  /** Returns the ID of the state after a call of this class, or -1 if the call's result is impossible in this state. */
   next(state: number, callClass: number): number {
     let slot = this.slotOf(state, callClass)
     while (this.steps[slot] !== 0) {
@@ -116,6 +118,7 @@ export class States<Operation, Result, State> {
     return this.values.length - 1
   }
 
+  /** Returns the offset in `steps` at which the search for this state and call class begins. */
   private slotOf(state: number, callClass: number): number {
     const slots = this.steps.length / 3
     return 3 * (mix(Math.imul(state, 0x9e3779b1) ^ callClass) & (slots - 1))
@@ -123,7 +126,7 @@ export class States<Operation, Result, State> {
 
   private growSlots(): void {
     const length = 2 * this.slots.length
-    this.meter.take(4 * length)
+    this.meter.take(Int32Array.BYTES_PER_ELEMENT * length)
     const slots = new Int32Array(length)
     for (const [id, hash] of this.hashes.entries()) {
       let slot = hash & (length - 1)
@@ -136,7 +139,7 @@ export class States<Operation, Result, State> {
 
   private growSteps(): void {
     const old = this.steps
-    this.meter.take(8 * old.length)
+    this.meter.take(2 * old.byteLength)
     this.steps = new Int32Array(2 * old.length)
     for (let i = 0; i < old.length; i += 3) {
       const state = old[i] ?? 0

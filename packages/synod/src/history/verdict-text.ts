@@ -23,12 +23,16 @@ export function verdictText<Operation, Result, State>(
         `not checked completely: ${printable(shortList(verdict.unfinished.map(partitionName)))}`,
       ].join('\n')
     case 'not-linearizable': {
-      const head = `not linearizable: ${cost}`
-      return explanation === undefined ? head : `${head}\n\n${explanationText(explanation, model)}`
+      const summary = `not linearizable: ${cost}`
+      return explanation === undefined ? summary : `${summary}\n\n${explanationText(explanation, model)}`
     }
   }
 }
 
+/**
+ * Formats an explanation: the call that no order explains (`blocked`), a table of the calls that contradict it
+ * (`window`), and the states that were possible before those.
+ */
 function explanationText<Operation, Result, State>(
   { partition, blocked, window, before, possible, others, proof }: Explanation<Operation, Result>,
   model: Model<Operation, Result, State>,

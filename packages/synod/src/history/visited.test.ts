@@ -3,9 +3,13 @@ import { choose, seeded } from '../core/index.ts'
 import { Meter } from './limits.ts'
 import { CallSet, Visited } from './visited.ts'
 
-// Goal: the visited set is exact at any size (a JavaScript Set throws at 2^24 entries). Method: compare it with a Set
-// of strings while its tables grow, with forced hash collisions.
+// `Visited` is the set of configurations that a linearizability search has seen. A configuration is a state, a set of
+// completed calls, and a set of calls with an unknown outcome. `add` returns true for a new one.
+//
+// Goal: the set is exact at any size (a JavaScript Set throws at 2^24 entries). Method: compare it with a Set of
+// strings while its tables grow, with forced hash collisions.
 
+/** A bit set with room for `size` calls, in words of 32 bits. */
 function setOf(size: number, members: Iterable<number>): CallSet {
   const set = new CallSet(size)
   for (const i of members) set.add(i)
@@ -14,7 +18,9 @@ function setOf(size: number, members: Iterable<number>): CallSet {
 
 test('each configuration is added once, despite hash collisions and table growth', () => {
   const random = seeded(1)
-  const visited = new Visited(3, 0, new Meter({}))
+  const completedWords = 3
+  const unknownWords = 0
+  const visited = new Visited(completedWords, unknownWords, new Meter({}))
   const known = new Set<string>()
   const wrong: string[] = []
 
@@ -34,9 +40,13 @@ test('each configuration is added once, despite hash collisions and table growth
 })
 
 test('a configuration is subsumed by one that has placed a subset of its unknown calls', () => {
-  const visited = new Visited(1, 2, new Meter({}))
+  const completedWords = 1
+  const unknownWords = 2
+  const visited = new Visited(completedWords, unknownWords, new Meter({}))
   // All configurations have the same completed calls and hash. `add` returns false for a subsumed one.
-  const add = (state: number, unknown: number[]): boolean => visited.add(setOf(8, [3]), 7, setOf(40, unknown), state)
+  const completed = setOf(8, [3])
+  const hash = 7
+  const add = (state: number, unknown: number[]): boolean => visited.add(completed, hash, setOf(40, unknown), state)
 
   expect(add(0, [1, 35])).toBe(true)
   expect(add(0, [1, 35]), 'the same set').toBe(false)
@@ -48,6 +58,7 @@ test('a configuration is subsumed by one that has placed a subset of its unknown
 })
 
 test('a call set tracks its first non-full word and its last non-empty word', () => {
+  // `low` is the first word that is not full, and `high` is the last one that is not empty.
   const twoFullWords = Array.from({ length: 64 }, (_, i) => i)
   const set = setOf(96, twoFullWords)
   expect([set.low, set.high]).toEqual([2, 1])

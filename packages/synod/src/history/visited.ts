@@ -3,7 +3,10 @@ import { LimitReached } from './limits.ts'
 import type { Meter } from './limits.ts'
 import { mix } from './states.ts'
 
-/** A bit set of call numbers. */
+/**
+ * A bit set of call numbers. A search places calls roughly in order, so the set begins with full words and ends with
+ * empty ones. `low` and `high` delimit the words between them.
+ */
 export class CallSet {
   readonly words: Int32Array
   /** The index of the first word that is not full. */
@@ -23,6 +26,7 @@ export class CallSet {
     const word = i >>> 5
     this.words[word] = (this.words[word] ?? 0) | (1 << (i & 31))
     if (word > this.high) this.high = word
+    // A word with all 32 bits set equals -1.
     while (this.words[this.low] === -1) this.low++
   }
 
@@ -60,22 +64,26 @@ export class Visited {
   private readonly chunkLength: number
   /** The number of words that are in use in the last chunk. */
   private used: number
-  /** An open-addressing table of pairs: the hash, and the entry's position plus 1. */
+  /** An open-addressing table of pairs: the hash, and the entry's place plus 1, which is 0 in an empty slot. */
   private slots = new Int32Array(2 * 256)
   private count = 0
 
   constructor(knownWords: number, unknownWords: number, meter: Meter) {
     this.meter = meter
     this.unknownWords = unknownWords
-    // A power of two, so that a position splits into chunk and offset.
+    // A power of two, so that a place splits into chunk and offset. It must hold any entry or set, with its header.
     let length = chunkWords
     while (length < knownWords + unknownWords + 8) length *= 2
     this.chunkLength = length
+    // There is no chunk yet. Counting it as full makes the first allocation create one.
     this.used = length
     meter.take(this.slots.byteLength)
   }
 
-  /** Records a configuration. Returns false if it is already known or subsumed. `hash` is the hash of `known`. */
+  /**
+   * Records a configuration. Returns true if it is new, and false if it is known or subsumed. `hash` is that of
+   * `known`.
+   */
   add(known: CallSet, hash: number, unknown: CallSet, state: number): boolean {
     const mask = this.slots.length / 2 - 1
     const entryHash = mix(hash ^ Math.imul(state + 1, 0x9e3779b1)) | 0
@@ -95,6 +103,7 @@ export class Visited {
     return true
   }
 
+  /** Whether the entry at `place` has this state and these known calls. The offsets follow the layout above. */
   private isEntry(place: number, { words, low, high }: CallSet, state: number): boolean {
     const chunk = this.chunkOf(place)
     const at = place & (this.chunkLength - 1)
@@ -104,7 +113,7 @@ export class Visited {
     return true
   }
 
-  /** Adds a set of unknown calls to an entry, unless one of its subsets is there. */
+  /** Adds a set of unknown calls to an entry and returns true, unless the entry already has a subset of it. */
   private addTo(place: number, unknown: CallSet): boolean {
     if (this.unknownWords === 0) return false
 
@@ -154,7 +163,7 @@ export class Visited {
   private allocate(words: number): number {
     assert(words <= this.chunkLength, 'an entry must fit into a chunk')
     if (this.used + words > this.chunkLength) {
-      // Positions must fit into 31 bits.
+      // A place must fit into 31 bits.
       if ((this.chunks.length + 1) * this.chunkLength > 0x7fff_ffff) throw new LimitReached('memory')
       // Most histories need little of their first chunk, so it begins small.
       const length = this.chunks.length === 0 ? Math.min(this.chunkLength, 512) : this.chunkLength

@@ -20,15 +20,16 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
   /** How often an operation of each type succeeded. */
   readonly done: Map<string, number> = new Map()
   private readonly world: World<Simulated>
-  private readonly play: SubjectRun<Simulated, Node>
+  /** The system under test. */
+  private readonly subjectRun: SubjectRun<Simulated, Node>
   private readonly deviations: Plan['deviations']
   /** When the faults and operations end. */
   private readonly end: Milliseconds
   private readonly pending = new Set<PendingOperation>()
 
-  constructor(world: World<Simulated>, play: SubjectRun<Simulated, Node>, { duration, deviations }: Plan) {
+  constructor(world: World<Simulated>, subjectRun: SubjectRun<Simulated, Node>, { duration, deviations }: Plan) {
     this.world = world
-    this.play = play
+    this.subjectRun = subjectRun
     this.deviations = deviations
     this.end = duration
   }
@@ -38,18 +39,18 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
     if (operation.at < this.end) this.world.schedule.at(operation.at, () => this.submit(operation))
   }
 
-  /** Whether any operation may still get a response. */
+  /** Whether any operation may still get a response, because the incarnation that received it is still running. */
   get isWaiting(): boolean {
     for (const { node, life } of this.pending) if (this.world.node(node).lives(life)) return true
     return false
   }
 
   private submit(operation: AdminOperation): void {
-    const { world, play } = this
+    const { world, subjectRun } = this
     for (const { id, after } of operation.newcomers) this.addNode(id, after)
 
     const id = operation.nodes.find((candidate) => world.isUp(candidate))
-    if (id === undefined || play.administer === undefined) {
+    if (id === undefined || subjectRun.administer === undefined) {
       this.outcomes.unsent++
       return
     }
@@ -60,9 +61,10 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
     this.outcomes.unknown++
 
     const onResponse = (outcome: Answer): void => this.recordOutcome(operation, request, outcome)
-    world.act(id, () => play.administer?.(id, operation.operation, onResponse))
+    world.act(id, () => subjectRun.administer?.(id, operation.operation, onResponse))
   }
 
+  /** Counts the first response to an operation, in place of the `unknown` that `submit` has counted. */
   private recordOutcome({ type }: AdminOperation, request: PendingOperation, outcome: Answer): void {
     const wasPending = this.pending.delete(request)
     if (!wasPending) return
@@ -78,7 +80,8 @@ export class Administrator<Simulated extends SimulatedNode, Node> {
     if (world.nodes.has(id)) return
 
     const node = world.add(id)
-    // The plan's faults for single messages could not be installed before these links existed.
+    // Deviations are the plan's faults for single messages. They could not be installed before these links existed.
+    // A link is named `from>to`.
     for (const { link, frame, fate } of this.deviations) {
       if (link.split('>').includes(id) && world.hasLink(link)) world.link(link).planned.set(frame, fate)
     }

@@ -11,8 +11,8 @@ import {
   type Plan,
 } from './index.ts'
 
-// Goal: each attack does what its description says, and only the honest nodes are checked. Method: echo broadcast from
-// node a, with a quorum that is safe, and with one that is too small.
+// Goal: each attack does what its description says, and only the honest nodes are checked. Method: an echo broadcast
+// from node a among four nodes. `echo(3)` has a quorum of 3, which is safe, and `echo(1)` has one that is too small.
 
 interface Message {
   readonly type: 'send' | 'echo'
@@ -54,15 +54,19 @@ class Echo {
     const echoCount = Object.values(state.echoes).filter((echoed) => echoed === value).length
     if (state.hasDecided || echoCount < this.quorum) return
     state.hasDecided = true
-    env.decide(1, 0, jsonCommand(value))
+    const index = 1
+    const term = 0
+    env.decide(index, term, jsonCommand(value))
   }
 }
 
 const faults: ByzantineFaults<Message> = {
   tolerates: (nodes) => Math.floor((nodes - 1) / 3),
+  // Forged messages carry 0 or 1, which the client never broadcasts.
   forge: (message, stream) => ({ ...message, value: choose(stream, 2) }),
 }
 
+/** Describes the protocol to the simulator, with this quorum size. */
 function echo(quorum: number, Protocol = Echo, byzantine = faults) {
   return describeProtocol({
     name: 'echo',
@@ -73,7 +77,10 @@ function echo(quorum: number, Protocol = Echo, byzantine = faults) {
   })
 }
 
-/** Four nodes with these attacks, as in `{ a: 'silent' }`, and no other faults. Node a broadcasts 1000. */
+/**
+ * Four nodes with these attacks, as in `{ a: 'silent' }`, and no other faults. Node a broadcasts 1000. `patience: 0`
+ * turns the liveness check off.
+ */
 function planOf(byzantine: unknown, seed = 1): Plan {
   return {
     ...drawPlan(echo(3), seed, { nodes: 4, duration: 500, without: 'all' }),
@@ -98,6 +105,7 @@ function heardFromA(attack: string): string[][] {
   })
 }
 
+/** What the others receive from an honest node a in one run. */
 const honestMessages = ['b', 'c', 'd'].flatMap((id) => [`${id} echo 1000`, `${id} send 1000`])
 
 describe('a Byzantine node', () => {
@@ -127,6 +135,7 @@ describe('a Byzantine node', () => {
   test('with a twin sends each node one of two values, consistently', () => {
     for (const heard of heardFromA('twins')) {
       const values = new Set(heard.map((line) => line.split(' ')[2]))
+      // Dropping the type leaves `receiver value`. Three of those mean that each of the three receivers saw one value.
       const receiversWithValues = new Set(heard.map((line) => line.replace(/ \w+/, '')))
 
       expect(heard).toHaveLength(honestMessages.length)
@@ -142,10 +151,12 @@ describe('a Byzantine node', () => {
       }
     }
 
+    // Node a fails the assertion in both runs, but is Byzantine only in the first.
     expect(simulate(echo(3, Fussy), planOf({ a: 'omit' })).violation).toBeUndefined()
     expect(simulate(echo(3, Fussy), planOf({ b: 'omit' })).violation?.message).toContain('nobody broadcasts')
   })
 
+  // These are also the names of private members of the class that wraps a Byzantine node.
   test.each(['run', 'remember', 'first'])('accepts an input method called %s', (method) => {
     const calls: number[] = []
     const subject = describeProtocol({

@@ -41,11 +41,15 @@ export interface ByzantineSettings {
   readonly protocol: Json
 }
 
+/** Returns the attacks that are possible: `forge` is one only if the user has supplied that function. */
 function attacksOf<Message>({ forge }: ByzantineFaults<Message>): readonly Attack[] {
   return attacks.filter((attack) => attack !== 'forge' || forge !== undefined)
 }
 
-/** Half of the runs have as many Byzantine nodes as the protocol tolerates, and the others have any number up to that. */
+/**
+ * Chooses the Byzantine nodes of a run, and an attack for each. Half of the runs have as many Byzantine nodes as the
+ * protocol tolerates, and the others have any number up to that.
+ */
 export function drawByzantine<Message>(
   faults: ByzantineFaults<Message>,
   stream: RandomState,
@@ -62,7 +66,10 @@ export function drawByzantine<Message>(
   return Object.fromEntries(chosen.map((id) => [id, pick(stream, attacksOf(faults))]))
 }
 
-/** Throws `TypeError` for settings that were edited, or were generated before the protocol had Byzantine nodes. */
+/**
+ * Validates a plan's settings, and returns them with their type. Throws `TypeError` if they were edited wrongly, or
+ * were generated before the protocol had Byzantine nodes.
+ */
 export function byzantineSettings<Message>(faults: ByzantineFaults<Message>, settings: unknown): ByzantineSettings {
   const { byzantine, protocol = null } = (settings ?? {}) as Partial<ByzantineSettings>
   const known = attacksOf(faults)
@@ -113,7 +120,8 @@ export function byzantineNode<P extends Protocol<unknown, Message, Durable>, Mes
 }
 
 /** The prefix that keeps the twin's timers apart from those of the first instance. */
-const twinTimer = 'twin:'
+const twinTimerPrefix = 'twin:'
+/** How many old messages the `replay` attack keeps. */
 const rememberedMax = 100
 
 /** Runs the protocol honestly inside, and attacks at the boundary, so it needs no knowledge of the messages. */
@@ -126,14 +134,14 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   /** The nodes that the twin talks to. The first instance talks to the others. */
   private twinsPeers: readonly NodeId[] = []
   /** The twin's messages to itself. */
-  private readonly inbox: Message[] = []
+  private readonly twinInbox: Message[] = []
   /** Old messages for the `replay` attack. */
   private readonly remembered: Message[] = []
 
   constructor(parts: ByzantineParts<P, Message, Durable>) {
     this.parts = parts
-    this.first = parts.make(this.createEnvironment(false))
-    this.twin = parts.attack === 'twins' ? parts.make(this.createEnvironment(true)) : undefined
+    this.first = parts.make(this.createEnvironment({ isTwin: false }))
+    this.twin = parts.attack === 'twins' ? parts.make(this.createEnvironment({ isTwin: true })) : undefined
   }
 
   /** Passes a client's argument to the first instance, and a random one to the twin. */
@@ -170,17 +178,21 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   }
 
   timeout(timer: TimerName): void {
-    if (timer.startsWith(twinTimer)) this.run(this.twin, (twin) => twin.timeout(timer.slice(twinTimer.length)))
+    if (timer.startsWith(twinTimerPrefix))
+      this.run(this.twin, (twin) => twin.timeout(timer.slice(twinTimerPrefix.length)))
     else this.run(this.first, (first) => first.timeout(timer))
   }
 
-  /** A failed assertion ends only this handler: the responses to an attack may contradict what the instance knows. */
+  /**
+   * Calls a handler of the instance, if that exists, and then delivers the twin's messages to itself. A failed
+   * assertion ends only this call, and not the run: the responses to an attack may contradict what the instance knows.
+   */
   private run(instance: P | undefined, handler: (instance: P) => void): void {
     if (instance === undefined) return
 
     try {
       handler(instance)
-      for (let next = this.inbox.shift(); next !== undefined; next = this.inbox.shift())
+      for (let next = this.twinInbox.shift(); next !== undefined; next = this.twinInbox.shift())
         this.twin?.receive(next, this.parts.env.self)
     } catch (error) {
       if (!(error instanceof AssertionFailed)) throw error
@@ -195,7 +207,7 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
     if (this.remembered.length > rememberedMax) this.remembered.splice(choose(stream, rememberedMax), 1)
   }
 
-  /** Returns the message that is sent in place of an honest one, if any. */
+  /** Returns the message that is sent in place of an honest one, or an empty list if nothing is sent. */
   private distort(message: Message, to: NodeId, isTwin: boolean): readonly [Message] | readonly [] {
     const { attack, stream, forge } = this.parts
     switch (attack) {
@@ -204,7 +216,8 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
       case 'omit':
         return chance(stream, 0.5) ? [] : [message]
       case 'replay':
-        // Additional messages would cause additional responses, and so multiply without end.
+        // An old message replaces the new one. Sending both would cause more responses, which would multiply without
+        // end.
         this.remember(message)
         return [chance(stream, 0.5) ? message : pick(stream, this.remembered)]
       case 'twins':
@@ -215,12 +228,12 @@ class ByzantineNode<P extends Protocol<unknown, Message, Durable>, Message, Dura
   }
 
   /** Returns the environment of one instance. Its messages to other nodes pass through the attack. */
-  private createEnvironment(isTwin: boolean): ParticipantEnvironment<Message, Durable> & Responds {
+  private createEnvironment({ isTwin }: { isTwin: boolean }): ParticipantEnvironment<Message, Durable> & Responds {
     const { env } = this.parts
-    const prefix = isTwin ? twinTimer : ''
+    const prefix = isTwin ? twinTimerPrefix : ''
     const send = (to: NodeId, message: Message): void => {
       if (to !== env.self) for (const distorted of this.distort(message, to, isTwin)) env.sendAhead(to, distorted)
-      else if (isTwin) this.inbox.push(message)
+      else if (isTwin) this.twinInbox.push(message)
       else env.send(to, message)
     }
 

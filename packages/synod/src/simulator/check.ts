@@ -4,7 +4,10 @@ import type { RunContext } from './subject.ts'
 /** The part of a run that its checks report to. */
 export type CheckContext = Pick<RunContext<SimulatedNode>, 'checks' | 'violation'>
 
-/** A named check of one run, other than an invariant. `synod simulate` counts the runs in which it was in force. */
+/**
+ * A named check of one simulated run, other than an invariant. A check is _in force_ in a run if its precondition held,
+ * so that a bug would have made it fail. `synod simulate` counts those runs.
+ */
 export interface Check {
   /** Records that the check's precondition holds, so that a bug would make it fail. */
   inForce(): void
@@ -13,10 +16,11 @@ export interface Check {
 }
 
 /**
- * Declares a check. Do this at the start of every run, even if the plan gives the check nothing to do, so that a
- * campaign can name the checks that were never in force.
+ * Declares a check. Do this at the start of every run, even if the plan gives the check nothing to do, so that a series
+ * of runs can name the checks that were never in force.
  */
 export function declareCheck(context: CheckContext, name: string): Check {
+  // Maps each check's name to whether it has been in force. A repeated declaration must not reset that.
   const { checks } = context
   if (checks?.has(name) === false) checks.set(name, false)
 

@@ -26,28 +26,27 @@ interface InFlight {
 }
 
 /**
- * The simulated clients of a run. They submit the plan's operations to the system under test (`play`), and count the
- * outcomes. Each client has one operation in flight at a time, and gives up on a timeout, or when its node crashes.
+ * The simulated clients of a run. They submit the plan's operations to the system under test (`subjectRun`), and count
+ * the outcomes. Each client has one operation in flight at a time, and gives up on a timeout, or when its node crashes.
  */
 export class Clients<Simulated extends SimulatedNode, Node> {
   private readonly world: World<Simulated>
-  private readonly play: SubjectRun<Simulated, Node>
+  private readonly subjectRun: SubjectRun<Simulated, Node>
   private readonly timeout: Milliseconds
   private readonly observer: Partial<ClientObserver>
-  /** The operation in flight, by client. */
-  private readonly busy = new Map<string, InFlight>()
+  private readonly inFlightByClient = new Map<string, InFlight>()
   /** The operations that are due, but wait for their client to be free. */
   private readonly queues = new Map<string, ClientOperation[]>()
   readonly outcomes: OutcomeCounts = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
 
   constructor(
     world: World<Simulated>,
-    play: SubjectRun<Simulated, Node>,
+    subjectRun: SubjectRun<Simulated, Node>,
     timeout: Milliseconds,
     observer: Partial<ClientObserver> = {},
   ) {
     this.world = world
-    this.play = play
+    this.subjectRun = subjectRun
     this.timeout = timeout
     this.observer = observer
   }
@@ -58,7 +57,9 @@ export class Clients<Simulated extends SimulatedNode, Node> {
     this.expectFrom(byTime, 0)
   }
 
-  /** Schedules only the next operation, which keeps the event queue small. */
+  /**
+   * Schedules only the operation at index `next`, which then schedules its successor. This keeps the event queue small.
+   */
   private expectFrom(operations: readonly ClientOperation[], next: number): void {
     const operation = operations[next]
     if (operation === undefined) return
@@ -71,11 +72,11 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 
   /** Submits an operation now, or never if its client is busy. */
   offer(operation: ClientOperation): void {
-    if (!this.busy.has(operation.client)) this.send(operation)
+    if (!this.inFlightByClient.has(operation.client)) this.send(operation)
   }
 
   private sendOrQueue(operation: ClientOperation): void {
-    if (!this.busy.has(operation.client)) {
+    if (!this.inFlightByClient.has(operation.client)) {
       this.send(operation)
       return
     }
@@ -100,46 +101,48 @@ export class Clients<Simulated extends SimulatedNode, Node> {
 
     const { life } = node
     const inFlight = { operation: planned, client, node: id, life }
-    this.busy.set(client, inFlight)
+    this.inFlightByClient.set(client, inFlight)
 
     let answered = false
     const onResponse = (outcome: Answer, response = ''): void => {
-      if (this.busy.get(client) !== inFlight || answered) return
+      // A response is ignored if the client has given up, or already has one.
+      if (this.inFlightByClient.get(client) !== inFlight || answered) return
       answered = true
       world.trace.event(traced.answer, world.now, node.number, hashOf(`${outcome} ${response}`))
       this.finish(client, outcome, response)
     }
 
+    // Runs as an event of the node, which waits while the node is paused or busy. The 0 is the trace's unused detail.
     world.enter(node, life, traced.operation, 0, () => {
       // The machine may have been paused for longer than the client's timeout.
-      if (this.busy.get(client) !== inFlight) return
-      this.play.submit(id, client, operation, onResponse)
+      if (this.inFlightByClient.get(client) !== inFlight) return
+      this.subjectRun.submit(id, client, operation, onResponse)
     })
     world.schedule.after(this.timeout, () => this.abandon(client, inFlight))
   }
 
-  /** If the node has crashed, closes its clients' connections. */
+  /** Called after each event of a node. If it is down, its clients give up 1 ms later, as their connections close. */
   checkNode(node: VirtualNode<Simulated>): void {
     if (node.member !== undefined && node.halted === undefined) return
 
-    for (const [client, inFlight] of this.busy) {
+    for (const [client, inFlight] of this.inFlightByClient) {
       if (inFlight.node === node.id) this.world.schedule.after(1, () => this.abandon(client, inFlight))
     }
   }
 
   /** Gives up on an operation, unless it has ended already. */
   private abandon(client: string, inFlight: InFlight): void {
-    if (this.busy.get(client) !== inFlight) return
+    if (this.inFlightByClient.get(client) !== inFlight) return
 
-    this.play.abandoned(client)
+    this.subjectRun.abandoned(client)
     this.finish(client, 'unknown')
   }
 
   private finish(client: string, outcome: Answer, response?: string): void {
     this.outcomes[outcome]++
-    const inFlight = this.busy.get(client)
+    const inFlight = this.inFlightByClient.get(client)
     if (inFlight !== undefined) this.observer.ended?.(inFlight.operation, outcome, response)
-    this.busy.delete(client)
+    this.inFlightByClient.delete(client)
 
     this.sendNext(client)
   }

@@ -4,6 +4,7 @@ import { agreement, integrity, jsonCommand, validity, type Decision, type Json, 
 
 // Goal: each consensus invariant reports exactly the violations of its property. Method: one decision at a time.
 
+/** A node as the invariants see it. Its `incarnation` counts its starts. */
 class FakeNode implements ParticipantNode<undefined> {
   readonly id: string
   readonly state = undefined
@@ -16,6 +17,7 @@ class FakeNode implements ParticipantNode<undefined> {
     this.id = id
   }
 
+  /** Decides a value at an index of the log. Undefined stands for a no-op. */
   decide(value: Json | undefined, index = 1): this {
     const command = value === undefined ? undefined : jsonCommand(value)
     this.decided.push({ index, term: 0, command, incarnation: this.incarnation })
@@ -23,7 +25,7 @@ class FakeNode implements ParticipantNode<undefined> {
   }
 }
 
-/** What the invariant reports after each step; a step returns the node at which it happened. */
+/** Returns what the invariant reports after each step: a violation's text, or undefined. A step returns its node. */
 function reportsOf(
   invariant: Invariant<ParticipantNode<unknown>>,
   nodes: FakeNode[],
@@ -57,6 +59,7 @@ describe('agreement', () => {
     const a = new FakeNode('a')
     const b = new FakeNode('b')
 
+    // Only b is among the current nodes.
     const [, violation] = reportsOf(agreement, [b], [() => a.decide('x'), () => b.decide('y')])
 
     expect(violation).toBe('a decided "x", and b decided "y"')

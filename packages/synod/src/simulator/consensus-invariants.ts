@@ -11,6 +11,7 @@ type AnyNode = ParticipantNode<unknown>
 function eachDecision(
   check: (decision: Decision, node: AnyNode, nodes: readonly AnyNode[]) => string | undefined,
 ): ReturnType<Invariant<AnyNode>['watch']> {
+  // For each node, how many of its decisions have been checked.
   const checkedCounts = new Map<NodeId, number>()
   return (node, nodes) => {
     for (let next = checkedCounts.get(node.id) ?? 0; next < node.decided.length; next++) {
@@ -30,10 +31,11 @@ function eachDecision(
 export const agreement: Invariant<AnyNode> = {
   name: 'agreement',
   watch: () => {
-    const first = new Map<Index, { readonly id: NodeId; readonly command: Command | undefined }>()
+    const firstDecisions = new Map<Index, { readonly id: NodeId; readonly command: Command | undefined }>()
     return eachDecision(({ index, command }, { id }) => {
-      const before = first.get(index)
-      if (before === undefined) first.set(index, { id, command })
+      const before = firstDecisions.get(index)
+      if (before === undefined) firstDecisions.set(index, { id, command })
+      // A node that contradicts itself is left to `integrity`.
       if (before === undefined || before.id === id || isSameCommand(before.command, command)) return undefined
 
       return `${before.id} decided ${commandText(before.command)}, and ${id} decided ${commandText(command)}${where(index)}`
@@ -69,6 +71,7 @@ export const validity: Invariant<AnyNode> = {
     const proposals = new Set<string>()
     const inputCounts = new Map<NodeId, number>()
     return eachDecision(({ index, command }, { id }, nodes) => {
+      // A no-op has no command, and needs no proposal.
       if (command === undefined) return undefined
 
       for (const node of nodes) {

@@ -1,5 +1,5 @@
 /** The size of a shared buffer. */
-const pieceBytes = 64 * 1024
+const sharedBufferBytes = 64 * 1024
 /** Up to this length, V8 stores an array's bytes inline, which is even cheaper than sharing a buffer. */
 const smallBytes = 64
 
@@ -9,7 +9,7 @@ const smallBytes = 64
  */
 export class Copies {
   /** The buffer that is being filled, and how many of its bytes are taken. */
-  private piece = new Uint8Array(pieceBytes)
+  private sharedBuffer = new Uint8Array(sharedBufferBytes)
   private used = 0
 
   /** Returns a copy of the bytes. */
@@ -38,17 +38,18 @@ export class Copies {
     return copy
   }
 
+  /** Returns space for a copy. A large copy gets a buffer of its own, and the others get a part of the shared one. */
   private allocate(length: number): Uint8Array {
-    const needsOwnBuffer = length > pieceBytes / 8
+    const needsOwnBuffer = length > sharedBufferBytes / 8
     if (needsOwnBuffer) return new Uint8Array(length)
 
-    if (this.used + length > pieceBytes) {
-      this.piece = new Uint8Array(pieceBytes)
+    if (this.used + length > sharedBufferBytes) {
+      this.sharedBuffer = new Uint8Array(sharedBufferBytes)
       this.used = 0
     }
 
     const from = this.used
     this.used = from + length
-    return this.piece.subarray(from, from + length)
+    return this.sharedBuffer.subarray(from, from + length)
   }
 }

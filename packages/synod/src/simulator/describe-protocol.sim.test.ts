@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { describeProtocol, drawPlan, simulate } from './index.ts'
 
-// Checks that a mistake in the argument of `describeProtocol`, which only a type check would catch, is reported by name.
-// It must neither pass nor look like a bug in the protocol.
+// JavaScript users have no type check. So a mistake in the argument of `describeProtocol` must be reported by name, and
+// must neither pass nor look like a bug in the protocol.
 
 /** Describes a protocol that does nothing. `change` overrides fields of the description, and `handlers` its methods. */
 function described(change: object, handlers: object = {}) {
@@ -14,6 +14,7 @@ function described(change: object, handlers: object = {}) {
 const anAsyncFunction = async (): Promise<boolean> => false
 const inputs = { propose: () => 1 }
 
+// Each row has the faulty fields, and a part of the error message.
 test.each<[object, string]>([
   [{ invariant: [] }, 'describeProtocol has no option `invariant`: did you mean `invariants`?'],
   [{ faults: ['power-failure'] }, 'each of `faults` must be one of "partition", "loss",'],
@@ -34,6 +35,8 @@ test.each<[object, string]>([
 test('any other unknown option causes a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
 
+  // Unlike in the first test, `invariants` is set too, so `invariant` cannot be a misspelling that turns off the
+  // checks.
   described({ invariants: [], invariant: [], recover: false })
 
   expect(warn.mock.calls.map(([warning]) => warning)).toEqual([
@@ -42,6 +45,7 @@ test('any other unknown option causes a warning', () => {
   ])
 })
 
+// Each row has a part of the violation's message, the fields of the description, and the protocol's methods.
 test.each<[string, object, object?]>([
   ['the protocol has no method "propose"', { inputs }],
   ['the input "propose" returned a promise', { inputs }, { propose: anAsyncFunction }],

@@ -22,6 +22,7 @@ export function describeProtocol<P extends Protocol<unknown, Message, Durable>, 
   return subjectOf(description)
 }
 
+/** Does the work of `describeProtocol`, for a description that is already validated. */
 function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): Subject<SimulatedParticipant<P, Message, Durable>, ParticipantNode<P['state']>> {
@@ -30,6 +31,7 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
   // Finding out whether the protocol is a log takes a trial run, so it is done on demand, and once for all runs.
   let isLog: boolean | undefined
   const checkIsLog = (): boolean => (isLog ??= decidesRepeatedly(description))
+  // The simulator calls a subject's `play` to begin each run.
   const play = (
     plan: Plan,
     stage: RunContext<SimulatedParticipant<P, Message, Durable>>,
@@ -42,7 +44,8 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
     durable: description.recovers ?? true,
     decidesOnce: description.decidesOnce ?? false,
     ...(description.faults !== undefined && { faults: description.faults }),
-    // No protocol survives the silent loss of synced data, and nothing here would report such a loss to it.
+    // `frail` is the number of nodes that may lose synced data. No protocol survives such a loss unless it is told, and
+    // nothing here would tell it.
     frail: () => 0,
     settings: (stream, nodes) => {
       const protocol = description.settings?.(stream, nodes) ?? null
@@ -60,7 +63,10 @@ function subjectOf<P extends Protocol<unknown, Message, Durable>, Message, Durab
   }
 }
 
-/** Returns the argument of `describeProtocol`, unless the subject was built otherwise or its `play` was replaced. */
+/**
+ * Returns the description from which `describeProtocol` built this subject. Returns undefined if the subject was built
+ * otherwise, or if its `play` was replaced.
+ */
 export function descriptionOf({ play }: Pick<Subject, 'play'>): AnyDescription | undefined {
   return (play as { readonly description?: AnyDescription }).description
 }
@@ -79,7 +85,9 @@ function decidesRepeatedly<P extends Protocol<unknown, Message, Durable>, Messag
   }
   const subject = subjectOf({ ...description, invariants: [secondIndex], situations: [] })
 
+  // The trial lasts for 20 paces (the protocol's time scale), with 4 operations per pace. `load` is per second.
   const plan = drawPlan(subject, 1, { without: 'all', duration: 20 * subject.pace, load: 4000 / subject.pace })
+  // `patience` is the time limit of the liveness check, and 0 turns that check off.
   const { violation } = simulate(subject, { ...plan, patience: 0 })
   return violation?.invariant === secondIndex.name
 }

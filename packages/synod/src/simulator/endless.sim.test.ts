@@ -84,6 +84,7 @@ test.each([
     make: (env: Env, nodes: readonly NodeId[]) => new Protocol(env, nodes),
     pace: 200,
     inputs: { begin: () => null },
+    // Neither an invariant nor the liveness check may fail, so only the loop can be a violation.
     invariants: [],
     settled: () => true,
   })
@@ -96,17 +97,18 @@ test.each([
     message: expect.stringMatching(/^more than 100,000 events occur at [\d.,]+ ms: /),
   })
 
-  const small = shrink(subject, plan, 'time goes on', { enough: stopAfter(8) })
-  if (small === undefined) throw new Error('it did not fail again')
-  expect(sizeOf(small.plan)).toBeLessThan(sizeOf(plan))
+  // Each run takes 100,000 events, so shrinking gets only a few.
+  const shrunk = shrink(subject, plan, 'time goes on', { enough: stopAfter(8) })
+  if (shrunk === undefined) throw new Error('it did not fail again')
+  expect(sizeOf(shrunk.plan)).toBeLessThan(sizeOf(plan))
 
   // The replay file of the shrunk plan gives the same run.
-  const { trace, violation: found } = small.outcome
-  const artefact = readArtefact(writeArtefact({ plan: small.plan, violation: found, trace: trace.hash }))
+  const { trace, violation: found } = shrunk.outcome
+  const artefact = readArtefact(writeArtefact({ plan: shrunk.plan, violation: found, trace: trace.hash }))
   expect(simulate(subject, artefact.plan)).toMatchObject({ violation: found, trace: { hash: trace.hash } })
 })
 
-/** Stops shrinking after this many runs. */
+/** Returns a function for `enough`, which stops shrinking after it has been asked this many times. */
 function stopAfter(runs: number): () => boolean {
   let left = runs
   return () => left-- <= 0

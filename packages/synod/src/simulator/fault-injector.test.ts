@@ -5,6 +5,12 @@ import type { VirtualNode } from './virtual/virtual-node.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+// Checks how faults take effect in a world whose processes do nothing. Times are in ms. A fault begins `at` a time and
+// lasts `for` a period, and `world.fired` counts the faults that took effect.
+
+/** When all faults end. This is later than anything in these tests. */
+const endOfFaults = 1000
+
 /** A process that does nothing. */
 const idle: SimulatedNode = {
   codec: { protocol: 'none' },
@@ -28,7 +34,7 @@ test.each([
   ['stays up if no write reveals it before the fault ends', Infinity, 1],
 ])('a node with an undetectable misdirected write %s', (_, revealedAt, expectedLife) => {
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-  const injector = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, endOfFaults)
   world.start('a')
   const node = world.node('a')
   node.disk.unwitnessed = { name: 'journal-0000000001', saved: false }
@@ -45,7 +51,7 @@ test('no sync fails while a misdirected write is undetectable, because that woul
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
   world.start('a')
   const { disk } = world.node('a')
-  new FaultInjector(world, 1000).schedule({ type: 'failingSync', at: 10, for: 200, node: 'a' })
+  new FaultInjector(world, endOfFaults).schedule({ type: 'failingSync', at: 10, for: 200, node: 'a' })
 
   world.run(50)
   expect(disk.faults.failsSync?.('journal-0000000001')).toBe(true)
@@ -68,7 +74,7 @@ test.each([
   ] as const
   for (const crash of crashes) {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const injector = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, endOfFaults)
     world.start('a')
     const { disk } = world.node('a')
     disk.unwitnessed = { name: 'journal-0000000001', saved: false }
@@ -84,13 +90,15 @@ test.each([
 
 test('an unreadable block is placed in written data, and counts when it is read', () => {
   const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-  const injector = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, endOfFaults)
   world.start('a')
   const { disk } = world.node('a')
+  // The journal is all zeros after its first two blocks of 4,096 bytes. The file `identity` is no data file.
   disk.write('journal-1', 0, new Uint8Array(100_000))
   disk.write('journal-1', 8191, Uint8Array.of(1))
   disk.write('identity', 0, Uint8Array.of(1))
 
+  // Twenty blocks are chosen at random, but only among those two. Nothing counts as a fault until it is read.
   injector.schedule({ type: 'unreadable', at: 10, for: 1, node: 'a', blocks: 20 })
   world.run(500)
   expect(world.fired.get('unreadable')).toBeUndefined()
@@ -103,13 +111,13 @@ test('an unreadable block is placed in written data, and counts when it is read'
 
   expect(outcomes.get('identity')).toEqual(Uint8Array.of(1))
   expect(outcomes.get('written')).toMatchObject({ code: 'unreadable' })
-  expect(outcomes.get('empty')).toHaveLength(91_808)
+  expect(outcomes.get('empty')).toHaveLength(100_000 - 8192)
   expect(world.fired.get('unreadable')).toBe(1)
 })
 
 test('a blackout counts once', () => {
   const world = new World({ seed: 1, nodes: ['a', 'b', 'c'], member: () => idle })
-  const injector = new FaultInjector(world, 1000)
+  const injector = new FaultInjector(world, endOfFaults)
   for (const id of ['a', 'b', 'c']) world.start(id)
 
   injector.schedule({ type: 'blackout', at: 10, for: 200, except: ['b'] })
@@ -123,6 +131,9 @@ test('a blackout counts once', () => {
 describe('with two overlapping faults of type', () => {
   const first = { at: 10, for: 50, node: 'a' }
   const second = { at: 30, for: 170, node: 'a' }
+  // The first fault is active from 10 to 60, and the second from 30 to 200. `expected` has a value for each of these
+  // times.
+  const times = { before: 5, firstOnly: 20, both: 40, secondOnly: 100, after: 250 }
   const cases: {
     name: string
     overlapping: readonly [Fault, Fault]
@@ -204,11 +215,11 @@ describe('with two overlapping faults of type', () => {
   ]
   test.each(cases)('$name', ({ overlapping, observe, expected }) => {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const injector = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, endOfFaults)
     world.start('a')
     for (const fault of overlapping) injector.schedule(fault)
 
-    const found = [5, 20, 40, 100, 250].map((at) => {
+    const found = Object.values(times).map((at) => {
       world.run(at - world.now)
       return observe(world.node('a'))
     })
@@ -218,13 +229,14 @@ describe('with two overlapping faults of type', () => {
 
   test('drift, the clock that is farther off counts', () => {
     const world = new World({ seed: 1, nodes: ['a'], member: () => idle })
-    const injector = new FaultInjector(world, 1000)
+    const injector = new FaultInjector(world, endOfFaults)
     world.start('a')
     injector.schedule({ type: 'drift', ...first, rate: 0.5 })
     injector.schedule({ type: 'drift', ...second, rate: 1.25 })
     const { clock } = world.node('a')
 
-    const rates = [5, 20, 40, 100, 250].map((at) => {
+    // Each rate is measured over 4 ms.
+    const rates = Object.values(times).map((at) => {
       world.run(at - world.now)
       const before = clock.now()
       world.run(4)

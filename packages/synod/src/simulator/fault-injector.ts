@@ -8,13 +8,14 @@ import type { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
 /** A fault that affects one node for a period. */
-type HeldOnNode = Extract<Fault, { readonly node: NodeId; readonly for: Milliseconds }>
+type NodeFault = Extract<Fault, { readonly node: NodeId; readonly for: Milliseconds }>
 
-/** Milliseconds between attempts to bring down a node whose misdirected write no later write has revealed yet. */
-const witnessAfter = 25
-/** Milliseconds before a supervisor starts a process again. */
+/** Milliseconds until `down` tries again to stop a node whose disk has an unwitnessed write. */
+const downRetryAfter = 25
+/** Milliseconds before a supervisor starts a process again, and between attempts to revert a disk. */
 const restartAfter = 100
 
+/** The part of the system under test that says when it can tolerate a disk's return to an older copy. */
 type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
 
 /**
@@ -22,19 +23,23 @@ type RevertRule = Pick<SubjectRun<never, never>, 'diskCopied'>
  * start, and strikes (faults that are triggered by events) call `begin` and `down` directly.
  *
  * Faults may overlap. A node stays down until the last fault that keeps it down is over, and of several faults of one
- * type, the worst applies. A fault is postponed or skipped if it would lose data in a way that no protocol can detect:
- * see `down`.
+ * type, the worst applies.
+ *
+ * A fault is postponed or skipped if it would lose data in a way that no protocol can detect. This concerns misdirected
+ * writes, which land on the wrong sector. Such a write is _unwitnessed_ until a later write proves that it happened.
+ *
+ * A node's `life` is its incarnation number, which is 0 until its first start.
  */
 export class FaultInjector<Simulated extends SimulatedNode> {
   private readonly world: World<Simulated>
   /** When the faults end. */
   private readonly end: Milliseconds
   /** How many faults keep each node down. */
-  private readonly downs = new Map<NodeId, number>()
+  private readonly downCounts = new Map<NodeId, number>()
   /** The faults that are currently active on single nodes. */
-  private readonly held = new Set<HeldOnNode>()
-  /** Power cuts that wait for a number of disk operations. */
-  private readonly armed = new Map<NodeId, { operations: number; readonly cut: () => void }[]>()
+  private readonly activeFaults = new Set<NodeFault>()
+  /** Power cuts that wait until their node's total number of disk operations has reached `operations`. */
+  private readonly armedPowerCuts = new Map<NodeId, { operations: number; readonly cut: () => void }[]>()
   private readonly subject: RevertRule
 
   constructor(world: World<Simulated>, end: Milliseconds, subject: RevertRule = {}) {
@@ -44,8 +49,9 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     world.onDisk = (node) => this.onDiskOperation(node)
   }
 
+  /** Whether a fault currently keeps this node down. */
   isDown(id: NodeId): boolean {
-    return (this.downs.get(id) ?? 0) > 0
+    return (this.downCounts.get(id) ?? 0) > 0
   }
 
   /** Injects a fault at its planned time. */
@@ -94,7 +100,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if (world.now + fault.every < this.endOf(fault)) world.schedule.after(fault.every, () => this.flap(fault))
   }
 
-  /** Counts as one fault, however many nodes it brings down. */
+  /** Cuts the power of all machines, but only kills the processes in `except`. This counts as one fault. */
   private blackOut(fault: Extract<Fault, { type: 'blackout' }>): void {
     const { world } = this
     let isCounted = false
@@ -120,14 +126,14 @@ export class FaultInjector<Simulated extends SimulatedNode> {
         return node.clock.jump(fault.by)
       case 'drift':
         world.count('drift')
-        return this.hold(fault, (active) => node.clock.drift(mostExtremeRate(active.map(({ rate }) => rate))))
+        return this.applyUntilOver(fault, (active) => node.clock.drift(mostExtremeRate(active.map(({ rate }) => rate))))
       case 'slow':
-        return this.hold(fault, (active) => {
+        return this.applyUntilOver(fault, (active) => {
           node.turnTime = Math.max(0, ...active.map(({ turn }) => turn))
         })
       case 'stall':
         node.busyUntil = Math.max(node.busyUntil, this.endOf(fault))
-        return this.hold(fault, (active) => {
+        return this.applyUntilOver(fault, (active) => {
           node.stalled = active.length > 0
         })
       case 'crash':
@@ -154,7 +160,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       case 'unreadable':
         return this.makeUnreadable(node, fault.blocks)
       case 'misdirectedWrite':
-        return this.hold({ ...fault, writes: 1, of: isData }, (active) => {
+        // The disk sends the next write to a data file astray, and counts `writes` down.
+        return this.applyUntilOver({ ...fault, writes: 1, of: isData }, (active) => {
           disk.faults.misdirects = active
         })
       case 'failingSync':
@@ -167,18 +174,18 @@ export class FaultInjector<Simulated extends SimulatedNode> {
         node.diskStalledUntil = Math.max(node.diskStalledUntil, this.endOf(fault))
         return undefined
       case 'slowDisk':
-        return this.hold(fault, (active) => {
+        return this.applyUntilOver(fault, (active) => {
           disk.faults.syncTime = active.length > 0 ? Math.max(...active.map(({ syncTime }) => syncTime)) : undefined
         })
     }
   }
 
-  private failSyncs(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
+  private failSyncs(fault: NodeFault, node: VirtualNode<Simulated>): void {
     const { disk } = node
     // A failed sync stops the process, so like a crash it waits until a misdirected write is detectable. See `down`.
     const failsSync = (name: string): boolean => isData(name) && disk.unwitnessed === undefined
 
-    this.hold(fault, (active) => {
+    this.applyUntilOver(fault, (active) => {
       disk.faults.failsSync = active.length > 0 ? failsSync : undefined
       if (active.length === 0) this.restartIfHalted(node)
     })
@@ -189,7 +196,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     let capacity = fault.spare
     for (const { bytes } of disk.files.values()) capacity += bytes.length
 
-    this.hold({ ...fault, capacity }, (active) => {
+    this.applyUntilOver({ ...fault, capacity }, (active) => {
       disk.faults.capacity = active.length > 0 ? Math.min(...active.map((each) => each.capacity)) : undefined
     })
   }
@@ -209,15 +216,19 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
 
     const trigger = { operations: node.operations + fault.operations, cut }
-    this.armed.set(id, [...(this.armed.get(id) ?? []), trigger])
+    this.armedPowerCuts.set(id, [...(this.armedPowerCuts.get(id) ?? []), trigger])
 
     this.whenOver(fault, () => {
-      const others = (this.armed.get(id) ?? []).filter((other) => other !== trigger)
-      this.armed.set(id, others)
+      const others = (this.armedPowerCuts.get(id) ?? []).filter((other) => other !== trigger)
+      this.armedPowerCuts.set(id, others)
     })
   }
 
-  /** Copies the disk now. Once the copy is old enough and the subject can tolerate it, restarts the node on it. */
+  /**
+   * Copies the disk now, and later restarts the node on that copy. It waits until the copy is `fault.age` old, and
+   * until the system under test says that it can tolerate the loss. It gives up when the faults end, or if the disk is
+   * wiped.
+   */
   private revertLater(fault: Extract<Fault, { type: 'revert' }>, { id, disk }: VirtualNode<Simulated>): void {
     const { world } = this
     const copy = disk.copy()
@@ -246,8 +257,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     })
   }
 
-  private refuseDescriptors(fault: HeldOnNode, node: VirtualNode<Simulated>): void {
-    this.hold(fault, (active) => {
+  private refuseDescriptors(fault: NodeFault, node: VirtualNode<Simulated>): void {
+    this.applyUntilOver(fault, (active) => {
       node.disk.faults.noDescriptors = active.length > 0
       if (active.length === 0) this.restartIfHalted(node)
     })
@@ -258,16 +269,19 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if (halted?.code === 'disk' && !this.isDown(id)) this.world.start(id)
   }
 
-  /** Faults of one type may overlap on a node. Whenever one begins or ends, `change` is called with all active ones. */
-  private hold<Held extends HeldOnNode>(fault: Held, change: (held: readonly Held[]) => void): void {
-    const isSameKind = (other: HeldOnNode): other is Held => other.type === fault.type && other.node === fault.node
+  /**
+   * Keeps a fault active until it is over. Faults of one type may overlap on a node, so whenever one begins or ends,
+   * `change` is called with all active ones. An empty list means that the node is free of this type again.
+   */
+  private applyUntilOver<Held extends NodeFault>(fault: Held, change: (activeFaults: readonly Held[]) => void): void {
+    const isSameKind = (other: NodeFault): other is Held => other.type === fault.type && other.node === fault.node
 
-    this.held.add(fault)
-    change([...this.held].filter(isSameKind))
+    this.activeFaults.add(fault)
+    change([...this.activeFaults].filter(isSameKind))
 
     this.whenOver(fault, () => {
-      this.held.delete(fault)
-      change([...this.held].filter(isSameKind))
+      this.activeFaults.delete(fault)
+      change([...this.activeFaults].filter(isSameKind))
     })
   }
 
@@ -294,30 +308,30 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     if (world.node(id).disk.unwitnessed !== undefined && !this.isDown(id)) {
       // A misdirected write with no later write looks like a torn write during recovery, although the node may have
       // acknowledged it. No protocol can survive that, so wait.
-      if (world.now < this.endOf(fault)) world.schedule.after(witnessAfter, () => this.down(id, fault, stop))
+      if (world.now < this.endOf(fault)) world.schedule.after(downRetryAfter, () => this.down(id, fault, stop))
       return
     }
 
-    this.downs.set(id, (this.downs.get(id) ?? 0) + 1)
+    this.downCounts.set(id, (this.downCounts.get(id) ?? 0) + 1)
     stop()
 
     this.whenOver(fault, () => {
-      const left = present(this.downs.get(id), `${id} is down`) - 1
-      this.downs.set(id, left)
+      const left = present(this.downCounts.get(id), `${id} is down`) - 1
+      this.downCounts.set(id, left)
       if (left === 0) this.world.start(id)
     })
   }
 
   /** Fires the power cuts that were waiting for this disk operation. */
   private onDiskOperation(node: VirtualNode<Simulated>): void {
-    const waiting = this.armed.get(node.id)
+    const waiting = this.armedPowerCuts.get(node.id)
     if (waiting === undefined) return
 
     const due = waiting.filter(({ operations }) => operations <= node.operations)
     if (due.length === 0) return
 
     const remaining = waiting.filter(({ operations }) => operations > node.operations)
-    this.armed.set(node.id, remaining)
+    this.armedPowerCuts.set(node.id, remaining)
     for (const { cut } of due) cut()
   }
 
@@ -338,7 +352,10 @@ export class FaultInjector<Simulated extends SimulatedNode> {
     }
   }
 
-  /** Deletes a file, or truncates it. Half of the time it is the segment before the spare one, which is the newest. */
+  /**
+   * Deletes or truncates a data file. Half of the time it is the newest journal segment in use. That is the last but
+   * one, because the last is an empty spare.
+   */
   private truncate({ disk }: VirtualNode<Simulated>): void {
     const { random } = disk.world
     const names = [...disk.files.keys()].filter((name) => /^(?:journal|snapshot|increment)-\d/.test(name)).toSorted()
@@ -350,7 +367,8 @@ export class FaultInjector<Simulated extends SimulatedNode> {
 
     // The file is cut to nothing, at any byte, within its first quarter, or at the boundary of a block.
     const length = choose(random, 1 + (disk.files.get(name)?.bytes.length ?? 0))
-    const kept = pick(random, [0, length, length >> 2, length - (length % 4096)])
+    const blockBytes = 4096
+    const kept = pick(random, [0, length, length >> 2, length - (length % blockBytes)])
     const isDeleted = chance(random, 0.25)
     disk.truncate(name, isDeleted ? undefined : kept)
   }
@@ -365,7 +383,7 @@ export class FaultInjector<Simulated extends SimulatedNode> {
       if (length === 0) continue
 
       const at = choose(disk.world.random, length)
-      // Damage to the last few writes would look like a torn write.
+      // The file's last few writes are spared, because damage to them would look like a torn write.
       if (!disk.isWitnessed(name, at)) continue
       disk.corrupt(name, at, 1)
     }

@@ -15,7 +15,7 @@ import {
 
 type Env = ParticipantEnvironment<never, number>
 
-/** Decides 500 ms after each input. */
+/** Decides 500 ms after each input. The index of the decision is the number of inputs so far, `asked`. */
 class Slow {
   state = { asked: 0 }
   private readonly env: Env
@@ -51,7 +51,7 @@ const subject = describeProtocol({
   settled: (core) => core.every(({ state, decided }) => state.asked === 0 || decided.length > 0),
 })
 
-/** Two nodes with these faults. Node a gets an input at each of the times in `inputs`. */
+/** Two nodes with these faults, and no liveness check. Node a gets an input at each of the times in `inputs`. */
 function planOf(faults: readonly Fault[], inputs: readonly number[] = [1000]): Plan {
   const operations = inputs.map((at) => ({ at, client: 'client', node: 'a', operation: { ask: null } }))
   const quiet = drawPlan(subject, 1, { nodes: 2, duration: 4000, without: 'all' })
@@ -60,6 +60,7 @@ function planOf(faults: readonly Fault[], inputs: readonly number[] = [1000]): P
 
 const crash = (node: string, at: number, lasts = 100): Fault => ({ type: 'crash', node, at, for: lasts })
 
+// The last column is undefined if there is nothing to measure.
 test.each<[string, Plan, boolean | undefined]>([
   ['a crash that ends before the input', planOf([crash('a', 500)]), false],
   ['a crash after the decision, which is repeated', planOf([crash('a', 2000)]), false],
@@ -80,6 +81,7 @@ test('with decidesOnce, the first input comes during a fault or just before one'
     const { operations, faults } = drawPlan(aimed, seed)
 
     const firstInputAt = operations[0]?.at ?? NaN
+    // "Just before" is at most 40 ms, a 25th of the default time scale.
     const isClose = (fault: Fault): boolean => {
       const end = fault.at + ('for' in fault ? fault.for : 0)
       return fault.at - 40 <= firstInputAt && firstInputAt <= end
@@ -94,6 +96,7 @@ test('shrinking tells whether it was stopped early', () => {
     name: 'slow',
     make: (env: Env) => new Slow(env),
     inputs: { ask: () => null },
+    // This invariant fails at the first input, so there is a plan to shrink.
     invariants: [{ name: 'idle', watch: () => (node) => (node.state.asked > 0 ? 'it was asked' : undefined) }],
   })
   const stopped = (isEnough: boolean) => shrink(failing, planOf([]), 'idle', { enough: () => isEnough })?.stoppedEarly

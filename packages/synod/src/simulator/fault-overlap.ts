@@ -32,7 +32,11 @@ export class FaultOverlap<Simulated extends SimulatedNode> {
     this.hasDecidedAfterFault ||= this.countFaults() > this.faultsBeforeWork
   }
 
-  /** Returns undefined if the protocol has finished without any decision, because its work cannot be observed. */
+  /**
+   * Returns whether a fault took effect during the work. `isUnfinished` means that the work goes on, so every fault
+   * since its beginning counts. Returns undefined if the protocol has finished without any decision, because the end of
+   * its work is then unknown.
+   */
   overlapped(isUnfinished: boolean): boolean | undefined {
     return isUnfinished ? this.countFaults() > (this.faultsBeforeWork ?? 0) : this.hasDecidedAfterFault
   }

@@ -7,6 +7,7 @@ import { jsonCodec, jsonCommand, jsonOf } from './index.ts'
 
 const codec = jsonCodec<unknown, unknown>()
 
+/** Encodes a message. The writer's `control` is its buffer, of which `length` bytes are in use. */
 function bytesOf(value: unknown): Uint8Array {
   const out = new Writer()
   codec.message(value, out)
@@ -43,6 +44,7 @@ describe('JSON as a codec', () => {
     expect(() => bytesOf(value)).toThrow(`at ${place}`)
   })
 
+  // The encoding begins with a version byte and the text's length. Offset 5 is inside the JSON text.
   test.each([
     { damage: 'another version', offset: 0, byte: 2 },
     { damage: 'invalid JSON', offset: 5, byte: 0 },

@@ -39,6 +39,7 @@ export function jsonCodec<Message, Durable>(): Codec<Message, Durable> {
     readMessage: (input) => read(input) as Message,
     record: write,
     readRecord: (input) => read(input) as Durable,
+    // All messages share one channel, and none refers to a file that must be sent with it.
     urgency: () => 'urgent',
     attachment: () => undefined,
   }
@@ -52,7 +53,10 @@ function parseJson(text: string): unknown {
   }
 }
 
-/** Asserts that JSON preserves the value. The only change allowed is that undefined fields disappear. */
+/**
+ * Asserts that JSON preserves the value. The only change allowed is that undefined fields disappear. `path` locates the
+ * value for the error message, as in `.entries[2]`, and is empty at the top level.
+ */
 function assertPlain(value: unknown, path: string): void {
   switch (typeof value) {
     case 'string':

@@ -39,6 +39,7 @@ class Asker {
     this.state.yes = []
   }
 
+  /** Writes one record, which only the last test is interested in. */
   start(): void {
     this.env.persist({ written: this.written() })
   }
@@ -111,7 +112,8 @@ test('a protocol that any one node can block fails, even if all nodes were brief
   const violations = seeds.map((seed) => simulate(subject, planOf(subject, seed)).violation)
   const found = violations.filter((violation) => violation !== undefined)
 
-  // In these runs, c is outside the core, and none of its messages ever arrive.
+  // A run fails if c is outside the core, and its lasting fault lets none of its messages arrive. The time limit is 40
+  // times the protocol's `pace`.
   expect(found.length).toBeGreaterThan(3)
   for (const { invariant, message } of found) {
     expect(invariant).toBe('progress')
@@ -130,6 +132,7 @@ test('a protocol that needs only a majority passes in the same runs', () => {
 
 test('having no working node is a violation, unless the plan removed too many', () => {
   const subject = described(MajorityAsker)
+  // No node counts as working. `mayBeMissing` says whether the plan itself is to blame for that.
   const withoutWorkingNodes = (mayBeMissing: boolean): Described => ({
     ...subject,
     play: (plan, stage) =>
@@ -151,6 +154,7 @@ test('having no working node is a violation, unless the plan removed too many', 
 test('faults that keep nodes out of the core are not counted as planned faults', () => {
   const subject = described(MajorityAsker)
   const period = { at: 1, for: 4999 }
+  // These two faults can never take effect. The liveness check cuts links and loses messages itself.
   const harmless: Fault[] = [
     { type: 'partition', shape: 'random', ...period, links: [] },
     { type: 'loss', ...period, links: ['a>b'], share: 0 },
@@ -163,6 +167,7 @@ test('faults that keep nodes out of the core are not counted as planned faults',
     )
     expect(violation).toBeUndefined()
     expect(progress).toBeDefined()
+    // `silent` lists the planned types of faults that never took effect.
     expect(silent).toEqual(['partition', 'loss'])
   }
 })
@@ -179,6 +184,7 @@ test("a client's next operation does not wait for a node that is down", () => {
     { type: 'crash', at: 1, for: 4999, node: 'c' },
     { type: 'stall', at: 400, for: 500, node: 'a' },
   ]
+  // While the paused node a holds up the first operation, the other two queue behind it. The one for c is never sent.
   const operations = [ask('a'), ask('c'), ask('b')]
 
   const { answers } = simulate(subject, planOf(subject, 1, { operations, faults, patience: 0 }))

@@ -9,13 +9,13 @@ import type { SimulatedNode } from './simulated-node.ts'
 export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
   readonly world: World<Simulated>
   /** The system under test. */
-  readonly play: SubjectRun<Simulated, Node>
-  /** The time limit for making progress. */
+  readonly subjectRun: SubjectRun<Simulated, Node>
+  /** The time limit for making progress. The check's shorter waits are fractions of it. */
   readonly patience: Milliseconds
   readonly check: Check
   /** Whether an admin operation is still waiting for its response. */
   isAdminPending(): boolean
-  /** Runs the world. Returns whether `done` returned true. */
+  /** Runs the world for `duration`, or until `done` returns true after an event. Returns whether `done` ended it. */
   advance(duration: Milliseconds, done: () => boolean): boolean
   /** Registers a function that removes a fault which the check has left in place. */
   onHeal(remove: () => void): void
@@ -35,11 +35,12 @@ export interface ProgressCheck<Simulated extends SimulatedNode, Node> {
 export function checkProgress<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
 ): { readonly core: readonly NodeId[]; readonly took: Milliseconds } | undefined {
-  const { world, play, patience } = context
+  const { world, subjectRun, patience } = context
+  // Restart the members that a disk fault has halted, and speed up the links that are too slow for any progress.
   for (const node of world.nodes.values()) {
     if (node.halted?.code === 'disk') world.start(node.id)
   }
-  world.bottlenecks.limitRoundTrips(play.roundTripMax ?? Infinity)
+  world.bottlenecks.limitRoundTrips(subjectRun.roundTripMax ?? Infinity)
 
   const partition = new TotalPartition(world)
   // Nodes that have just started must read their disks before we know what they hold.
@@ -48,7 +49,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const core = chooseCore(context)
   if (core === undefined) return undefined
 
-  // Machines that were never started do not count.
+  // Machines that were never started, whose incarnation number `life` is still 0, do not count.
   const started = [...world.nodes.values()].filter(({ life }) => life !== 0)
   const outside = started.map(({ id }) => id).filter((id) => !core.includes(id))
   const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
@@ -56,23 +57,23 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
 
   context.check.inForce()
   const began = world.now
-  const bound = patience + (play.catchUpTime?.(core) ?? 0)
+  const timeLimit = patience + (subjectRun.catchUpTime?.(core) ?? 0)
   // `settled` is checked only after events, so schedule at least one.
   world.schedule.after(0, () => undefined)
-  if (context.advance(bound, () => play.settled(core))) return { core, took: world.now - began }
+  if (context.advance(timeLimit, () => subjectRun.settled(core))) return { core, took: world.now - began }
 
-  const waits = core.map((id) => `${id} ${play.waitsFor(id)}`)
+  const waits = core.map((id) => `${id} ${subjectRun.waitsFor(id)}`)
   const otherNodes = outside.length === 0 ? '' : ` (other nodes: ${faults.join('; ')})`
   context.check.fail(
-    `nodes ${core.join(', ')} made no progress within ${bound} ms, although all links between them are up` +
+    `nodes ${core.join(', ')} made no progress within ${timeLimit} ms, although all links between them are up` +
       `${otherNodes}: ${waits.join('; ')}`,
   )
   return undefined
 }
 
 /**
- * The core cannot be chosen while an admin operation may still change the membership. Fails the check and returns false
- * if one gets no response.
+ * Waits until no admin operation is pending, because the core cannot be chosen while the membership may still change.
+ * Returns true once none is. If one gets no response, it fails the check and returns false.
  */
 function awaitAdminOperations<Simulated extends SimulatedNode, Node>(context: ProgressCheck<Simulated, Node>): boolean {
   const { patience } = context
@@ -93,15 +94,17 @@ function awaitAdminOperations<Simulated extends SimulatedNode, Node>(context: Pr
 function chooseCore<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
 ): readonly NodeId[] | undefined {
-  const { world, play, patience } = context
+  const { world, subjectRun, patience } = context
   // A disk that was wiped never holds its old data again.
   const unwiped = [...world.nodes.values()].filter(({ disk }) => !disk.suffered.has('wipe'))
   const candidates = unwiped.filter(({ member, halted }) => member !== undefined && halted === undefined)
-  const core = play.core(candidates.map(({ id }) => id))
+  const core = subjectRun.core(candidates.map(({ id }) => id))
   if (core !== undefined) return core
 
-  const missing = unwiped.filter(({ id, life }) => life > 0 && !play.takesPart(id))
-  const waits = missing.filter(({ id }) => !play.mayBeMissing(id)).map(({ id }) => `${id} ${play.waitsFor(id)}`)
+  const missing = unwiped.filter(({ id, life }) => life > 0 && !subjectRun.takesPart(id))
+  const waits = missing
+    .filter(({ id }) => !subjectRun.mayBeMissing(id))
+    .map(({ id }) => `${id} ${subjectRun.waitsFor(id)}`)
   if (waits.length > 0)
     context.check.fail(`no quorum can make progress ${patience / 10} ms after all faults ended: ${waits.join('; ')}`)
   return undefined
@@ -125,7 +128,10 @@ class TotalPartition<Simulated extends SimulatedNode> {
   }
 }
 
-/** Gives a node outside the core a random lasting fault, and returns its description. */
+/**
+ * Gives a node outside the core one of five lasting faults, at random, and returns its description. Links are named
+ * `from>to`.
+ */
 function keepFaulty<Simulated extends SimulatedNode, Node>(
   context: ProgressCheck<Simulated, Node>,
   id: NodeId,
@@ -142,7 +148,7 @@ function keepFaulty<Simulated extends SimulatedNode, Node>(
   const away = core.map((other) => `${id}>${other}`)
   const towards = core.map((other) => `${other}>${id}`)
 
-  if (context.play.isolatesCore?.() === true) {
+  if (context.subjectRun.isolatesCore?.() === true) {
     impose([...away, ...towards], { cut: true })
     return 'is cut off'
   }

@@ -28,6 +28,7 @@ function violationOf(rule: Rule, earlierInputs: number, options: { decidesOnce?:
       return { state, propose, restore() {}, start() {}, timeout() {}, receive() {} }
     },
     sizes: [1],
+    // The range is so large that a new input never equals an earlier one.
     inputs: { propose: (stream) => choose(stream, 1e9) },
     ...options,
   })
@@ -48,7 +49,9 @@ test.each<[string, Rule]>([
   ['decides only no-ops', (inputs) => (inputs.length <= 3 ? inputs.at(-1) : null)],
   ['decides only old requests', (inputs) => inputs[0]],
 ])('a log that %s makes no progress', (_, rule) => {
-  expect(violationOf(rule, 5)).toMatch(/^progress: .* a has decided no new request/)
+  const earlierInputs = 5
+
+  expect(violationOf(rule, earlierInputs)).toMatch(/^progress: .* a has decided no new request/)
 })
 
 test.each([0, 20])('a log may lose some requests, after %i earlier ones', (earlier) => {
@@ -60,11 +63,14 @@ test.each([0, 20])('a log may lose some requests, after %i earlier ones', (earli
 const decidesOnlyFirst: Rule = (inputs) => (inputs.length === 1 ? inputs[0] : undefined)
 
 test('one decision is enough, unless the protocol is declared to be a log', () => {
-  expect(violationOf(decidesOnlyFirst, 5)).toBeUndefined()
-  expect(violationOf(decidesOnlyFirst, 5, { decidesOnce: false })).toMatch(/^progress/)
+  const earlierInputs = 5
+
+  expect(violationOf(decidesOnlyFirst, earlierInputs)).toBeUndefined()
+  expect(violationOf(decidesOnlyFirst, earlierInputs, { decidesOnce: false })).toMatch(/^progress/)
 })
 
 test('a lack of progress is not shrunk below the smallest cluster size', () => {
+  // This protocol never decides, at any size. The default cluster sizes begin at 3.
   const subject = describeProtocol({
     name: 'idle',
     make: () => ({ state: {}, restore() {}, start() {}, timeout() {}, receive() {} }),

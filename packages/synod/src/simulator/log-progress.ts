@@ -44,7 +44,7 @@ export class LogProgress {
     schedule.after(0, () => this.askAll(0))
   }
 
-  /** Returns whether the condition holds. The liveness check calls this after every event. */
+  /** Returns whether the progress has been made. The liveness check calls this after every event. */
   isMade(): boolean {
     // An input that is made again during the check no longer counts as old.
     for (const [node, count] of this.inputCounts) {
@@ -69,22 +69,25 @@ export class LogProgress {
     return `has decided no new request${lastText}`
   }
 
-  /** A command that equals no input, such as a batch, counts as new. */
+  /**
+   * Whether a decision is that of a request made during the check. A no-op is not, and neither is an old index or an
+   * old input. A command that equals no input, such as a batch, counts as new.
+   */
   private isNew({ index, command }: Node['decided'][number]): boolean {
     if (command === undefined || this.oldIndexes.has(index)) return false
     return !this.oldInputs.has(JSON.stringify(jsonOf(command)))
   }
 
   /**
-   * Sends a request to each node of the core, and schedules the next round. The interval grows in a long check, so that
-   * the requests do not outrun a node that is catching up.
+   * Sends a request to each node of the core, and schedules the next round. `elapsed` is the time since the check
+   * began. The interval grows with it, so that the requests do not outrun a node that is catching up.
    */
   private askAll(elapsed: Milliseconds): void {
-    const { core, ask, schedule, pace } = this.parts
+    const { core, ask: submitRequest, schedule, pace } = this.parts
     const onServed = (): void => {
       this.isServed = true
     }
-    for (const { id } of core) ask(id, onServed)
+    for (const { id } of core) submitRequest(id, onServed)
 
     const interval = Math.max(pace, elapsed / 20)
     schedule.after(interval, () => this.askAll(elapsed + interval))

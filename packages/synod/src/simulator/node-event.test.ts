@@ -3,6 +3,10 @@ import { traced } from './trace.ts'
 import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
+// Checks when a simulated machine handles its events. Each event takes `turnTime` ms, and none is handled before
+// `busyUntil`. `world.fired` counts each event that had to wait as one fault: `stall` if `stalled` is set, or else
+// `slow`.
+
 /** A world of one machine on which nothing happens by itself. */
 function idleWorld(): World<SimulatedNode> {
   const member: SimulatedNode = {
@@ -93,6 +97,7 @@ test('events queued at a halted node do not block it after a restart', () => {
   scheduleEvents(world, [1])
   world.run(10)
 
+  // A start without a kill before it is how a halted node restarts. The machine itself stays busy until 30.
   world.start('a')
   const happened = scheduleEvents(world, [12])
   world.run(100)

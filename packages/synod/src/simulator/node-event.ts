@@ -56,7 +56,7 @@ export class FrameArrival<Simulated extends SimulatedNode> extends NodeEvent<Sim
   }
 }
 
-/** A frame begins with its checksum, which stands for the whole frame in the trace. */
+/** Reads a frame's first four bytes, which hold its checksum (little-endian). It stands for the frame in the trace. */
 function checksumOf(frame: Uint8Array): number {
   return (frame[0] ?? 0) | ((frame[1] ?? 0) << 8) | ((frame[2] ?? 0) << 16) | ((frame[3] ?? 0) << 24)
 }

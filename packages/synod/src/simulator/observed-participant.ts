@@ -48,7 +48,9 @@ export interface ParticipantNode<State> {
 
 /** Receives the outputs that the run needs to know about. */
 interface Listener {
+  /** The node has decided an index that it had never decided before, not even before a restart. */
   decidesNewIndex(): void
+  /** The node has responded to the client request with this ID. */
   responds(id: number, result: unknown): void
 }
 
@@ -73,11 +75,12 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private readonly listener: Listener
   private readonly decidedIndexes = new Set<Index>()
   private readonly copies = new Copies()
+  /** The current incarnation's instance. Before the first start, an idle one stands in for it. */
   private protocol: P
   /** Another instance, which knows only the durable records. */
   private durableInstance: P
   /** The records of this incarnation that `durableInstance` has not restored yet. */
-  private readonly records: Durable[] = []
+  private readonly unrestoredRecords: Durable[] = []
   /** How many records of this incarnation were restored, and how many are durable. */
   private restoredRecords = 0
   private durableRecords = 0
@@ -100,8 +103,9 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     return this.protocol.state
   }
 
+  /** Brings `durableInstance` up to date on demand, with the records that have become durable since the last call. */
   get durable(): P['state'] {
-    const ready = this.records.splice(0, this.durableRecords - this.restoredRecords)
+    const ready = this.unrestoredRecords.splice(0, this.durableRecords - this.restoredRecords)
     for (const record of ready) this.durableInstance.restore(record)
     this.restoredRecords += ready.length
     return this.durableInstance.state
@@ -113,14 +117,14 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
     this.durableInstance = this.createIdleInstance()
     for (const record of read) this.durableInstance.restore(this.copy(record))
 
-    this.records.length = 0
+    this.unrestoredRecords.length = 0
     this.restoredRecords = 0
     this.durableRecords = 0
     this.incarnation++
   }
 
   persisted(record: Durable): void {
-    this.records.push(this.copy(record))
+    this.unrestoredRecords.push(this.copy(record))
   }
 
   /** Notes that the first `count` records of this incarnation are durable. */
@@ -153,6 +157,8 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   private copy(record: Durable): Durable {
     const out = new Writer()
     this.codec.record(record, out)
+    // A writer has two outputs: the encoded fields (`control`), and the large byte arrays that go with them
+    // (`payload`).
     const control = out.control.slice(0, out.length)
     const payload = this.copies.joined(out.payload)
     return this.codec.readRecord(new Reader(control, payload))
@@ -163,7 +169,7 @@ export class ObservedParticipant<P extends Protocol<unknown, Message, Durable>, 
   }
 }
 
-/** Returns false if the protocol rejected the input. */
+/** Calls an input method of the protocol. Returns false if the method rejected the input by returning false. */
 export function callInput(protocol: object, { method, argument }: Input): boolean {
   const handler: unknown = Reflect.get(protocol, method)
   if (typeof handler !== 'function') {

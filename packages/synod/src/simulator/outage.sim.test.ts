@@ -7,8 +7,12 @@ import type { LastingFault, SimulatedNode, Subject } from './index.ts'
 
 // Goal: a healthy majority makes progress whatever state the minority is in, and the minority reports its state.
 // Method: plans whose only faults are those of the final outage, in which a minority gets faults that do not go away.
+// A `deaf` member receives nothing, a `mute` one sends nothing, and a `partial` one reaches only one healthy member.
+// With the latency `stragglers`, one message in 50 takes `straggle` ms longer.
 
-/** Runs the outage in an otherwise healthy cluster. Every fault must hit a member, and no check may fail. */
+/**
+ * Runs the outage in an otherwise healthy cluster of `nodes` members. Every fault must hit one, and no check may fail.
+ */
 function expectSurvival<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   nodes: number,
@@ -16,6 +20,7 @@ function expectSurvival<Simulated extends SimulatedNode, Node>(
   seed = 1,
 ): void {
   const drawn = drawPlan(subject, seed, { nodes, duration: 2000, without: 'all' })
+  // Some settings would make members Byzantine.
   const settings = { ...Object(drawn.settings), liars: {} }
 
   const { violation, minority } = simulate(subject, { ...drawn, settings, outage })
@@ -36,6 +41,7 @@ test.each([
   ['short delays', { kind: 'uniform', min: 0.1, max: 5 }],
   ['delays that can depose the leader', { kind: 'stragglers', min: 0.1, max: 5, straggle: 400 }],
 ] as const)('a bare majority that reports a problem a quarter of the time fails with %s', (_, latency) => {
+  // Raft, except that every member's health check reports a problem during one second in four.
   const falseAlarms: typeof raftSubject = {
     ...raftSubject,
     play(plan, stage) {
@@ -52,6 +58,7 @@ test.each([
   const quiet = drawPlan(raftSubject, 1, { nodes: 3, duration: 1000, without: 'all' })
   const outage = [{ type: 'mute', role: 'follower' }] as const
 
+  // `patience` is the time limit from which the outage's phases derive.
   const { violation } = simulate(falseAlarms, { ...quiet, settings: { member: {} }, latency, outage, patience: 12_000 })
 
   expect(violation?.message).toMatch(/^a healthy member reports a problem/)
@@ -109,7 +116,8 @@ test('members with a spare voter may report a problem briefly if delays exceed t
   expect(minority).toHaveLength(2)
 })
 
-// In this plan, one write fills the leader's limit on uncommitted bytes, and round trips take up to 300 ms.
+// This seed draws a plan in which one write fills the leader's limit on uncommitted bytes, and round trips take up to
+// 300 ms. Only its settings, bottlenecks and outage are kept.
 test('a distant member gets its writes through to an overloaded leader', () => {
   const drawn = drawPlan(raftSubject, 1_930_000_838)
   const plan = { ...drawn, seed: 16, faults: [], errands: [], operations: [], duration: 2000 }

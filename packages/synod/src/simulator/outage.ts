@@ -22,7 +22,7 @@ export function declareOutageChecks(context: CheckContext): OutageChecks {
 export interface OutageContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
   /** The system under test. */
-  readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor' | 'roundTripMax'>
+  readonly subjectRun: Pick<SubjectRun<Simulated, unknown>, 'service' | 'catchUpTime' | 'waitsFor' | 'roundTripMax'>
   /** The plan's usual message delay. */
   readonly latency: Duration
   /** One fault for each member of the minority. */
@@ -31,7 +31,7 @@ export interface OutageContext<Simulated extends SimulatedNode> {
   readonly pace: Milliseconds
   /** The time limit of the liveness check. The outage's limits derive from it. */
   readonly patience: Milliseconds
-  /** Runs the world. Returns whether `done` returned true. */
+  /** Runs the world for `duration`, or until `done` returns true after an event. Returns whether `done` ended it. */
   advance(duration: Milliseconds, done: () => boolean): boolean
   readonly checks: OutageChecks
 }
@@ -48,13 +48,15 @@ export interface OutageContext<Simulated extends SimulatedNode> {
  * Returns the minority. It is empty if earlier faults have left the cluster without a member to spare.
  */
 export function runOutage<Simulated extends SimulatedNode>(context: OutageContext<Simulated>): readonly NodeId[] {
-  const { play, patience } = context
+  const { subjectRun, patience } = context
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
+  // Wait for a leader, and until all members have applied the same entries. `spare` is the number of members that may
+  // fail while the others still form a quorum. Without one, there is no outage and no need to wait.
   let service: Service | undefined
   const isReady = (): boolean => {
-    service = play.service?.()
+    service = subjectRun.service?.()
     if (service?.leader === undefined) return false
     if (service.spare < 1) return true
     const appliedIndexes = new Set(service.members.map((id) => service?.applied(id)))
@@ -72,22 +74,26 @@ class Outage<Simulated extends SimulatedNode> {
   private readonly service: Service
   private readonly faulty = new Map<NodeId, LastingFault>()
   private readonly healthy: readonly NodeId[]
-  /** The healthy members may follow a leader that only one of them can reach (Ongaro §9.6). Then only that one serves. */
+  /**
+   * Whether a faulty member reaches just one healthy member. The healthy members may then follow a leader that only one
+   * of them can reach (Ongaro §9.6), and only that one serves.
+   */
   private readonly isPartial: boolean
   /** When each healthy member last acknowledged a write. */
   private readonly acknowledgedAt = new Map<NodeId, Milliseconds>()
   /** The members whose last write was acknowledged within the longest supported round trip. */
   private readonly wroteLastPromptly = new Set<NodeId>()
-  /** Whether the failover is over, and the faults are still in place. */
-  private demandsHealth = false
+  /** Whether healthy members must report no problem now: the failover is over, and the faults are still in place. */
+  private isHealthRequired = false
   private isWriting = true
-  private isChecking = true
+  private isPollingHealth = true
 
   constructor(context: OutageContext<Simulated>, service: Service) {
     this.context = context
     this.service = service
     const { members, leader, spare } = service
 
+    // Give each fault to a random member that has the fault's role, or else to any member that has no fault yet.
     const order = shuffled(context.world.draws.for('the minority'), members)
     for (const fault of context.faults.slice(0, spare)) {
       const free = order.filter((id) => !this.faulty.has(id))
@@ -102,37 +108,41 @@ class Outage<Simulated extends SimulatedNode> {
 
   run(): readonly NodeId[] {
     const { world, patience } = this.context
-    // The first two thirds are for filling the journal's reserve and for the failover.
-    const third = patience / 2
-    const removals = [...this.faulty].map(([id, fault]) => this.inject(id, fault, world.now + 3 * third))
+    // The faults last for three phases. Two are for the failover, and for a member with a full disk to use up the space
+    // that its journal has reserved. In the third, the members' health reports must be true.
+    const phaseTime = patience / 2
+    const removals = [...this.faulty].map(([id, fault]) => this.inject(id, fault, world.now + 3 * phaseTime))
     for (const id of this.healthy) this.acknowledgedAt.set(id, world.now)
     for (const id of this.healthy) this.keepWriting(id)
-    this.keepChecking()
+    this.keepPollingHealth()
 
-    const hasServed = this.demandWrites(2 * third) && this.demandTrueHealth(third)
+    const hasServed = this.demandWrites(2 * phaseTime) && this.demandTrueHealth(phaseTime)
     this.isWriting = false
     if (hasServed) {
       for (const remove of removals) remove()
       this.demandRecovery()
     }
 
-    this.isChecking = false
+    this.isPollingHealth = false
     return [...this.faulty.keys()]
   }
 
   /** Checks all members' reports while the clients go on writing. Returns false if the majority made no progress. */
   private demandTrueHealth(duration: Milliseconds): boolean {
-    const earlier = this.appliedByMajority
+    const appliedBefore = this.appliedByMajority
 
-    this.demandsHealth = true
+    this.isHealthRequired = true
     const hasServed = this.demandWrites(duration)
-    this.demandsHealth = false
+    this.isHealthRequired = false
 
-    if (hasServed) this.demandReports(earlier)
+    if (hasServed) this.demandReports(appliedBefore)
     return hasServed
   }
 
-  /** Returns a function that removes the fault. A disk that hangs responds again at `end`. */
+  /**
+   * Gives a member a lasting fault, and returns a function that removes it. A hanging disk needs no removal: it
+   * responds again after `end`. A `deaf` member receives nothing, and a `mute` one sends nothing.
+   */
   private inject(id: NodeId, { type }: LastingFault, end: Milliseconds): () => void {
     const node = this.context.world.node(id)
     const { faults } = node.disk
@@ -179,44 +189,45 @@ class Outage<Simulated extends SimulatedNode> {
     world.act(id, () =>
       this.service.write(id, (isAcknowledged) => {
         if (isAcknowledged) this.acknowledgedAt.set(id, world.now)
-        this.noteWrite(id, isAcknowledged && world.now - sentAt <= this.roundTripMax)
+        this.checkHealthAfterWrite(id, isAcknowledged && world.now - sentAt <= this.roundTripMax)
         world.schedule.after((pace * this.healthy.length) / 4, () => this.keepWriting(id))
       }),
     )
   }
 
-  private keepChecking(): void {
+  private keepPollingHealth(): void {
     const { world, pace } = this.context
-    if (!this.isChecking) return
+    if (!this.isPollingHealth) return
     for (const id of this.service.members) world.act(id, () => this.service.checkHealth(id))
-    world.schedule.after(pace, () => this.keepChecking())
+    world.schedule.after(pace, () => this.keepPollingHealth())
   }
 
   private get appliedByMajority(): number {
     return Math.max(...this.healthy.map((id) => this.service.applied(id)))
   }
 
-  /** Returns false if the majority made no progress for too long. */
+  /** Runs for `duration` while the clients write. Returns false, and fails the check, if they had to wait too long. */
   private demandWrites(duration: Milliseconds): boolean {
     const { world, patience, checks } = this.context
     const limit = patience / 2
     // In a partial partition, it is enough that one member serves. Otherwise all healthy members must.
     const selectTime = this.isPartial ? Math.max : Math.min
-    const afterEvent = (): boolean => {
+    const checkAndDetectStall = (): boolean => {
       if (this.isLeaderCertain) for (const id of this.healthy) this.demandNoProblem(id)
       const acknowledgedAt = selectTime(...this.acknowledgedAt.values())
       return world.now - acknowledgedAt > limit
     }
 
     checks.progress.inForce()
-    const isStuck = this.context.advance(duration, afterEvent)
+    const isStuck = this.context.advance(duration, checkAndDetectStall)
     if (isStuck) this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
     return !isStuck
   }
 
   /**
-   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. A straggler holds
-   * up its whole connection, and several long ones can depose the leader.
+   * Whether every healthy member must be in touch with a leader all the time, once the failover is over. That is not so
+   * if the plan has long stragglers, which are rare slow messages: each holds up its whole connection, and several can
+   * depose the leader.
    */
   private get isLeaderCertain(): boolean {
     const { latency } = this.context
@@ -225,14 +236,14 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   private get roundTripMax(): Milliseconds {
-    return this.context.play.roundTripMax ?? Infinity
+    return this.context.subjectRun.roundTripMax ?? Infinity
   }
 
   /**
    * A member whose writes are acknowledged promptly has a leader with a quorum, whatever the delays are. One such write
    * is not enough: just after an election, the member may not have asked the new leader for a read index yet.
    */
-  private noteWrite(id: NodeId, isPrompt: boolean): void {
+  private checkHealthAfterWrite(id: NodeId, isPrompt: boolean): void {
     const isLeaderConfirmed = isPrompt && this.wroteLastPromptly.has(id)
     if (isLeaderConfirmed) this.demandNoProblem(id)
 
@@ -241,14 +252,17 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   private demandNoProblem(id: NodeId): void {
-    if (!this.demandsHealth) return
+    if (!this.isHealthRequired) return
 
     const { health } = this.context.checks
     health.inForce()
     if (this.service.problem(id) !== undefined) this.fail(health, 'a healthy member reports a problem', [id])
   }
 
-  /** `earlier` is an index that the majority applied long enough ago for every member to have noticed. */
+  /**
+   * Checks that each faulty member that cannot serve reports a problem or a missing leader. A member cannot serve if it
+   * is deaf or mute, or has not applied the index `earlier`, which the majority applied a whole phase ago.
+   */
   private demandReports(earlier: number): void {
     const { service, context } = this
 
@@ -260,11 +274,11 @@ class Outage<Simulated extends SimulatedNode> {
   }
 
   private demandRecovery(): void {
-    const { play, patience, checks } = this.context
+    const { subjectRun, patience, checks } = this.context
     const { service } = this
     checks.recovery.inForce()
     const target = this.appliedByMajority
-    const limit = patience + (play.catchUpTime?.(service.members) ?? 0)
+    const limit = patience + (subjectRun.catchUpTime?.(service.members) ?? 0)
 
     const hasRecovered = (id: NodeId): boolean => service.applied(id) >= target && service.problem(id) === undefined
     if (this.context.advance(limit, () => service.members.every(hasRecovered))) return
@@ -277,7 +291,7 @@ class Outage<Simulated extends SimulatedNode> {
     const faults = [...this.faulty].map(([id, fault]) => `${id}: ${lastingFaultText(fault)}`)
     const states = members.map((id) => {
       const problem = this.service.problem(id)
-      return `${id} ${this.context.play.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
+      return `${id} ${this.context.subjectRun.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
     })
     check.fail(`${what} (${faults.join('; ')}): ${states.join('; ')}`)
   }

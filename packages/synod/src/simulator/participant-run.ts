@@ -13,7 +13,9 @@ import { SimulatedParticipant } from './simulated-participant.ts'
 import type { Answer, RunContext, Situation, SubjectRun } from './subject.ts'
 import { VirtualSignatures } from './virtual/virtual-signatures.ts'
 
-/** The journal is never compacted, because a protocol that decides once writes little. */
+/**
+ * The size of a journal segment. The journal is never compacted, because a protocol that decides once writes little.
+ */
 const segmentBytes = 64 * 1024
 
 /**
@@ -33,7 +35,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   readonly situations: readonly Situation<ParticipantNode<P['state']>>[]
   private readonly description: ProtocolDescription<P, Message, Durable>
   private readonly plan: Plan
-  private readonly stage: RunContext<SimulatedParticipant<P, Message, Durable>>
+  private readonly context: RunContext<SimulatedParticipant<P, Message, Durable>>
   private readonly codec: Codec<Message, Durable>
   /** Each node that was ever started, with its history across restarts. */
   private readonly observed = new Map<NodeId, ObservedParticipant<P, Message, Durable>>()
@@ -41,27 +43,28 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   private readonly signatures = new VirtualSignatures()
   private readonly overlap: FaultOverlap<SimulatedParticipant<P, Message, Durable>>
   /** The nodes of the core that got one more input. */
-  private readonly asked = new Set<NodeId>()
+  private readonly askedOnceMore = new Set<NodeId>()
   private readonly requests: RequestHistory<SimulatedParticipant<P, Message, Durable>> | undefined
+  /** Finds out in a trial run whether the protocol decides more than one index. */
   private readonly decidesRepeatedly: () => boolean
   private acceptedInputs = 0
-  /** Whether the liveness check is that of a log. Set when it begins. */
+  /** Caches the answer of `isLog`, if the description does not give it. Set when the liveness check begins. */
   private checksLog: boolean | undefined
   private logProgress: LogProgress | undefined
 
   constructor(
     description: ProtocolDescription<P, Message, Durable>,
     plan: Plan,
-    stage: RunContext<SimulatedParticipant<P, Message, Durable>>,
+    context: RunContext<SimulatedParticipant<P, Message, Durable>>,
     decidesRepeatedly: () => boolean,
   ) {
     this.description = description
     this.decidesRepeatedly = decidesRepeatedly
-    this.requests = description.requests && new RequestHistory(description.requests.model, stage)
+    this.requests = description.requests && new RequestHistory(description.requests.model, context)
     this.plan = plan
-    this.stage = stage
+    this.context = context
     this.codec = description.codec ?? jsonCodec()
-    this.overlap = new FaultOverlap(stage.world)
+    this.overlap = new FaultOverlap(context.world)
     this.invariants = invariantsOf(description)
     this.situations = description.situations ?? []
   }
@@ -75,6 +78,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return this.checkedSettings
   }
 
+  /** Creates a node's process, at each of its starts. */
   member(id: NodeId, ports: Ports, diskId: string): SimulatedParticipant<P, Message, Durable> {
     const { codec, plan, description } = this
     const make = (env: ParticipantEnvironment<Message, Durable> & Responds): P => this.createProtocol(env)
@@ -83,7 +87,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     this.observed.set(id, observed)
     observed.log = ports.log
 
-    const { world } = this.stage
+    const { world } = this.context
+    // `life` numbers the incarnations of a node. This process is alive for as long as it does not change.
     const node = world.node(id)
     const { life } = node
     const parts = {
@@ -95,6 +100,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       codec,
       segmentBytes,
       alive: () => node.lives(life),
+      // Counts a step, so that the simulator can detect an endless loop.
       goOn: () => world.schedule.goOn(),
     }
     const hasCrashedForGood = isRestart && description.recovers === false
@@ -126,7 +132,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     const attack = settings.byzantine[env.self]
     if (attack === undefined) return make(env)
 
-    const { world } = this.stage
+    const { world } = this.context
     const stream = world.draws.for(`attack of ${env.self} in life ${world.node(env.self).life}`)
     const forge = description.byzantine?.forge
     return byzantineNode<P, Message, Durable>({
@@ -140,11 +146,13 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     })
   }
 
+  /** Whether the node is faulty neither through the simulator (`byzantine`) nor through the user's `make` (`liars`). */
   private isHonest(id: NodeId): boolean {
     const { byzantine, protocol } = this.settings
     return !(id in byzantine) && this.description.liars?.(protocol).includes(id) !== true
   }
 
+  /** Returns the invariants' view of a node, or undefined if it is Byzantine or has not read its disk yet. */
   node(id: NodeId): ParticipantNode<P['state']> | undefined {
     if (id in this.settings.byzantine) return undefined
     const observed = this.observed.get(id)
@@ -152,11 +160,11 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   submit(id: NodeId, client: string, operation: Json, answer: (outcome: Answer, response?: string) => void): void {
-    const { member } = this.stage.world.node(id)
+    const { member } = this.context.world.node(id)
     const { request } = operation as { readonly request?: Json }
     if (this.requests !== undefined && request !== undefined) {
       this.requests.submit({ node: id, client, answer }, request, (argument) => {
-        // A single faulty node's response would prove nothing.
+        // A Byzantine node gets no request, because its response would prove nothing.
         const isAccepted = this.isHonest(id) && member?.ask('request', argument) === true
         if (isAccepted) this.inputAccepted()
         return isAccepted
@@ -187,7 +195,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   mayHalt(id: NodeId, code: string): boolean {
-    return code === 'disk' && this.stage.world.node(id).mayFailByDisk
+    return code === 'disk' && this.context.world.node(id).mayFailByDisk
   }
 
   faultsOverlapped(): boolean | undefined {
@@ -202,7 +210,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
     return present(this.observed.get(id), `${id} was started`)
   }
 
-  /** Returns a minimal core, whose nodes depend on the seed. */
+  /** Returns a minimal core, whose nodes depend on the seed, or undefined if too few nodes are working. */
   core(candidates: readonly NodeId[]): readonly NodeId[] | undefined {
     const { nodes, seed } = this.plan
     const { byzantine } = this.description
@@ -219,26 +227,33 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   takesPart(id: NodeId): boolean {
-    return this.stage.world.node(id).member?.phase === 'running'
+    return this.context.world.node(id).member?.phase === 'running'
   }
 
-  /** A crashed node never returns if the protocol is crash-stop. */
+  /** A node may be missing from the core without an error if the protocol is crash-stop, so that it never returns. */
   mayBeMissing(): boolean {
     return this.description.recovers === false
   }
 
-  /** Without Pre-Vote and CheckQuorum, a correct Raft can be held up forever by a node whose links work one way. */
+  /**
+   * The other nodes are cut off completely from the core of a log. Without Pre-Vote and CheckQuorum, a correct Raft can
+   * be held up forever by a node whose links work one way.
+   */
   isolatesCore(): boolean {
     return this.isLog()
   }
 
-  /** A simple log repairs one entry per heartbeat: first back to where the logs match, and then forward. */
+  /**
+   * Allows one pace for each entry that the slowest node may lack. A simple log repairs only one entry per heartbeat:
+   * first back to where the logs match, and then forward.
+   */
   catchUpTime(core: readonly NodeId[]): Milliseconds {
     if (!this.isLog()) return 0
     const fewestDecided = Math.min(...core.map((id) => decidedIndexes([this.started(id)]).size))
     return Math.max(0, this.acceptedInputs - fewestDecided) * paceOf(this.description)
   }
 
+  /** Whether the liveness check treats the protocol as a log. The user's own `settled` replaces that check. */
   private isLog(): boolean {
     const { settled, decidesOnce, requests } = this.description
     if (settled !== undefined) return false
@@ -255,7 +270,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   private beginLogProgress(core: readonly NodeId[]): LogProgress {
-    const { world } = this.stage
+    const { world } = this.context
     const { description } = this
     const stream = world.draws.for('new requests')
     return new LogProgress({
@@ -280,7 +295,7 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
       return this.logProgress.isMade()
     }
 
-    for (const id of core) if (!this.asked.has(id)) this.askOnceMore(id)
+    for (const id of core) if (!this.askedOnceMore.has(id)) this.askOnceMore(id)
     return this.isSettled(core.map((id) => this.started(id)))
   }
 
@@ -290,8 +305,8 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 
   private askOnceMore(id: NodeId): void {
-    const { world } = this.stage
-    this.asked.add(id)
+    const { world } = this.context
+    this.askedOnceMore.add(id)
     const operation = drawInput(this.description, world.draws.for(`once more: ${id}`))
     world.schedule.after(0, () => world.act(id, () => this.submit(id, 'once more', operation, () => undefined)))
   }
@@ -310,7 +325,10 @@ export class ParticipantRun<P extends Protocol<unknown, Message, Durable>, Messa
   }
 }
 
-/** The production code that calls these handlers ignores their results, so their declarations are checked instead. */
+/**
+ * Returns the protocol, after checking that no handler is declared `async`. A returned promise would go unnoticed,
+ * because the production code that calls the handlers ignores their results.
+ */
 function withSynchronousHandlers<P extends Protocol<unknown, never, never>>(protocol: P): P {
   for (const handler of ['restore', 'start', 'receive', 'timeout'] as const) {
     const isAsync = Object.prototype.toString.call(protocol[handler]) === '[object AsyncFunction]'

@@ -114,7 +114,10 @@ function gossip(Protocol: typeof Gossip = Gossip, overrides: Overrides = {}): Go
   })
 }
 
-/** A world of these participants that is driven by hand. */
+/**
+ * A running world of these participants, which the test drives by hand. `ask` calls an input method at a node, as in
+ * `ask('a', { say: 'hello' })`, and returns the outcome. `world.run(n)` lets n ms pass.
+ */
 function worldOf(subject: GossipSubject, nodes: readonly NodeId[] = ['a', 'b', 'c']) {
   const plan: Plan = { ...drawPlan(subject, 1, { without: 'all' }), nodes }
   const world: World<Participant<Gossip, Word, Word>> = new World({
@@ -136,7 +139,10 @@ function worldOf(subject: GossipSubject, nodes: readonly NodeId[] = ['a', 'b', '
   return { world, ask, stateOf, node: (id: NodeId) => play.node(id) }
 }
 
-/** Runs random plans with faults, and returns the name of the first invariant that fails. */
+/**
+ * Runs random plans with faults for the seeds from 1 to `seeds`, and returns the name of the first invariant that
+ * fails.
+ */
 function firstViolation(subject: GossipSubject, seeds: number): string | undefined {
   for (let seed = 1; seed <= seeds; seed++) {
     const { violation } = simulate(subject, drawPlan(subject, seed, { duration: 3000 }))
@@ -177,6 +183,7 @@ describe("a participant's message", () => {
       durable.push([...(node('a')?.durable.spoken ?? [])])
     }
 
+    // The first sync runs from 0 to 20 ms, and the second from 20 to 40. The durable state is read at 5, 23 and 43 ms.
     ask('a', { say: 'one' })
     recordAfter(5)
     ask('a', { say: 'two' })
@@ -199,6 +206,7 @@ describe("a participant's message", () => {
 describe('a restarted participant', () => {
   test('recovers every durable record, across many journal segments', () => {
     const { world, ask, stateOf, node } = worldOf(gossip())
+    // About 240 kB, which fill several segments of 64 KiB.
     const words = Array.from({ length: 60 }, (_, i) => `${i} ${'x'.repeat(4000)}`)
     for (const word of words) {
       ask('a', { say: word })
@@ -223,7 +231,9 @@ describe('a restarted participant', () => {
     }
 
     world.kill('a')
-    world.node('a').disk.corrupt('journal-0000000001', 4096 + 60)
+    // This byte is in the first record, after the segment's header. The later records prove that it was synced.
+    const inFirstRecord = 4096 + 60
+    world.node('a').disk.corrupt('journal-0000000001', inFirstRecord)
     world.start('a')
     world.run(200)
 
@@ -232,6 +242,8 @@ describe('a restarted participant', () => {
 
   test('reports no decision from the event in which it lost power', () => {
     const { world, ask, node } = worldOf(gossip())
+    // The power fails as a's first sync completes. That sync releases a's message to itself, which would make it
+    // decide.
     let synced = false
     world.onDisk = (machine, operation) => {
       if (machine.id !== 'a' || operation !== 'sync' || synced) return
@@ -264,6 +276,7 @@ describe('a restarted participant', () => {
   test('sends nothing until a full disk has free space again', () => {
     const { world, ask, stateOf } = worldOf(gossip())
     world.node('a').disk.faults.capacity = 1
+    // These words need more space than the journal has allocated in advance.
     const words = Array.from({ length: 40 }, (_, i) => `${i} ${'x'.repeat(4000)}`)
 
     for (const word of words) {
@@ -299,6 +312,7 @@ describe('a described protocol', () => {
 
     const { progress } = simulate(subject, drawPlan(subject, 1, { duration: 1000 }))
 
+    // The default quorum is a majority.
     expect(progress?.core).toHaveLength(3)
   })
 

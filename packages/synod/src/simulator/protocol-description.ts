@@ -141,6 +141,8 @@ const byzantineRules: Rules<ByzantineFaults<unknown>> = { tolerates: aFunction, 
 export function checkDescription<P extends Protocol<unknown, Message, Durable>, Message, Durable>(
   description: ProtocolDescription<P, Message, Durable>,
 ): void {
+  // A misspelling of one of these fields would silently turn off a check. Then each field's value is checked by its
+  // rule.
   checkSpelling('describeProtocol', description, [
     'inputs',
     'requests',

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { raftInvariants, type RaftView } from './raft-invariants.ts'
 
+// Checks that each of Raft's five safety properties reports its own violations, and nothing else.
+
 /**
  * Shows each invariant a sequence of node states, and returns the names of those that are violated. A state is written
  * as `a leads 2 [1x 2y] 1`: node a leads in term 2, has the entries x of term 1 and y of term 2, and commit index 1.
@@ -20,6 +22,7 @@ function violated(lines: readonly string[]): string[] {
 }
 
 test.each([
+  // Each row has the property, and the states in the order in which they occur.
   ['election safety', ['a leads 1 [] 0', 'a follows 2 [] 0', 'b leads 1 [] 0']],
   ['leader append-only', ['a leads 1 [1x 1y] 0', 'a leads 1 [1x] 0']],
   ['leader append-only', ['a leads 2 [1x] 0', 'a leads 2 [2y] 0']],

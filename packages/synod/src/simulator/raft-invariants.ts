@@ -17,7 +17,10 @@ export interface RaftView {
 }
 
 type Entry = RaftView['log'][number]
-/** Examines a node after each of its events. Returns the message of a violation, or undefined. */
+/**
+ * Examines a node after each of its events. Returns the message of a violation, or undefined. `incarnation` counts the
+ * node's starts.
+ */
 type Check = (id: NodeId, view: RaftView, incarnation: number) => string | undefined
 
 /**
@@ -81,6 +84,8 @@ function leaderAppendOnly(): Check {
   const logs = new Logs()
   return (id, { isLeader, currentTerm, log }, incarnation) => {
     if (!isLeader) return undefined
+
+    // The log is compared with that of the same leadership: the same node, term and incarnation.
     const { kept, removed } = logs.update(`${id} ${currentTerm} ${incarnation}`, log)
     if (removed === undefined) return undefined
     return `${id}, the leader of term ${currentTerm}, removed its entry ${kept + 1} ${entryText(removed)}`
@@ -99,6 +104,7 @@ function logMatching(): Check {
     const { kept } = logs.update(id, log)
     for (const [offset, entry] of log.slice(kept).entries()) {
       const index = kept + offset + 1
+      // The previous entry has index `index - 1`, and is at position `index - 2` of the array.
       const before = log[index - 2]?.term
       const key = `${index} ${entry.term}`
       const first = known.get(key) ?? { id, entry, before }
@@ -137,6 +143,7 @@ function leaderCompleteness(): Check {
     const { kept } = logs.update(id, log, commitIndex)
     for (const [offset, entry] of log.slice(kept, commitIndex).entries()) {
       const i = kept + offset
+      // Keep the earliest term in which the entry was committed, because it binds the most leaders.
       if ((commits[i]?.term ?? Infinity) <= currentTerm) continue
       commits[i] = { id, entry, term: currentTerm }
       for (const term of leaders.keys()) {
@@ -178,7 +185,10 @@ function stateMachineSafety(): Check {
 class Logs {
   private readonly copies = new Map<string, Entry[]>()
 
-  /** Stores the first `length` entries. Returns how many are unchanged, and the first stored entry that is gone. */
+  /**
+   * Stores the first `length` entries under `key`, and compares them with those stored before. `kept` is the length of
+   * the unchanged prefix. `removed` is the old entry after that prefix, or undefined if the log has only grown.
+   */
   update(key: string, log: readonly Entry[], length = log.length): { kept: number; removed: Entry | undefined } {
     const copy = this.copies.get(key) ?? []
     this.copies.set(key, copy)

@@ -21,6 +21,7 @@ const returnsNull = describeProtocol({
   sizes: [1],
   requests: { model, operation: () => get },
 })
+// One get at 100 ms, in a run that is otherwise idle for 20 s, and has no liveness check (`patience: 0`).
 const plan = {
   ...drawPlan(returnsNull, 1, { without: 'all', duration: 20_000 }),
   operations: [{ at: 100, client: 'c', node: 'a', operation: { request: get } }],
@@ -36,6 +37,7 @@ test('shrinking removes the idle time after a wrong result', () => {
 })
 
 test('a report tells earlier requests from concurrent ones', () => {
+  // The recorder's methods take a request's ID, the time, and the operation or its result.
   const recorder = new Recorder<unknown, unknown>(model.name)
   // Request 2 misses the append of request 1, which ended before it began. Request 3 runs during it.
   recorder.invoke('1', 1, { type: 'append', key: 'k', value: 'x' })

@@ -10,7 +10,7 @@ import { valueText } from './value-text.ts'
 /** The argument of a protocol's `request` method. `id` is unique within a run. */
 export type ClientRequest<Operation> = Readonly<{ id: number; operation: Operation }>
 
-/** Describes clients that wait for results. */
+/** Describes simulated clients that wait for the results of their requests, for `describeProtocol`. */
 export interface Requests {
   /** The sequential specification that the results must match, such as `keyValue()` from `synod/history`. */
   readonly model: Model<unknown, unknown, any> // oxlint-disable-line typescript/no-explicit-any -- invariant in its state
@@ -22,6 +22,7 @@ export interface Requests {
 interface Waiting {
   readonly node: NodeId
   readonly client: string
+  /** Tells the client the outcome, and the response as JSON text. */
   readonly answer: (how: Answer, response?: string) => void
 }
 
@@ -33,30 +34,33 @@ const callsShown = 4
 /** Matches one run's responses to its requests, and checks their history for linearizability. */
 export class RequestHistory<Simulated extends SimulatedNode> {
   private readonly model: Requests['model']
-  private readonly stage: RunContext<Simulated>
+  private readonly context: RunContext<Simulated>
   private readonly recorder: Recorder<unknown, unknown>
   private readonly waiting = new Map<number, Waiting>()
   /** The JSON text of each request that has no outcome, by ID. */
   private readonly unknown = new Map<number, string>()
   /** The JSON texts of all requests so far. */
-  private readonly texts = new Set<string>()
+  private readonly requestTexts = new Set<string>()
 
-  constructor(model: Requests['model'], stage: RunContext<Simulated>) {
+  constructor(model: Requests['model'], context: RunContext<Simulated>) {
     this.model = model
-    this.stage = stage
+    this.context = context
     this.recorder = new Recorder(model.name)
   }
 
-  /** `send` passes the request to the node, and returns whether it was accepted. */
+  /**
+   * Records a new request, and sends it. `send` passes it to the node, and returns whether the node accepted it. In the
+   * history, each request is a client of its own, whose name is the request's ID.
+   */
   submit(waiting: Waiting, operation: Json, send: (request: ClientRequest<Json>) => boolean): void {
-    const request = { id: this.texts.size + 1, operation }
+    const request = { id: this.requestTexts.size + 1, operation }
     const { id } = request
     const text = JSON.stringify(request)
 
-    this.texts.add(text)
+    this.requestTexts.add(text)
     this.unknown.set(id, text)
     this.waiting.set(id, waiting)
-    this.recorder.invoke(String(id), this.stage.now(), operation)
+    this.recorder.invoke(String(id), this.context.now(), operation)
 
     const isAccepted = send(request)
     if (isAccepted) return
@@ -65,13 +69,13 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     if (!wasWaiting) return
 
     this.unknown.delete(id)
-    this.recorder.rejected(String(id), this.stage.now(), 'rejected')
+    this.recorder.rejected(String(id), this.context.now(), 'rejected')
     waiting.answer('rejected')
   }
 
-  /** A client is connected to one node, and takes its first response. */
+  /** Records a response. It is ignored unless it is the first one from the node to which the request was sent. */
   respond(node: NodeId, id: number, result: unknown): void {
-    checkRequestId(id, this.texts.size)
+    checkRequestId(id, this.requestTexts.size)
     const waiting = this.waiting.get(id)
     if (waiting?.node !== node) return
 
@@ -79,7 +83,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     this.unknown.delete(id)
 
     const text = JSON.stringify(result ?? null)
-    this.recorder.ok(String(id), this.stage.now(), JSON.parse(text))
+    this.recorder.ok(String(id), this.context.now(), JSON.parse(text))
     waiting.answer('ok', text)
   }
 
@@ -91,9 +95,9 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   /**
    * Reports a violation unless the history is linearizable.
    *
-   * Each request without a response multiplies the orders to try, and most of them were lost with a deposed leader. The
-   * history is therefore checked without the undecided ones first. That verdict stands, unless a shorter search
-   * finds a valid order for the whole history.
+   * Each request without a response multiplies the orders to try, and most of them were lost with a deposed leader. So
+   * the history is first checked without the requests that no node has decided. If that check does not pass, the whole
+   * history gets a short search too, and a valid order that it finds overrules the first verdict.
    */
   judge(nodes: readonly ParticipantNode<unknown>[]): void {
     const whole = this.recorder.history()
@@ -105,18 +109,18 @@ export class RequestHistory<Simulated extends SimulatedNode> {
     if (lost.size > 0 && this.check(whole, stepsMax / 100).outcome === 'linearizable') return
 
     if (verdict.outcome === 'not-linearizable') {
-      this.stage.violation('linearizability', anomalyText(verdict, this.model))
+      this.context.violation('linearizability', anomalyText(verdict, this.model))
       return
     }
-    this.stage.violation(
+    this.context.violation(
       'judged in time',
       `the linearizability check reached its limit on ${verdict.limit}: spread the operations over more keys, or lower the load`,
     )
   }
 
   /**
-   * Returns the IDs of the requests that have no outcome, and that no node has decided. Returns none unless every
-   * decision is a request, because a request could hide in a batch.
+   * Returns the IDs of the requests that have no outcome, and that no node has decided. Returns an empty set if some
+   * decided command is not a request, because that command might be a batch which contains any of them.
    */
   private undecided(nodes: readonly ParticipantNode<unknown>[]): ReadonlySet<number> {
     const commands = new Map(nodes.flatMap(({ decided }) => decided.map(({ index, command }) => [index, command])))
@@ -125,7 +129,7 @@ export class RequestHistory<Simulated extends SimulatedNode> {
       if (command !== undefined) decided.add(JSON.stringify(jsonOf(command)))
     }
 
-    const areAllRequests = [...decided].every((text) => this.texts.has(text))
+    const areAllRequests = [...decided].every((text) => this.requestTexts.has(text))
     if (decided.size === 0 || !areAllRequests) return new Set()
 
     const undecided = [...this.unknown].filter(([, text]) => !decided.has(text))
@@ -133,9 +137,10 @@ export class RequestHistory<Simulated extends SimulatedNode> {
   }
 
   private check(history: History, steps: number): Verdict {
-    // The clock only signals that the run is alive. A real time limit would make it nondeterministic.
+    // The checker reads this clock regularly, which lets it signal (`beat`) that the run does not hang. The time is
+    // always 0, because a real time limit would make the run nondeterministic.
     const clock = (): number => {
-      this.stage.beat()
+      this.context.beat()
       return 0
     }
     return check(history, this.model, { steps, milliseconds: Infinity, clock })

@@ -5,21 +5,18 @@ import { beginRun, drawPlan, simulate, type Plan, type SentFrame } from './index
 // Goal: an observer sees exactly the run that `simulate` produces. Method: run plans with faults both ways, and compare
 // the observations with the outcome.
 
+// A plan whose faults include a partition, without a liveness check (`patience: 0`).
 const plan: Plan = { ...drawPlan(raftSubject, 3, { nodes: 3, duration: 8000 }), patience: 0 }
+const defaultOptions = {}
 
 test('advancing in steps with an observer gives the same run', () => {
   const whole = simulate(raftSubject, plan)
   const frames: SentFrame[] = []
   const ended: string[] = []
-  const run = beginRun(
-    raftSubject,
-    plan,
-    {},
-    {
-      sent: (frame) => frames.push(frame),
-      ended: (_operation, outcome) => ended.push(outcome),
-    },
-  )
+  const run = beginRun(raftSubject, plan, defaultOptions, {
+    sent: (frame) => frames.push(frame),
+    ended: (_operation, outcome) => ended.push(outcome),
+  })
 
   for (let until = 0; run.now < plan.duration; until += 333.3) run.advance(until)
 
@@ -45,17 +42,12 @@ test('advancing in steps with an observer gives the same run', () => {
 test('an observer sees a node go down and come back', () => {
   const seen: string[] = []
   const crash = { type: 'crash', at: 2000, for: 1000, node: 'b' } as const
-  const run = beginRun(
-    raftSubject,
-    { ...plan, faults: [crash], strikes: [] },
-    {},
-    {
-      changed: (id, node) => {
-        const state = node === undefined ? 'down' : 'up'
-        if (id === 'b' && seen.at(-1) !== state) seen.push(state)
-      },
+  const run = beginRun(raftSubject, { ...plan, faults: [crash], strikes: [] }, defaultOptions, {
+    changed: (id, node) => {
+      const state = node === undefined ? 'down' : 'up'
+      if (id === 'b' && seen.at(-1) !== state) seen.push(state)
     },
-  )
+  })
 
   run.advance(2000)
   // A node also counts as down while it reads its disk at the first start.

@@ -136,8 +136,8 @@ export function beginRun<Simulated extends SimulatedNode, Node>(
 /**
  * A simulated run of one plan, which advances on request. The size of the steps does not affect the result.
  *
- * It connects the simulated machines (`world`) to the system under test (`play`), and to the parts that carry out the
- * plan: the fault injector, the clients, the administrator, and the striker for faults that events trigger.
+ * It connects the simulated machines (`world`) to the system under test (`subjectRun`), and to the parts that carry out
+ * the plan: the fault injector, the clients, the administrator, and the striker for faults that events trigger.
  */
 export class Run<Simulated extends SimulatedNode, Node> {
   private readonly plan: Plan
@@ -145,7 +145,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   /** Functions that remove the faults which the liveness check has left in place. */
   private readonly heals: (() => void)[] = []
   private readonly world: World<Simulated>
-  private readonly play: SubjectRun<Simulated, Node>
+  private readonly subjectRun: SubjectRun<Simulated, Node>
   private readonly faultInjector: FaultInjector<Simulated>
   private readonly striker: Striker<Simulated> | undefined
   private readonly clients: Clients<Simulated, Node>
@@ -163,13 +163,14 @@ export class Run<Simulated extends SimulatedNode, Node> {
   private readonly haltCheck: Check = declareCheck(this.checkContext, 'no halt without a cause')
   private readonly progressCheck: Check = declareCheck(this.checkContext, 'progress')
   /** The invariants whose preconditions have not held yet. */
-  private dormant: readonly Invariant<Node>[]
+  private notYetInForce: readonly Invariant<Node>[]
   /** The coverage goals that have not been reached yet. */
   private unreached: { readonly name: string; readonly watch: ReturnType<Situation<Node>['watch']> }[]
   private readonly reached: string[] = []
   private readonly deviations: Deviation[] = []
   /** The invariants' view of each node that has one. */
   private readonly nodes: Node[] = []
+  /** Whether the final checks, which `judge` the clients' history, are skipped. */
   private readonly unjudged: boolean
   private readonly isEnabled: (check: string) => boolean
   private readonly beat: RunOptions['beat']
@@ -196,13 +197,13 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.world = new World<Simulated>({
       ...plan,
       skew: (id) => plan.skew[id] ?? 0,
-      member: (id, ports, diskId) => this.play.member(id, ports, diskId),
+      member: (id, ports, diskId) => this.subjectRun.member(id, ports, diskId),
       trace: new Trace(options.keepSteps),
       ...(log === undefined
         ? {}
         : { log: (id, level, message, fields) => log(this.world.now, id, level, message, fields) }),
     })
-    this.play = subject.play(plan, {
+    this.subjectRun = subject.play(plan, {
       world: this.world,
       now: () => this.world.now,
       ...this.checkContext,
@@ -213,15 +214,15 @@ export class Run<Simulated extends SimulatedNode, Node> {
       declareOutageChecks(this.checkContext)
       declareSlowdownChecks(this.checkContext)
     }
-    for (const { name } of this.play.invariants) declareCheck(this.checkContext, name)
-    const invariants = this.play.invariants.filter(({ name }) => this.isEnabled(name))
-    this.dormant = invariants
+    for (const { name } of this.subjectRun.invariants) declareCheck(this.checkContext, name)
+    const invariants = this.subjectRun.invariants.filter(({ name }) => this.isEnabled(name))
+    this.notYetInForce = invariants
     this.watches = invariants.map(({ name, watch }) => ({ name, watch: watch() }))
-    this.unreached = this.play.situations.map(({ name, watch }) => ({ name, watch: watch() }))
+    this.unreached = this.subjectRun.situations.map(({ name, watch }) => ({ name, watch: watch() }))
 
-    this.faultInjector = new FaultInjector(this.world, plan.duration, this.play)
-    this.clients = new Clients(this.world, this.play, subject.pace * clientTimeoutPaces, observer)
-    this.administrator = new Administrator(this.world, this.play, plan)
+    this.faultInjector = new FaultInjector(this.world, plan.duration, this.subjectRun)
+    this.clients = new Clients(this.world, this.subjectRun, subject.pace * clientTimeoutPaces, observer)
+    this.administrator = new Administrator(this.world, this.subjectRun, plan)
     this.striker = this.createStriker(subject)
 
     this.world.onEvent = (node) => this.checkAfterEvent(node)
@@ -233,13 +234,14 @@ export class Run<Simulated extends SimulatedNode, Node> {
     this.begin()
   }
 
+  /** Returns undefined if the plan has no strikes. */
   private createStriker(subject: Subject<Simulated, Node>): Striker<Simulated> | undefined {
-    const { world, plan, play, faultInjector, clients } = this
+    const { world, plan, subjectRun, faultInjector, clients } = this
     if (plan.strikes === undefined) return undefined
 
     return new Striker({
       world,
-      target: present(play.strikeTarget, `${subject.name} supports strikes`),
+      target: present(subjectRun.strikeTarget, `${subject.name} supports strikes`),
       faultInjector,
       end: plan.duration,
       frail: frailNodesOf(plan),
@@ -271,7 +273,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   /** Advances to this time or to the first violation, but not beyond the plan's duration. */
   advance(until: Milliseconds): void {
-    if (!this.isOver) this.playUntil(Math.min(until, this.plan.duration))
+    if (!this.isOver) this.runUntil(Math.min(until, this.plan.duration))
   }
 
   /** Advances to the end, and runs the liveness check and the final checks. */
@@ -283,6 +285,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     const faults = new Map(world.fired)
     const faultsOverlapped = this.measureOverlap()
 
+    // `patience` is the time limit of the liveness check, and 0 turns that check off.
     const checksLiveness = this.violation === undefined && plan.patience > 0
     const progress = checksLiveness ? this.checkLiveness() : undefined
     let minority: readonly NodeId[] = []
@@ -293,7 +296,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     }
 
     const judged = this.violation === undefined && !this.unjudged
-    if (judged) this.guarded(() => this.play.judge())
+    if (judged) this.guarded(() => this.subjectRun.judge())
 
     const fired = new Map<string, number>([...faults, ...(this.striker?.fired ?? []), ...this.administrator.done])
     const configured = new Set<string>([...plan.faults, ...plan.errands].map(({ type }) => type))
@@ -311,23 +314,24 @@ export class Run<Simulated extends SimulatedNode, Node> {
       deviations: this.deviations,
       progress,
       ...(minority.length > 0 && { minority }),
-      figures: this.play.figures?.() ?? [],
+      figures: this.subjectRun.figures?.() ?? [],
       checks: this.checks,
     }
   }
 
+  /** Returns whether a fault took effect while the protocol had work in progress, or undefined if that is not known. */
   private measureOverlap(): boolean | undefined {
     if (this.plan.faults.length === 0) return undefined
 
     let overlapped: boolean | undefined
     this.guarded(() => {
-      overlapped = this.play.faultsOverlapped?.()
+      overlapped = this.subjectRun.faultsOverlapped?.()
     })
     return overlapped
   }
 
   /** Runs until this time, a violation, or `done` returns true. Returns whether `done` ended it. */
-  private playUntil(until: Milliseconds, done?: () => boolean): boolean {
+  private runUntil(until: Milliseconds, done?: () => boolean): boolean {
     let isDone = false
     this.guarded(() => {
       isDone = this.world.runUntil(until, () => {
@@ -340,13 +344,13 @@ export class Run<Simulated extends SimulatedNode, Node> {
   }
 
   private checkLiveness(): Outcome['progress'] {
-    const { world, play, administrator, plan } = this
+    const { world, subjectRun, administrator, plan } = this
     return checkProgress({
       world,
-      play,
+      subjectRun,
       isAdminPending: () => administrator.isWaiting,
       patience: plan.patience,
-      advance: (duration, done) => this.playUntil(world.now + duration, done),
+      advance: (duration, done) => this.runUntil(world.now + duration, done),
       check: this.progressCheck,
       onHeal: (remove) => this.heals.push(remove),
     })
@@ -354,7 +358,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   /** Runs the plan's outage, if it has one. Returns the members that it hit. */
   private checkOutage(): readonly NodeId[] {
-    const { world, play, plan, pace } = this
+    const { world, subjectRun, plan, pace } = this
     const { outage: faults = [], patience } = plan
     if (faults.length === 0) return []
 
@@ -363,12 +367,12 @@ export class Run<Simulated extends SimulatedNode, Node> {
       this.healAll()
       minority = runOutage({
         world,
-        play,
+        subjectRun,
         latency: plan.latency,
         faults,
         pace,
         patience,
-        advance: (duration, done) => !this.isOver && this.playUntil(world.now + duration, done),
+        advance: (duration, done) => !this.isOver && this.runUntil(world.now + duration, done),
         checks: declareOutageChecks(this.checkContext),
       })
     })
@@ -376,7 +380,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
   }
 
   private checkSlowdown(): void {
-    const { world, play, plan, pace } = this
+    const { world, subjectRun, plan, pace } = this
     const { slowdown, patience } = plan
     if (slowdown === undefined || this.violation !== undefined) return
 
@@ -384,11 +388,11 @@ export class Run<Simulated extends SimulatedNode, Node> {
       this.healAll()
       runSlowdown({
         world,
-        play,
+        subjectRun,
         slowdown,
         pace,
         patience,
-        advance: (duration, done) => !this.isOver && this.playUntil(world.now + duration, done),
+        advance: (duration, done) => !this.isOver && this.runUntil(world.now + duration, done),
         checks: declareSlowdownChecks(this.checkContext),
       })
     })
@@ -396,11 +400,11 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
   /** Continues the run without any fault, for the subject's properties that hold only then. */
   private runWithoutFaults(): void {
-    const { calmTime = 0 } = this.play
+    const { calmTime = 0 } = this.subjectRun
     if (calmTime === 0 || this.violation !== undefined) return
 
     this.guarded(() => this.healAll())
-    this.playUntil(this.world.now + calmTime)
+    this.runUntil(this.world.now + calmTime)
   }
 
   private healAll(): void {
@@ -436,20 +440,22 @@ export class Run<Simulated extends SimulatedNode, Node> {
 
     // These cases return early below, but the observer must still learn of the change.
     const isUp = machine.member !== undefined && machine.halted === undefined
-    if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.play.node(id) : undefined)
+    if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
     if (this.violation !== undefined) return
 
     this.haltCheck.inForce()
     if (machine.halted !== undefined) {
       const { code, message } = machine.halted
-      if (!this.play.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
+      if (!this.subjectRun.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)
+      // A member that finds its disk to be an older copy stops, and its peers repair it after a restart.
       if (code === 'reverted') this.faultInjector.supervise(machine)
       return
     }
     if (machine.member === undefined) return
-    if (this.play.changed?.(id) === false) return
+    // The system under test may tell us that nothing which the invariants read has changed.
+    if (this.subjectRun.changed?.(id) === false) return
 
-    const node = this.play.node(id)
+    const node = this.subjectRun.node(id)
     this.observer.changed?.(id, node)
     if (node !== undefined) this.checkInvariantsAndGoals(node)
   }
@@ -474,10 +480,10 @@ export class Run<Simulated extends SimulatedNode, Node> {
   }
 
   private noteInvariantsInForce(node: Node): void {
-    for (const invariant of this.dormant) {
+    for (const invariant of this.notYetInForce) {
       if (invariant.precondition?.(node, this.nodes) === false) continue
       this.checks.set(invariant.name, true)
-      this.dormant = this.dormant.filter((other) => other !== invariant)
+      this.notYetInForce = this.notYetInForce.filter((other) => other !== invariant)
     }
   }
 }

@@ -3,8 +3,8 @@ import type { Host } from '../core/index.ts'
 /** The process on a simulated machine, with any protocol and state machine. */
 export interface SimulatedNode extends Host {
   /**
-   * Reads the disk and calls `done`, after which links may open. It passes undefined if the disk is unusable, after
-   * reporting the reason through its ports.
+   * Reads the disk and calls `done`, after which links may open. If the disk is unusable, it reports the reason through
+   * its ports, and passes undefined to `done`. Any other value means success.
    */
   open(done: (opened: unknown) => void): void
   /** The disk's ID, once the disk has been read. */

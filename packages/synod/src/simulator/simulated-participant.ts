@@ -10,7 +10,7 @@ export class SimulatedParticipant<P extends Protocol<unknown, Message, Durable>,
   implements SimulatedNode
 {
   private readonly observed: ObservedParticipant<P, Message, Durable>
-  private readonly over: boolean
+  private readonly hasCrashedForGood: boolean
 
   /** `over` means that the node has crashed permanently, so this process does nothing. */
   constructor(
@@ -20,11 +20,12 @@ export class SimulatedParticipant<P extends Protocol<unknown, Message, Durable>,
   ) {
     super({ ...parts, observer: observed })
     this.observed = observed
-    this.over = over
+    this.hasCrashedForGood = over
   }
 
+  /** A node that has crashed permanently never calls `done`, so it never connects to its peers. */
   override open(done: (opened: this | undefined) => void): void {
-    if (!this.over) super.open(done)
+    if (!this.hasCrashedForGood) super.open(done)
   }
 
   /** Calls a protocol method. Returns false if the node is not ready, or if the method returned false. */

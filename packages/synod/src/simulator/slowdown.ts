@@ -21,13 +21,13 @@ export function declareSlowdownChecks(context: CheckContext): SlowdownChecks {
 export interface SlowdownContext<Simulated extends SimulatedNode> {
   readonly world: World<Simulated>
   /** The system under test. */
-  readonly play: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
+  readonly subjectRun: Pick<SubjectRun<Simulated, unknown>, 'service' | 'waitsFor'>
   readonly slowdown: Slowdown
   /** The time scale, which is close to the election timeout. */
   readonly pace: Milliseconds
   /** The time limit of the liveness check. The slowdown's limits derive from it. */
   readonly patience: Milliseconds
-  /** Runs the world. Returns whether `done` returned true. */
+  /** Runs the world for `duration`, or until `done` returns true after an event. Returns whether `done` ended it. */
   advance(duration: Milliseconds, done: () => boolean): boolean
   readonly checks: SlowdownChecks
 }
@@ -44,22 +44,26 @@ const syncsPerWriteMax = 25
  * must elect one although their disks are still slow.
  */
 export function runSlowdown<Simulated extends SimulatedNode>(context: SlowdownContext<Simulated>): void {
-  const { play, patience } = context
+  const { subjectRun, patience } = context
   // Members that were cut off or down reconnect first.
   context.advance(patience / 4, () => false)
 
   let service: Service | undefined
   const isReady = (): boolean => {
-    service = play.service?.()
+    service = subjectRun.service?.()
     return service !== undefined && isSettled(service)
   }
   const becameReady = context.advance(patience / 2, isReady)
+  // The slowdown is skipped if the cluster does not settle, or if the plan's own delays leave no time for slow disks.
   if (!becameReady || service === undefined || service.hasTimeToSpare === false) return
 
   new SlowCluster(context, service).run()
 }
 
-/** Whether there is a leader and a quorum, and all members are healthy and have applied the same entries. */
+/**
+ * Whether there is a leader and a quorum, and all members are healthy and have applied the same entries. `spare` is the
+ * number of members beyond a quorum.
+ */
 function isSettled(service: Service): boolean {
   const { members, leader, spare } = service
   if (leader === undefined || !members.includes(leader) || spare < 0) return false
@@ -68,6 +72,7 @@ function isSettled(service: Service): boolean {
   return isHealthy && new Set(members.map((id) => service.applied(id))).size === 1
 }
 
+/** One slowdown: it keeps all disks slow while a client writes at each member, and may then crash the leader. */
 class SlowCluster<Simulated extends SimulatedNode> {
   private readonly context: SlowdownContext<Simulated>
   private readonly service: Service
@@ -101,7 +106,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
     for (const { disk } of world.nodes.values()) disk.faults.syncTime = undefined
   }
 
-  /** The times vary, but no disk is ever twice as fast as another. Its member would then be a better leader. */
+  /** Varies the sync times, but no disk is ever twice as fast as another. Its member would then be a better leader. */
   private keepDisksSlow(): void {
     const { world, slowdown } = this.context
     const stream = world.draws.for('the slowdown')
@@ -121,12 +126,15 @@ class SlowCluster<Simulated extends SimulatedNode> {
       if (isAcknowledged) this.acknowledged.set(id, (this.acknowledged.get(id) ?? 0) + 1)
       world.schedule.after(pace / 4, () => this.keepWriting(id))
     }
-    // Large writes would measure the plan's small windows, which pass only one of them per sync.
+    // The plan's replication windows pass only one large write per sync, so large writes would measure those instead.
     const isSmall = true
     world.act(id, () => this.service.write(id, done, isSmall))
   }
 
-  /** Returns false if a client has waited for too long. */
+  /**
+   * Runs until each member has acknowledged `writesDemanded` writes, and calls `afterEvent` after every event. Returns
+   * false, and fails the check, if a client has to wait for too long.
+   */
   private demandWrites(afterEvent: () => void): boolean {
     const { slowdown, patience, checks } = this.context
     const limit = patience / 4 + syncsPerWriteMax * slowdown.syncTime
@@ -150,10 +158,12 @@ class SlowCluster<Simulated extends SimulatedNode> {
   private demandSameLeader(): void {
     const { service, members } = this
     const { checks } = this.context
+    // The system under test leaves this function out if its leadership may move without a fault.
     if (service.followsFirstLeader === undefined) return
 
     checks.leader.inForce()
-    // The first slow write may well look like a hang, but then the members know what to expect.
+    // During the first slow write, a member may report that its disk hangs. Once every member has acknowledged a write,
+    // they know that their disks are just slow, and must report no problem.
     const isKnownToBeSlow = members.every((id) => this.acknowledged.has(id))
     for (const id of members) {
       if (!service.followsFirstLeader(id)) this.fail(checks.leader, `${service.leader} has lost leadership`, [id])
@@ -163,10 +173,10 @@ class SlowCluster<Simulated extends SimulatedNode> {
   }
 
   private fail(check: Check, what: string, members: readonly NodeId[]): void {
-    const { play, slowdown } = this.context
+    const { subjectRun, slowdown } = this.context
     const states = members.map((id) => {
       const problem = this.service.problem(id)
-      return `${id} ${play.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
+      return `${id} ${subjectRun.waitsFor(id)}${problem === undefined ? '' : ` (${problem})`}`
     })
     check.fail(`${what} (${slowdownText(slowdown)}): ${states.join('; ')}`)
   }

@@ -15,6 +15,7 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   plan: Plan,
 ): string[] {
+  // The planned events come first. `strikes` are scripted faults, and `errands` are admin operations.
   const events: { readonly at: Milliseconds; readonly text: string }[] = [
     ...plan.faults.map((fault) => ({ at: fault.at, text: `fault: ${faultText(fault, plan.nodes)}` })),
     ...(plan.strikes ?? []).map((strike) => ({ at: strike.at, text: strikeText(strike) })),
@@ -41,7 +42,8 @@ export function storyOf<Simulated extends SimulatedNode, Node>(
     ...(plan.outage ?? []).map((fault) => `in the final outage, ${lastingFaultText(fault)}`),
   ]
 
-  // A planned event comes before its effects at the same time.
+  // Drop the planned events that the run did not reach. The sort is stable, so a planned event stays before the log
+  // messages that it causes at the same time.
   const lines = events.filter(({ at }) => at <= simulated).toSorted((a, b) => a.at - b.at)
   return [...conditions, ...lines.map(({ at, text }) => `${at.toFixed(1).padStart(9)} ms  ${text}`)]
 }

@@ -64,13 +64,16 @@ export interface Subject<Simulated extends SimulatedNode = SimulatedNode, Node =
   readonly administration?: Administration
   /** Whether some plans end with an outage of a minority, or a slowdown of all disks. If true, `SubjectRun.service` is required. */
   readonly outages?: boolean
-  /** @internal For a subject of which few plans can show all that a slowdown checks: whether this one must have one. */
+  /**
+   * @internal Returns true if this plan should get a slowdown for certain, instead of by chance. It is for a subject
+   * whose plans only rarely have the settings that the slowdown's checks need.
+   */
   needsSlowdown?(plan: Pick<Plan, 'settings' | 'errands'>): boolean
-  /** @internal Whether some plans have strikes. If true, `SubjectRun.strikeTarget` is required. */
+  /** @internal Whether some plans have strikes (scripted faults). If true, `SubjectRun.strikeTarget` is required. */
   readonly strikes?: boolean
   /** @internal Whether some plans have a partition that lasts for much of the run. Default: false. */
   readonly longPartitions?: boolean
-  /** Creates the state and callbacks for one run. */
+  /** Begins one run of a plan, and returns its state and callbacks. `stage` offers the simulator's services. */
   play(plan: Plan, stage: RunContext<Simulated>): SubjectRun<Simulated, Node>
 }
 
@@ -119,7 +122,7 @@ export interface Service {
   applied(id: NodeId): number
   /** Runs this member's health check. Called once per `pace`. */
   checkHealth(id: NodeId): void
-  /** What this member's health check reports, apart from a missing leader. */
+  /** The problem that this member's health check reports, apart from a missing leader. Undefined if it is healthy. */
   problem(id: NodeId): string | undefined
   hasLeader(id: NodeId): boolean
   /** False if the plan's limits or delays leave no time for slow disks. A slowdown is then skipped. */
@@ -160,8 +163,9 @@ export interface SubjectRun<Simulated extends SimulatedNode, Node> {
    */
   changed?(id: NodeId): boolean
   /**
-   * Called when a `revert` fault copies a node's disk. The returned function is polled, and the disk goes back to the
-   * copy as soon as it returns true. Default: at once.
+   * Called when a `revert` fault copies a node's disk. Returns a function that tells whether the protocol can now
+   * tolerate the disk's return to that copy. The fault polls it, and waits until it returns true. Default: it does not
+   * wait.
    */
   diskCopied?(id: NodeId): () => boolean
   /** Returns whether a node is allowed to halt with this code. Any other halt is a violation. */

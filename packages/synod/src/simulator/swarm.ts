@@ -76,12 +76,12 @@ const faultFrequencies: Readonly<Record<FaultType, number>> = {
 export const faultTypes = Object.keys(faultFrequencies) as FaultType[]
 
 /**
- * If a disk both loses unsynced data and corrupts synced data, the two cannot be told apart
- * (docs/concepts/guarantees.md). Each node therefore gets only one of these kinds of faults.
+ * The faults that lose unsynced data. They spare the nodes whose synced data may be corrupted, because on one disk the
+ * two kinds of loss cannot be told apart (docs/concepts/guarantees.md).
  */
-const needsPower: ReadonlySet<FaultType> = new Set(['powerCut'])
+const powerFaults: ReadonlySet<FaultType> = new Set(['powerCut'])
 /** The faults that only production members can handle. */
-const needsMembers: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
+const memberOnlyFaults: ReadonlySet<FaultType> = new Set(['flapping', 'truncation', 'revert'])
 /** The faults that are left out for a protocol without a disk. */
 const diskFaults: ReadonlySet<FaultType> = new Set([
   ...destructiveFaults,
@@ -119,6 +119,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   const duration = options.duration ?? Math.round(subject.pace * paces)
 
   const settings = subject.settings(draws.for('swarm: settings'), nodes)
+  // Undefined unless the subject still has the deprecated `withFastFailover`.
   const fastSettings = options.fastFailover === false ? undefined : subject.withFastFailover?.(settings)
   const { runsMembers = false } = subject
   const tolerated = subject.faults ?? faultTypes
@@ -127,11 +128,12 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
   // The nodes that may lose durable data.
   const frail = shuffled(mix, nodes).slice(0, subject.frail(nodes.length))
   // Strikes need a cluster that works most of the time, so their runs have few other faults.
-  const typeShare = withStrikes ? pick(shape, [0, 0.05, 0.15]) : 0.4
-  const drawnFaults = without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeShare })
+  const typeProbability = withStrikes ? pick(shape, [0, 0.05, 0.15]) : 0.4
+  const drawnFaults =
+    without === 'all' ? [] : drawFaults(subject, draws, { mix, nodes, frail, duration, typeProbability })
   const drawnStrikes = withStrikes ? drawStrikes(draws, { pace: subject.pace, duration, frail }) : undefined
   const isApplicable = ({ type }: Fault): boolean =>
-    runsMembers || !needsMembers.has(type) || (type === 'flapping' && fastSettings !== undefined)
+    runsMembers || !memberOnlyFaults.has(type) || (type === 'flapping' && fastSettings !== undefined)
   const applicable = drawnFaults.filter(isApplicable)
 
   // The administrator's operations are the same whichever faults are left out.
@@ -171,6 +173,7 @@ export function drawPlan<Simulated extends SimulatedNode, Node>(
     deviations: [],
     ...(hasBottlenecks && { bottlenecks: drawBottlenecks(draws, nodes, { added }) }),
     duration,
+    // The time limit of the liveness check.
     patience: subject.pace * 40,
     ...(outage.length > 0 && { outage }),
     ...(slowdown !== undefined && { slowdown }),
@@ -229,6 +232,7 @@ function hasStrikes<Simulated extends SimulatedNode, Node>(
   return chance(draws.for('swarm: aim'), 2 / 3)
 }
 
+/** Generates the admin operations: at the times that the strikes need, or at random times if there are no strikes. */
 function drawErrands<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
@@ -270,7 +274,7 @@ function drawOutage(draws: Draws, nodes: number, without: readonly string[]): La
     role: i === 0 && hitsLeader ? 'leader' : 'follower',
   }))
 
-  // The lasting faults of the network are no fault types of their own, and count as partitions.
+  // `deaf`, `mute` and `partial` are not fault types that `without` can name, so they are left out with `partition`.
   return faults.filter(({ type }) => !without.includes(Object.hasOwn(faultFrequencies, type) ? type : 'partition'))
 }
 
@@ -339,32 +343,32 @@ interface FaultMix {
   readonly frail: readonly NodeId[]
   readonly duration: Milliseconds
   /** The probability that the run has any one type of fault. */
-  readonly typeShare: number
+  readonly typeProbability: number
 }
 
 /** Chooses the run's fault types, and generates the faults of each type as a Poisson process. */
 function drawFaults<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
-  { mix, nodes, frail, duration, typeShare }: FaultMix,
+  { mix, nodes, frail, duration, typeProbability }: FaultMix,
 ): Fault[] {
   const intensity = between(mix, 0.3, 2)
   const sound = nodes.filter((id) => !frail.includes(id))
   const candidatesFor = (type: FaultType): readonly NodeId[] => {
     if (destructiveFaults.has(type)) return frail
-    return needsPower.has(type) ? sound : nodes
+    return powerFaults.has(type) ? sound : nodes
   }
 
   const faults: Fault[] = []
   for (const type of faultTypes) {
-    // Drawn for each kind, even if there is no node that it could hit.
-    const wanted = chance(mix, typeShare)
+    // Drawn even if the type could hit no node, so that the later types get the same random numbers.
+    const wanted = chance(mix, typeProbability)
     const candidates = candidatesFor(type)
     if (!wanted || candidates.length === 0 || (diskFaults.has(type) && !subject.durable)) continue
 
     const stream = draws.for(`swarm: ${type}`)
-    const every = (60 * subject.pace) / (faultFrequencies[type] * intensity)
-    for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
+    const meanInterval = (60 * subject.pace) / (faultFrequencies[type] * intensity)
+    for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
       faults.push(...drawFault(stream, type, Math.round(at), { nodes, candidates, frail, pace: subject.pace }))
     }
   }
@@ -387,8 +391,8 @@ function drawFaultsOfAddedNodes(
     if (destructiveFaults.has(type) || type === 'blackout') continue
 
     const stream = draws.for(`swarm: ${type} with newcomers`)
-    const every = (60 * pace) / (faultFrequencies[type] * between(stream, 0.3, 2))
-    for (let at = exponential(stream) * every; at < duration; at += exponential(stream) * every) {
+    const meanInterval = (60 * pace) / (faultFrequencies[type] * between(stream, 0.3, 2))
+    for (let at = exponential(stream) * meanInterval; at < duration; at += exponential(stream) * meanInterval) {
       const started = addedNodes.filter(({ from }) => from < at).map(({ id }) => id)
       if (started.length === 0) continue
       const context = { nodes: [...nodes, ...started], candidates: started, frail: [], pace }
@@ -403,6 +407,7 @@ function byTime<Event extends { readonly at: Milliseconds }>(events: readonly Ev
 }
 
 interface FaultContext {
+  /** All nodes, between which a fault may hit links. */
   readonly nodes: readonly NodeId[]
   /** The nodes that a fault of this type may hit. */
   readonly candidates: readonly NodeId[]
@@ -478,7 +483,7 @@ function drawFault(
   }
 }
 
-/** Picks one link, all links of one node, or all links. A single node has none. */
+/** Picks one link, all links of one node, or all links. A link is named `from>to`. A cluster of one node has none. */
 function someLinks(stream: RandomState, nodes: readonly NodeId[]): string[] {
   const all = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => `${from}>${to}`))
   if (all.length === 0) return []
@@ -514,14 +519,14 @@ function drawLongPartition(draws: Draws, nodes: readonly NodeId[], duration: Mil
 function drawPartition(stream: RandomState, nodes: readonly NodeId[]): [PartitionShape, string[]] {
   const order = shuffled(stream, nodes)
   const [chosen = '', ...rest] = order
-  const half = within(stream, 1, Math.max(1, order.length - 1))
+  const firstGroupSize = within(stream, 1, Math.max(1, order.length - 1))
   const away = rest.map((other) => `${chosen}>${other}`)
   const towards = rest.map((other) => `${other}>${chosen}`)
 
   const shape = pick<PartitionShape>(stream, partitionShapes)
   switch (shape) {
     case 'halves':
-      return [shape, linksBetween([order.slice(0, half), order.slice(half)])]
+      return [shape, linksBetween([order.slice(0, firstGroupSize), order.slice(firstGroupSize)])]
     case 'isolated':
       return [shape, [...away, ...towards]]
     case 'deaf':

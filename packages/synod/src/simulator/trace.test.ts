@@ -6,9 +6,13 @@ import { traced } from './trace.ts'
 
 const nodes = ['a', 'b']
 
-/** Builds a trace from events, each written as `[kind, time, node, detail]`. */
+/**
+ * Builds a trace from events, each written as `[kind, time, node, detail]`. `node` is an index in `nodes`, and `detail`
+ * is a number that stands for the event's contents, such as a message's checksum.
+ */
 function steps(...events: Parameters<Trace['event']>[]): readonly TraceStep[] {
-  const trace = new Trace(true)
+  const keepSteps = true
+  const trace = new Trace(keepSteps)
   for (const event of events) trace.event(...event)
   return trace.steps ?? []
 }

@@ -1,6 +1,6 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 
-/** The kinds of events in a trace. */
+/** The kinds of events in the trace of a simulated run. `kindTexts` below describes each. */
 export const traced = {
   start: 1,
   end: 2,
@@ -57,6 +57,7 @@ export class Trace {
     this.steps?.push({ kind, at: now, node: subject, detail, hash: this.low >>> 0 })
   }
 
+  /** Mixes one word into both halves, with the multipliers of FNV-1a and MurmurHash2. */
   private mix(word: number): void {
     let low = Math.imul(this.low ^ word, 0x01000193)
     low ^= low >>> 13

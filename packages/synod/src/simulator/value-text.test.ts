@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { jsonCommand } from './json-codec.ts'
 import { logText, valueText } from './value-text.ts'
 
+// Checks how timelines format the messages, records and states of a protocol. Each row has a value and its text.
 test.each([
   [{ term: 2, type: 'appendEntries', prevLogIndex: 1, gone: undefined }, 'appendEntries term=2 prevLogIndex=1'],
   [{ ballot: { round: 1, id: 'a' }, votes: ['a', 'b'] }, 'ballot=(round=1 id=a) votes=[a, b]'],

@@ -4,13 +4,15 @@ import { World } from './world.ts'
 import type { SimulatedNode } from './simulated-node.ts'
 
 // Checks the simulated handshakes, after which a node may send to a peer. A node's `welcomedBy` holds the peers that
-// have accepted its handshake.
+// have accepted its handshake. `TallyCluster` is a world with the three members a, b and c. `run(n)` lets n ms pass,
+// and `resetLink(from, to)` closes a connection, after which `from` repeats its handshake.
 
 test('both sides repeat the handshake after a halted node restarts', () => {
   const greetings = new Set<string>()
   const world = new World<SimulatedNode>({
     seed: 1,
     nodes: ['a', 'b'],
+    // A process that only connects to both nodes, and accepts and records each handshake (`greeted`).
     member: (id, ports) => ({
       codec: { protocol: 'none' },
       diskId: id,
@@ -24,7 +26,8 @@ test('both sides repeat the handshake after a halted node restarts', () => {
       arrived: () => undefined,
       greeted: ({ from, to }, answer) => {
         greetings.add(`${from} to ${to}`)
-        answer(undefined)
+        const noRefusal = undefined
+        answer(noRefusal)
       },
       refused: () => undefined,
       connected: () => undefined,
@@ -38,6 +41,7 @@ test('both sides repeat the handshake after a halted node restarts', () => {
   expect(greetings).toEqual(new Set(['a to b', 'b to a']))
 
   greetings.clear()
+  // Starting b again without killing it first is how a halted node restarts.
   world.start('b')
   world.run(100)
 
@@ -56,6 +60,7 @@ test('a handshake does not survive the end of the peer while the node is paused'
   cluster.powerCut('a')
   cluster.run(1000)
 
+  // c has handled a's response only after a's end, so it must not consider itself connected to a.
   expect([...cluster.node('c').welcomedBy]).toEqual(['b'])
 })
 
@@ -64,7 +69,8 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.startAll()
   cluster.run(1000)
 
-  // Two handshakes from c are in flight, because a's responses are slow. The run stops when the first has completed.
+  // Removing and adding c's contacts starts a handshake. Doing that twice leaves two in flight, because a's responses
+  // are slow. The run stops when the first has completed.
   const { links } = cluster.present('c').ports
   const { contacts = {}, welcomedBy } = cluster.node('c')
   cluster.link('a>c').impair({ latency: { kind: 'uniform', min: 50, max: 50 } })
@@ -78,5 +84,6 @@ test('a reset also ends a second handshake that is still in flight', () => {
   cluster.resetLink('c', 'a')
   cluster.run(1000)
 
+  // a learns c's release from a handshake, and forgets it when the connection closes. So c must have connected again.
   expect(cluster.present('a').core.links.releaseOf('c')).toBe('current')
 })

@@ -44,6 +44,7 @@ export interface WorldOptions<Simulated extends SimulatedNode> {
   readonly disk?: (id: NodeId) => DiskFaults
   /** Returns the initial reading of a node's clock, in milliseconds. Default: 0. */
   readonly skew?: (id: NodeId) => Milliseconds
+  /** Receives the nodes' log messages. Default: they are dropped. */
   readonly log?: (id: NodeId, level: string, message: string, fields: object | undefined) => void
   readonly trace?: Trace
 }
@@ -76,14 +77,15 @@ const handshakeRetryAfter = 50
  *
  * Each start of a node begins a new incarnation, whose number is called `life`. Events carry the life that they are
  * meant for, and are dropped once it has ended. A frame is one encoded message, and a link is one direction between two
- * nodes, written `from>to`. As in production, a node can send over a link only after a handshake.
+ * nodes, written `from>to`. As in production, a node can send over a link only after a handshake: its `welcomedBy`
+ * lists the peers that have accepted one. A node's `member` is its process.
  */
 export class World<Simulated extends SimulatedNode> {
   readonly schedule: Schedule = new Schedule()
   readonly options: WorldOptions<Simulated>
   readonly draws: Draws
   readonly bottlenecks: VirtualBottlenecks
-  private readonly frames = new Copies()
+  private readonly frameCopies = new Copies()
   readonly trace: Trace
   readonly nodes: Map<NodeId, VirtualNode<Simulated>> = new Map()
   /** Links, written `from>to`, that drop every frame. Tests use this; planned faults impair the links themselves. */
@@ -278,7 +280,7 @@ export class World<Simulated extends SimulatedNode> {
     this.schedule.add(link.closeArrival(this.transmit(node, link, 0)), report)
   }
 
-  /** Both sides must repeat the handshake. */
+  /** Closes all connections from and to a node. Both sides must then repeat the handshake. */
   private disconnect(node: VirtualNode<Simulated>): void {
     node.welcomedBy.clear()
     node.contacts = undefined
@@ -292,25 +294,25 @@ export class World<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Runs an event on a node. It is queued while the machine is slow or paused, and dropped if incarnation `life` has
-   * ended.
+   * Runs `action` as an event on a node. It is queued while the machine is slow or paused, and dropped if incarnation
+   * `life` has ended. `kind` and `detail` identify the event in the trace.
    */
   enter(node: VirtualNode<Simulated>, life: number, kind: number, detail: number, action: () => void): void {
     this.deliver(new LocalEvent(this, node, life, kind, detail, action))
   }
 
   /** Runs an event now if its node is free, and otherwise queues it. Events of an ended incarnation are dropped. */
-  deliver(visit: NodeEvent<Simulated>): void {
-    const { node, life } = visit
+  deliver(event: NodeEvent<Simulated>): void {
+    const { node, life } = event
     if (!node.lives(life)) return
     const isFree = node.busyUntil <= this.schedule.now && node.waiting.length === 0
     if (isFree) {
-      this.runEvent(visit)
+      this.runEvent(event)
       return
     }
 
     if (node.stalled || node.turnTime > 0) this.count(node.stalled ? 'stall' : 'slow')
-    node.waiting.push(visit)
+    node.waiting.push(event)
     if (node.waiting.length === 1) this.schedule.at(node.busyUntil, () => this.runQueuedEvent(node, life))
   }
 
@@ -417,6 +419,7 @@ export class World<Simulated extends SimulatedNode> {
         },
         reconfigure: (contacts) => this.reconfigure(node, contacts),
         requireHandshake: (peer) => this.requireHandshake(node, peer),
+        // The deprecated name of `requireHandshake`.
         estrange: (peer) => this.requireHandshake(node, peer),
       },
       halt: (reason: Halt) => {
@@ -435,7 +438,9 @@ export class World<Simulated extends SimulatedNode> {
     for (const id of Object.keys(contacts)) if (!(id in before)) this.schedule.after(0, () => this.connect(node.id, id))
   }
 
-  /** Frames that the peer has already sent still arrive. It must then repeat the handshake. */
+  /**
+   * Closes the connection from `peer` to `node`, and lets the peer reconnect. Frames that it has already sent arrive.
+   */
   private requireHandshake(node: VirtualNode<Simulated>, peer: NodeId): void {
     const wasConnected = this.nodes.get(peer)?.welcomedBy.delete(node.id) === true
     if (wasConnected) this.schedule.after(handshakeRetryAfter, () => this.connect(peer, node.id))
@@ -445,7 +450,7 @@ export class World<Simulated extends SimulatedNode> {
   private send(node: VirtualNode<Simulated>, to: NodeId, channel: Channel, parts: readonly Uint8Array[]): boolean {
     if (!node.welcomedBy.has(to)) return false
 
-    const frame = this.frames.joined(parts)
+    const frame = this.frameCopies.joined(parts)
     const link = this.linkBetween(node, to)
     const passes = this.onFrame?.(node.id, to, frame) ?? true
     if (!passes || (this.cut.size > 0 && this.cut.has(link.name))) return true
@@ -487,22 +492,23 @@ export class World<Simulated extends SimulatedNode> {
     if (member === undefined || diskId === undefined || node.contacts?.[to] === undefined) return
     if (peer.member === undefined || !bothLive()) return
 
-    const there = this.linkBetween(node, to)
-    const back = this.linkBetween(peer, from)
+    const linkToPeer = this.linkBetween(node, to)
+    const linkFromPeer = this.linkBetween(peer, from)
     const retryLater = (): void =>
       this.schedule.after(handshakeRetryAfter, () => {
         if (bothLive()) this.connect(from, to)
       })
-    if (there.isCut || back.isCut || this.cut.has(there.name) || this.cut.has(back.name)) {
+    if (linkToPeer.isCut || linkFromPeer.isCut || this.cut.has(linkToPeer.name) || this.cut.has(linkFromPeer.name)) {
       retryLater()
       return
     }
 
-    const { resets } = there
+    const { resets } = linkToPeer
     const { cluster } = member.options
     const { protocol } = member.codec
     const contact = node.contacts[from] ?? ''
     const lastSeen = member.lastSeen?.(to)
+    // A node without a contact of its own sends the smallest valid one, which has only a version.
     const hello = { cluster, from, to, diskId, protocol, contact: contact === '' ? '{"v":1}' : contact, lastSeen }
 
     // The three steps follow in reverse order: the hello arrives, the peer responds, and the node handles the response.
@@ -512,22 +518,22 @@ export class World<Simulated extends SimulatedNode> {
         return
       }
       // A reset also ends the handshakes in flight, and begins a new one.
-      if (there.resets !== resets) return
+      if (linkToPeer.resets !== resets) return
       // The peer may have ended while this node was paused, and its next process needs a new handshake.
       if (bothLive()) node.welcomedBy.add(to)
       node.member?.connected(to)
     }
 
     const respond = (refusal: Refusal | undefined): void => {
-      if (refusal === undefined && lastSeen !== undefined) there.handshakes++
-      this.schedule.at(this.transmit(peer, back, 0) + back.latency(), () => {
+      if (refusal === undefined && lastSeen !== undefined) linkToPeer.handshakes++
+      this.schedule.at(this.transmit(peer, linkFromPeer, 0) + linkFromPeer.latency(), () => {
         if (!bothLive()) return
         if (refusal?.code === 'busy') retryLater()
         this.enter(node, nodeLife, traced.start, peer.number, () => handleResponse(refusal))
       })
     }
 
-    this.schedule.at(this.transmit(node, there, 0) + there.latency(), () => {
+    this.schedule.at(this.transmit(node, linkToPeer, 0) + linkToPeer.latency(), () => {
       if (!bothLive()) return
       this.enter(peer, peerLife, traced.start, node.number, () => peer.member?.greeted(hello, respond))
     })

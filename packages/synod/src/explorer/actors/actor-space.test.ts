@@ -5,7 +5,8 @@ import { ActorSpace } from './actor-space.ts'
 import type { NetworkKind, System } from './system.ts'
 
 // Goal: every behavior of the network and of a power failure is either explored or reported as excluded. Method: nodes
-// that record the messages they receive.
+// that record the messages they receive. `space.leftOut()` lists what a search has excluded. The options `before` and
+// `excluded` select events by lists of words that their text must contain.
 
 type Env = Environment<string, number>
 interface State {
@@ -98,6 +99,7 @@ describe('a duplicate delivery', () => {
       }),
     )
 
+    // One normal delivery, and one that leaves a duplicate in flight.
     expect(actors).toEqual(['b', 'b'])
   })
 
@@ -148,6 +150,7 @@ describe('a power failure', () => {
 })
 
 test('bounds that overflow the budget are rejected', () => {
+  // Each of these counters needs 17 bits, and all of them share 31.
   expect(() => createSpace('b', [], { bounds: { crashes: 2 ** 16, losses: 2 ** 16 } })).toThrow(RangeError)
 })
 

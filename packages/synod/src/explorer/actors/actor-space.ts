@@ -18,7 +18,7 @@ import { PropertyChecker } from './property-checker.ts'
 import type { Envelope, EnvironmentOf, HistoryFold, MessageOf, Participant, System } from './system.ts'
 import { Transitions, type Transition } from './transitions.ts'
 
-/** What becomes of the message, for each `eventKind`. */
+/** What becomes of the message, indexed by `eventKind`. A local event has no message. */
 const fates = ['delivered', 'lost', undefined, 'doubled'] as const
 
 /**
@@ -54,8 +54,8 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
   private readonly budgetSlot: number
   /** The index at which a state's bit set of envelopes begins. */
   private readonly bitsStart: number
-  /** Whether a delivery without any effect is a transition. */
-  private readonly countsAll: boolean
+  /** Whether an _idle_ delivery, which has no effect on its recipient, counts as a transition. */
+  private readonly countsIdleDeliveries: boolean
   /** The envelopes that `listDeliverable` found last. The array is reused, so it may have stale entries at its end. */
   private readonly deliverable: number[] = []
   /** The successor that is being built. The array is reused. */
@@ -80,11 +80,13 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     this.bitsStart = networkSlot + slots
     this.network = createNetwork(system.network, { slot: networkSlot, bits: this.bitsStart }, envelopes, pairs)
     // If an ignored message stayed in flight, fairness would deliver it again when it is no longer ignored.
-    this.countsAll = this.network.countsAll || system.everyDelivery === true || hasLiveness(system)
+    this.countsIdleDeliveries = this.network.countsAll || system.everyDelivery === true || hasLiveness(system)
 
     this.checker = new PropertyChecker(system, this.transitions, this.histories)
     this.properties = this.checker.properties
 
+    // `dead` selects the messages that can no longer affect their recipient. They are dropped, or with `prove` they
+    // stay in flight, so that the search can check that they really have no effect.
     if (system.dead !== undefined) {
       const irrelevantEnvelopes = new IrrelevantEnvelopes(system, this.transitions, this.bitsStart)
       if (system.prove === true) this.irrelevanceCheck = new IrrelevanceCheck(this.transitions, irrelevantEnvelopes)
@@ -129,7 +131,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     for (const start of prepared) visit(this.withoutExcluded(start))
   }
 
-  /** All nodes start before anything else happens, one after the other. */
+  /** Starts the nodes from `slot` on, one after the other, and visits each state that their random choices lead to. */
   private startFrom(slot: number, state: Int32Array, visit: (state: Int32Array) => void): void {
     if (slot === this.system.nodes.length) {
       visit(state)
@@ -188,7 +190,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
   /** Visits the successors by deliveries, losses, duplicates and local events. This is the search's inner loop. */
   private expand(state: Int32Array, visit: (next: Int32Array, event: number) => void): void {
-    const { deliverable, transitions, network, countsAll } = this
+    const { deliverable, transitions, network, countsIdleDeliveries } = this
     const { losses = 0 } = this.system.bounds ?? {}
     const count = this.listDeliverable(state)
 
@@ -199,7 +201,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
       for (let o = 0; o < outcomes.length; o++) {
         const outcome = outcomes[o]
         if (outcome === undefined) continue
-        if (outcome.idle && !countsAll) continue
+        if (outcome.idle && !countsIdleDeliveries) continue
         if (this.skipIfBeyond(outcome)) continue
 
         this.copyToNext(state)
@@ -212,9 +214,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     if (losses !== 0) this.visitLosses(state, count, visit)
     const duplicateCost = transitions.budget.duplicate
     if (duplicateCost !== undefined) this.visitDuplicates(state, count, duplicateCost, visit)
+    // The nodes take the slots before the history.
     for (let slot = 0; slot < this.historySlot; slot++) this.visitLocalEvents(state, slot, visit)
   }
 
+  /** Returns the properties among `open` that this state decides. Both are bit masks, as `Space.judge` describes. */
   judge(state: Int32Array, open: number): number {
     const sent = this.checker.readsNetwork(open) ? this.inFlight(state) : []
     return this.checker.check(state, open, sent)
@@ -361,8 +365,11 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
         this.copyToNext(state)
         if (cost !== undefined) this.spend(cost)
-        // Messages of a node to itself are in its memory, and are lost with it.
-        if (happening.isCrash) this.network.losePair(this.next, slot * this.historySlot + slot)
+        if (happening.isCrash) {
+          // Messages of a node to itself are in its memory, and are lost with it.
+          const nodeCount = this.historySlot
+          this.network.losePair(this.next, slot * nodeCount + slot)
+        }
         this.apply(slot, outcome)
         visit(this.next, event)
       }
@@ -434,6 +441,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
     const { component, sends, outputs } = transition
     const before = this.next[slot] ?? 0
     this.next[slot] = component
+    // `outputs` is the ID of the node's calls to `decide` and the like, or -1 if it made none.
     if (outputs >= 0) this.record(outputs)
 
     const { irrelevantEnvelopes, network } = this
@@ -453,6 +461,7 @@ export class ActorSpace<P extends Participant, Env extends EnvironmentOf<P>, His
 
     const before = this.next[this.historySlot] ?? 0
     const after = this.nextHistories.get(before, outputs)
+    // The cache returns -1 if it has no entry.
     this.next[this.historySlot] = after < 0 ? this.fold(this.system.history, before, outputs) : after
   }
 
@@ -522,7 +531,7 @@ function dueLocalEvents<P extends Participant, Env extends EnvironmentOf<P>, His
     return type === 'sync' || type === 'restart'
   })
 
-  // An event that may have no effect can happen forever without leaving the state.
+  // An event that may have no effect (`idle`) is not due, because a fair run could repeat it forever in the same state.
   const candidates = [...transitions.timeouts(component), ...others.map(({ number }) => number)]
   return candidates.filter((localEvent) => !transitions.happening(component, localEvent).some(({ idle }) => idle))
 }

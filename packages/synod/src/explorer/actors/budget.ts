@@ -3,7 +3,7 @@ import type { Bounds, Participant } from './system.ts'
 
 /** The counter that limits one kind of event. */
 export interface Cost {
-  /** Describes the limit, such as "crashes than 2". `leftOut` puts "more" in front. */
+  /** Describes the limit, such as "crashes than 2". `leftOut` completes it to "more crashes than 2". */
   readonly what: string
   /** The counter's value is `(spent >>> shift) & mask`. */
   readonly shift: number
@@ -21,10 +21,12 @@ type Counted = Pick<Bounds<Participant>, 'crashes' | 'losses' | 'duplicates' | '
 }
 
 /**
- * Limits the total number of events of each kind, across all nodes. Each kind has a counter of a few bits, and all
- * counters are packed into one integer of the state, called `spent`. This class only knows that integer's layout.
+ * Limits the total number of events of each kind in a model checker's run, across all nodes. Each kind has a counter of
+ * a few bits, and all counters are packed into one integer of the state, called `spent`. This class only knows that
+ * integer's layout.
  */
 export class Budget {
+  /** These three are undefined if their event never happens. `loss` is also undefined if losses are unlimited. */
   readonly crash: Cost | undefined
   readonly loss: Cost | undefined
   readonly duplicate: Cost | undefined
@@ -38,6 +40,7 @@ export class Budget {
     this.crash = this.counterUnlessZero('crashes', crashes)
     this.loss = losses === 'any' ? undefined : this.counterUnlessZero('losses', losses)
     this.duplicate = this.counterUnlessZero('deliveries of a message that stays under way', duplicates)
+    // Each input may happen once. It needs no description, because `leftOut` never lists inputs.
     this.inputs = inputs.map(() => this.addCounter('', 1))
     this.timers = new Map(
       Object.entries(timeouts).map(([timer, limit]) => [timer, this.addCounter(`timeouts of ${timer}`, limit)]),
@@ -49,6 +52,7 @@ export class Budget {
     return this.inputs[input]
   }
 
+  /** Returns the counter of a timer, or undefined if it may fire any number of times. */
   timer(timer: TimerName): Cost | undefined {
     return this.timers.get(timer) ?? this.otherTimers
   }
@@ -74,6 +78,7 @@ export class Budget {
 
   private addCounter(what: string, limit: number): Cost {
     const shift = this.bits
+    // The number of bits that hold the values up to `limit`.
     const bits = 32 - Math.clz32(limit)
     this.bits += bits
     if (this.bits > bitsMax)

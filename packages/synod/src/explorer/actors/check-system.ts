@@ -7,8 +7,8 @@ import type { Bounds, EnvironmentOf, Participant, System } from './system.ts'
 /** For each kind of property, the functions of which it must have one. */
 const propertyFunctions = { always: ['broken', 'brokenHistory'], sometimes: ['seen', 'sent'], eventually: ['holds'] }
 
-const count = anIntegerFrom(0)
-const limit: Rule = { ...count, accepts: (value) => value === Infinity || count.accepts(value) }
+const aCount = anIntegerFrom(0)
+const aLimit: Rule = { ...aCount, accepts: (value) => value === Infinity || aCount.accepts(value) }
 
 const systemRules: Rules<System<Participant, never>> = {
   nodes: anArray,
@@ -33,23 +33,25 @@ const systemRules: Rules<System<Participant, never>> = {
 }
 
 const boundRules: Rules<Bounds<Participant>> = {
-  crashes: limit,
-  losses: { expected: `${limit.expected}, or "any"`, accepts: (value) => value === 'any' || limit.accepts(value) },
-  duplicates: limit,
+  crashes: aLimit,
+  losses: { expected: `${aLimit.expected}, or "any"`, accepts: (value) => value === 'any' || aLimit.accepts(value) },
+  duplicates: aLimit,
   damage: anObject,
   excluded: anArray,
   inputs: anArray,
   timeouts: { ...anObject, expected: 'an object with a limit for each timer name, such as { retry: 2 }' },
-  otherTimeouts: count,
+  otherTimeouts: aCount,
   fires: aFunction,
   firesText: aString,
   within: aFunction,
   withinText: aString,
 }
 
+// The error messages' hints for options that `ActorSpace` does not have, but that users are likely to pass.
 const forSearch = 'pass it to `search`'
 const advice: Advice = { invariants: 'use `properties`', maxStates: forSearch, order: forSearch, stop: forSearch }
 
+/** Whether the system has a liveness property, which is one of the kind `eventually`. */
 export function hasLiveness({ properties = [] }: { readonly properties?: readonly { kind: string }[] }): boolean {
   return properties.some(({ kind }) => kind === 'eventually')
 }
@@ -113,10 +115,13 @@ function checkBounds<P extends Participant>(bounds: Bounds<P>): void {
   checkSpelling('`bounds`', bounds, ['crashes', 'losses', 'duplicates', 'inputs', 'timeouts'])
   checkReleasedOptions('`bounds`', bounds, boundRules)
   for (const [timer, times] of Object.entries(bounds.timeouts ?? {}))
-    checkValue(`\`bounds\`: \`timeouts.${timer}\``, times, limit)
+    checkValue(`\`bounds\`: \`timeouts.${timer}\``, times, aLimit)
 }
 
-/** Throws `TypeError` if one of the options that belong in `home` is missing there, and is set in `options` instead. */
+/**
+ * Detects an option at the wrong level, such as `crashes` outside of `bounds`. Throws `TypeError` if `options` has an
+ * entry that would be valid in the object `home`, and is missing there. `rulesOfHome` says what is valid there.
+ */
 function checkPlacement(
   where: string,
   options: object,

@@ -8,10 +8,11 @@ import type { Transition, Transitions } from './transitions.ts'
 interface Effect {
   /** The index of the node at which the event happens. */
   readonly slot: number
-  /** The envelope that the event removes from the network, or -1. */
+  /** The ID of the message that the event takes from the network, or -1 if it takes none. */
   readonly envelope: number
   /** The counter of bounded events that the event increments, if any. */
   readonly cost: Cost | undefined
+  /** The event's possible results at its node: one for each combination of the handler's random choices. */
   readonly transitions: readonly Transition[]
 }
 
@@ -44,6 +45,8 @@ export function commutation<P extends Participant, Env extends EnvironmentOf<P>,
     const cost = kind === eventKind.duplicate ? budget.duplicate : undefined
     return { slot, envelope: subject, cost, transitions: transitions.delivery(state[slot] ?? 0, subject) }
   }
+
+  // A transition's `outputs` is -1 if it has none for the history.
   const changesHistory = (effect: Effect): boolean =>
     system.history !== undefined && effect.transitions.some(({ outputs }) => outputs >= 0)
   const resends = (effect: Effect, envelope: number): boolean =>

@@ -15,6 +15,7 @@ interface State {
   heard: string[]
 }
 
+/** At its first start, when it has read only the bootstrap record, it persists 1, 2 and 3, and sends a message to a. */
 class Writer implements Protocol<State, string, string> {
   state: State = { read: '', heard: [] }
   readonly env: Env
@@ -41,11 +42,13 @@ class Writer implements Protocol<State, string, string> {
   }
 }
 
+/** Node a may lose records. It is told of the loss by a record `?` in their place. */
 const damage: Damage<Writer> = { node: 'a', report: (node) => node.restore('?') }
 
 /** Searches all states, and returns the distinct results of `describeNode`, each with the node's name in front. */
 function observe(change: Partial<System<Writer, Env>>, describeNode: (node: SituationNode<State>) => string): string[] {
   const observed = new Set<string>()
+  // This property is never satisfied. It only visits each state.
   const seen = ({ nodes }: { readonly nodes: readonly SituationNode<State>[] }): boolean => {
     for (const node of nodes) observed.add(`${node.id} ${describeNode(node)}`)
     return false
@@ -89,12 +92,14 @@ describe('a damaged node', () => {
   })
 
   test('loses its own messages, but gets one that was irrelevant before the damage', () => {
+    // `dead` declares the messages that a search may drop: here, all of them until the recipient has been damaged.
     const dead = (_message: string, _from: string, { read }: State): boolean => !read.includes('?')
 
     const heard = observe({ bounds: { damage }, dead }, ({ state }) =>
       state.read.includes('?') ? state.heard.join() : '',
     )
 
+    // After the damage, a hears from b, but never from itself.
     expect(heard).toEqual(['a ', 'a from b', 'b '])
   })
 

@@ -14,16 +14,16 @@ const none: readonly number[] = []
  */
 export class Directory<Message> implements Envelopes {
   private readonly nodes: readonly NodeId[]
-  private readonly numbers = new Interner<Envelope<Message>>()
+  private readonly ids = new Interner<Envelope<Message>>()
   /** For each envelope, the slots (node indexes) of its recipient and its sender. */
   private readonly destinations: number[] = []
   private readonly sources: number[] = []
   /** For each envelope, its next copy, or -1. */
   private readonly nextCopies: number[] = []
-  private readonly copies: boolean[] = []
+  private readonly isCopyById: boolean[] = []
   /** For each pair of sender and recipient, a bit set of their envelopes. */
   private readonly pairs: number[][] = []
-  /** For each copy, the envelope that it duplicates. */
+  /** For each copy, the envelope before it in the chain. */
   private readonly originals: number[] = []
 
   constructor(nodes: readonly NodeId[]) {
@@ -31,15 +31,16 @@ export class Directory<Message> implements Envelopes {
   }
 
   get size(): number {
-    return this.numbers.size
+    return this.ids.size
   }
 
+  /** Returns the envelope's ID, which is assigned on first use. */
   number(envelope: Envelope<Message>): number {
     return this.intern(envelope, encode(envelope))
   }
 
   value(envelope: number): Envelope<Message> {
-    return this.numbers.value(envelope)
+    return this.ids.value(envelope)
   }
 
   /** The slot of the receiving node. */
@@ -51,12 +52,13 @@ export class Directory<Message> implements Envelopes {
     return this.sources[envelope] ?? 0
   }
 
+  /** Returns the ID of the next copy in the envelope's chain, and creates that copy if necessary. */
   anotherCopy(envelope: number): number {
     const known = this.copyOf(envelope)
     if (known >= 0) return known
 
     const copy = this.intern(this.value(envelope), `copy of ${envelope}`)
-    this.copies[copy] = true
+    this.isCopyById[copy] = true
     this.originals[copy] = envelope
     this.nextCopies[envelope] = copy
     return copy
@@ -70,31 +72,35 @@ export class Directory<Message> implements Envelopes {
     return this.number(names.in(this.value(envelope)))
   }
 
+  /** Returns the ID of the next copy in the envelope's chain, or -1 if none has been created. */
   copyOf(envelope: number): number {
     return this.nextCopies[envelope] ?? -1
   }
 
   isCopy(envelope: number): boolean {
-    return this.copies[envelope] ?? false
+    return this.isCopyById[envelope] ?? false
   }
 
+  /** Returns one index for the envelope's pair of sender and recipient. */
   pair(envelope: number): number {
     return this.from(envelope) * this.nodes.length + this.to(envelope)
   }
 
+  /** Returns the bit set of all envelopes of a pair, in words of 32 bits. */
   between(pair: number): readonly number[] {
     return this.pairs[pair] ?? none
   }
 
   private intern(envelope: Envelope<Message>, text: string): number {
-    const number = this.numbers.number(envelope, text)
+    const number = this.ids.number(envelope, text)
+    // A new envelope gets the next ID, for which the tables have no entry yet.
     const isKnown = number !== this.destinations.length
     if (isKnown) return number
 
     this.destinations.push(this.nodes.indexOf(envelope.to))
     this.sources.push(this.nodes.indexOf(envelope.from))
     this.nextCopies.push(-1)
-    this.copies.push(false)
+    this.isCopyById.push(false)
 
     const bits = (this.pairs[this.pair(number)] ??= [])
     const word = number >>> 5

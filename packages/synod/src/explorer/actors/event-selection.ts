@@ -8,6 +8,7 @@ import type { RepeatedEvents } from './system.ts'
 /** Selects the events whose text contains all of these strings. */
 type Words = readonly string[]
 
+/** A step of `before`: one event that matches the words, or all events that match `each`, until none is left. */
 type Step = Words | RepeatedEvents
 type Events = Pick<Space, 'successors' | 'eventText'>
 
@@ -32,11 +33,13 @@ export function followSteps(start: Int32Array, steps: readonly Step[], events: E
   return state
 }
 
+/** Takes the first event that matches the words. Throws if there is none. */
 function afterOne(state: Int32Array, words: Words, events: Events): Int32Array {
   const next = firstSuccessor(state, events, (text) => matches(text, words))
   return present(next, `\`before\`: no possible event matches ${describeStep(words)}`)
 }
 
+/** Takes matching events for as long as one is possible. */
 function afterAll(start: Int32Array, step: RepeatedEvents, events: Events): Int32Array {
   const { each, except = [] } = step
   const isSelected = (text: string): boolean => matches(text, each) && !except.some((words) => matches(text, words))
@@ -66,6 +69,7 @@ function firstSuccessor(
 export class ExcludedEvents {
   private readonly patterns: readonly Words[]
   private readonly eventText: (event: number) => string
+  /** Caches the result of `has`, by event ID. */
   private readonly known: boolean[] = []
 
   constructor(patterns: readonly Words[], eventText: (event: number) => string) {

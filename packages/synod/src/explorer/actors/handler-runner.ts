@@ -68,7 +68,10 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return mayBeDamaged ? { phase: 'down', durable, journal: [] } : { phase: 'down', durable }
   }
 
-  /** The results of an event: one for each combination of its random choices. */
+  /**
+   * The results of an event: one for each combination of its random choices. The list is empty if the event cannot
+   * happen: a node that is down can only restart, and one that has violated a property (`failed`) does nothing more.
+   */
   outcomes(image: ImageOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     if (image.phase === 'failed') return []
     if (event.type === 'restart') return this.runAllChoices(this.bootedFrom(diskOf(image)), event)
@@ -116,7 +119,10 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return disk.journal === undefined ? after : { ...after, journal: [...disk.journal, ...records] }
   }
 
-  /** The disk without these records. It keeps no journal, because a node is damaged only once. */
+  /**
+   * The disk after the loss of `count` records, which are followed by `later` ones that survive. The protocol is told
+   * of the loss at the place of the gap. The result keeps no journal, because a node is damaged only once.
+   */
   private damaged(disk: DiskOf<P>, { count, later }: LostRecords): DiskOf<P> {
     const { node } = this
     const { report } = present(this.system.bounds?.damage, 'only `bounds.damage` allows a loss of records')
@@ -144,20 +150,20 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
   /** Runs the handler once for each combination of its random choices. */
   private runAllChoices(image: Up<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P>[] {
     const outcomes: OutcomeOf<P>[] = []
-    let coins: Coin[] = []
+    let choices: Choice[] = []
     do {
-      outcomes.push(this.run(image, event, coins))
-      coins = this.environment.coins
-    } while (nextCombination(coins))
+      outcomes.push(this.run(image, event, choices))
+      choices = this.environment.choices
+    } while (nextCombination(choices))
     return outcomes
   }
 
-  /** Runs the handler once. Its first random choices follow `coins`, and any further ones take alternative 0. */
-  private run(image: Up<P>, event: NodeEvent<MessageOf<P>>, coins: readonly Coin[]): OutcomeOf<P> {
+  /** Runs the handler once. Its first random choices follow `choices`, and any further ones take alternative 0. */
+  private run(image: Up<P>, event: NodeEvent<MessageOf<P>>, choices: readonly Choice[]): OutcomeOf<P> {
     const { node, environment } = this
     this.runs++
     node.state = copy(image.state)
-    environment.begin(image, coins)
+    environment.begin(image, choices)
 
     try {
       this.callHandler(event)
@@ -173,7 +179,9 @@ export class HandlerRunner<P extends Participant, Env extends EnvironmentOf<P>, 
     return this.checkStep(image, outcome, event)
   }
 
-  /** Checks the properties between the states before and after the event. */
+  /**
+   * Checks the properties that compare the states before and after an event. Returns `outcome`, or else a failed one.
+   */
   private checkStep(image: Up<P>, outcome: OutcomeOf<P>, event: NodeEvent<MessageOf<P>>): OutcomeOf<P> {
     const wasUp = event.type !== 'restart' && event.type !== 'damage'
     const before = { ...this.view(image), up: wasUp }
@@ -223,17 +231,17 @@ function diskOf<State, Durable>({ durable, journal, beforeDamage }: Disk<State, 
 }
 
 /** A random choice, and the alternative that was taken. */
-interface Coin {
+interface Choice {
   readonly alternatives: number
   readonly chosen: number
 }
 
 /** Advances to the next combination, like an odometer. Returns false after the last one. */
-function nextCombination(coins: Coin[]): boolean {
-  for (let last = coins.pop(); last !== undefined; last = coins.pop()) {
+function nextCombination(choices: Choice[]): boolean {
+  for (let last = choices.pop(); last !== undefined; last = choices.pop()) {
     const chosen = last.chosen + 1
     if (chosen >= last.alternatives) continue
-    coins.push({ alternatives: last.alternatives, chosen })
+    choices.push({ alternatives: last.alternatives, chosen })
     return true
   }
   return false
@@ -244,14 +252,17 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   readonly self: NodeId
   sent: Outgoing<MessageOf<P>>[] = []
   outputs: Output[] = []
-  coins: Coin[] = []
+  choices: Choice[] = []
   private timers = new Set<TimerName>()
   private unsynced: DurableOf<P>[] = []
   /** Messages that wait until the records persisted before them are durable. */
   private held: Outgoing<MessageOf<P>>[] = []
   /** The choices that this run must repeat. */
-  private prescribed: readonly Coin[] = []
+  private prescribed: readonly Choice[] = []
 
+  /**
+   * `abilities` names further methods for the protocol to call, such as `decide`. Each call is recorded as an output.
+   */
   constructor(self: NodeId, abilities: readonly string[]) {
     this.self = self
     for (const call of abilities)
@@ -261,14 +272,14 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   }
 
   /** Prepares for a handler run that starts from this image. */
-  begin({ timers, unsynced, held }: Up<P>, coins: readonly Coin[]): void {
+  begin({ timers, unsynced, held }: Up<P>, choices: readonly Choice[]): void {
     this.sent = []
     this.outputs = []
-    this.coins = []
+    this.choices = []
     this.timers = new Set(timers)
     this.unsynced = [...unsynced]
     this.held = [...held]
-    this.prescribed = coins
+    this.prescribed = choices
   }
 
   pendingEffects(): Pick<Up<P>, 'timers' | 'unsynced' | 'held'> {
@@ -303,8 +314,8 @@ class Recorder<P extends Participant> implements Environment<MessageOf<P>, Durab
   }
 
   choose(alternatives: number): number {
-    const chosen = this.prescribed[this.coins.length]?.chosen ?? 0
-    this.coins.push({ alternatives, chosen })
+    const chosen = this.prescribed[this.choices.length]?.chosen ?? 0
+    this.choices.push({ alternatives, chosen })
     return chosen
   }
 }

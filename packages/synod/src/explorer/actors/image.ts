@@ -2,6 +2,7 @@ import type { NodeId, TimerName } from '../../core/index.ts'
 import { encode } from '../encoding.ts'
 import type { Output } from './system.ts'
 
+/** A message that a node sends, with its recipient. */
 export interface Outgoing<Message> {
   readonly to: NodeId
   readonly message: Message
@@ -11,7 +12,7 @@ export interface Outgoing<Message> {
 export interface Disk<State, Durable> {
   /** The state that the durable records would restore. */
   readonly durable: State
-  /** The durable records since the bootstrap. They are kept only while the node may still lose some. */
+  /** The durable records since the node's first start. They are kept only while the node may still lose some. */
   readonly journal?: readonly Durable[] | undefined
   /** Once the node has lost records, the value that `durable` had just before. */
   readonly beforeDamage?: State | undefined
@@ -27,6 +28,7 @@ export type Image<State, Message, Durable> =
       readonly state: State
       /** The armed timers, sorted. Each may fire at any time. */
       readonly timers: readonly TimerName[]
+      /** The records that were persisted, but are not durable yet. */
       readonly unsynced: readonly Durable[]
       /** Messages that wait for the sync. */
       readonly held: readonly Outgoing<Message>[]
@@ -42,7 +44,7 @@ export interface LostRecords {
   readonly later: number
 }
 
-/** The events of a node. */
+/** The events of a node. `input` is an index in `Bounds.inputs`, and `damage` is a restart without some records. */
 export type NodeEvent<Message> =
   | { readonly type: 'deliver'; readonly from: NodeId; readonly message: Message }
   | { readonly type: 'timeout'; readonly timer: TimerName }
@@ -50,7 +52,7 @@ export type NodeEvent<Message> =
   | ({ readonly type: 'damage' } & LostRecords)
   | { readonly type: 'sync' | 'crash' | 'restart' }
 
-/** The result of an event: one for each combination of its random choices. */
+/** One result of an event. An event has one for each combination of its handler's random choices. */
 export interface Outcome<State, Message, Durable> {
   readonly image: Image<State, Message, Durable>
   readonly sends: readonly Outgoing<Message>[]

@@ -30,6 +30,7 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
    * irrelevant are not in flight: they were removed earlier, or never added.
    */
   drop(state: Int32Array, before: number, transition: Transition): void {
+    // The bits to clear are cached in the transition, and computed again once the search has found more envelopes.
     const { size } = this.transitions.envelopes
     let newlyIrrelevant = transition.newlyIrrelevant
     if (newlyIrrelevant === undefined || newlyIrrelevant.examined !== size) {
@@ -62,6 +63,7 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     return (((mask[envelope >>> 5] ?? 0) >>> (envelope & 31)) & 1) === 1
   }
 
+  /** Returns a component's mask, after extending it to the envelopes that are new since the last call. */
   private mask(component: number): Int32Array {
     const { size } = this.transitions.envelopes
     const examined = this.examined[component] ?? 0
@@ -78,13 +80,17 @@ export class IrrelevantEnvelopes<P extends Participant, Env extends EnvironmentO
     return mask
   }
 
-  /** For a node that may crash, the message must also be irrelevant to its durable state, from which it would restart. */
+  /**
+   * Asks `System.dead` whether the envelope is irrelevant to this component. If the node may crash, the message must
+   * also be irrelevant to its durable state, from which it would restart.
+   */
   private isIrrelevant(component: number, envelope: number): boolean {
     const { transitions, system } = this
     const { from, to, message } = transitions.envelopes.value(envelope)
     const view = transitions.view(component)
     if (view.id !== to || system.dead === undefined) return false
-    // A node that loses records goes back to an earlier state, in which the message may matter again.
+    // A node has a journal while it may still lose records. It would then go back to a state in which the message
+    // matters.
     if (transitions.image(component).journal !== undefined) return false
 
     const isDeadIn = (state: StateOf<P>): boolean =>

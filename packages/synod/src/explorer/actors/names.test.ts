@@ -13,7 +13,9 @@ interface Env extends Environment<never, never> {
 }
 
 interface State {
+  /** 0 or 1, once it is tossed. */
   coin: number | undefined
+  /** Empty, except in the nodes of `createSelfAware`. */
   seen: NodeId[]
 }
 
@@ -40,6 +42,7 @@ class Tosser implements Protocol<State, never, never> {
   receive(): void {}
 }
 
+/** The history: the nodes that have decided. */
 interface Past {
   readonly latestFirst: readonly NodeId[]
 }
@@ -56,6 +59,7 @@ const tossing: Tossing = {
   },
 }
 
+/** An invariant that depends on the order of the history's list, but not on names. Two events can violate it. */
 const orderProperty: Tossing['properties'] = [
   {
     kind: 'always',
@@ -67,6 +71,7 @@ const orderProperty: Tossing['properties'] = [
   },
 ]
 
+/** Searches all states of `tossing`, with these options replaced. */
 function explore(change: Partial<Tossing>): SearchReport {
   return search(new ActorSpace({ ...tossing, ...change }), { stop: 'never' })
 }
@@ -100,6 +105,7 @@ describe('symmetry is refused', () => {
       'if a timer fires only on some nodes',
       { bounds: { fires: (_, { seen }) => seen[0] !== 'a' }, make: createSelfAware },
     ],
+    // `sets` names the fields that hold sorted lists of nodes.
     ['if a field that is declared a set is not sorted', { sets: ['latestFirst'] }],
   ])('%s', (_, change) => {
     expect(() => explore(change)).not.toThrow()

@@ -30,12 +30,15 @@ export class Names {
     return slot < 0 ? id : (this.nodes[this.slot(slot)] ?? id)
   }
 
-  /** Renames values and keys. Lists keep their order, except for sets, which are sorted again. */
+  /**
+   * Returns a copy with the nodes renamed in all strings and keys. Lists keep their order, except for those that `sets`
+   * names, which are sorted again.
+   */
   in<T>(value: T): T {
     return this.renamed(value) as T
   }
 
-  /** Like `in`, but also restores the sort order of the timers and held messages. */
+  /** Like `in`, for an image (a node's memory, timers and disk). It also sorts the timers and held messages again. */
   image<State, Message, Durable>(image: Image<State, Message, Durable>): Image<State, Message, Durable> {
     const renamed = this.in(image)
     if (renamed.phase !== 'up') return renamed
@@ -70,7 +73,10 @@ export class NamesMatter extends Error {
   override readonly name = 'NamesMatter'
 }
 
-/** Checks that a result is the same under every renaming. Throws `NamesMatter`. */
+/**
+ * Evaluates a condition without renaming and under every renaming, and returns the result. Throws `NamesMatter`, which
+ * names `what`, if the results differ.
+ */
 export function underAllRenamings(
   what: string,
   renamings: readonly Names[],

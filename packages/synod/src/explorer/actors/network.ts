@@ -4,7 +4,10 @@ import { PairMap } from '../pair-map.ts'
 import { widened } from '../symmetry.ts'
 import type { NetworkKind } from './system.ts'
 
-/** A network's position in a state: the index of its first slot, and that of its first word of bits. */
+/**
+ * A network's position in a state. `slot` is the index of the first integer (slot) that it owns, and `bits` is the
+ * index at which the bit set of envelopes begins.
+ */
 export interface Place {
   readonly slot: number
   readonly bits: number
@@ -24,13 +27,14 @@ export interface Network {
   ready(state: Int32Array, list: number[]): number
   /** Adds an envelope. Returns `state`, or a longer copy if it had to grow. */
   put(state: Int32Array, envelope: number): Int32Array
+  /** Updates the network for the delivery of an envelope. Most networks remove it, just as `lose` does. */
   deliver(state: Int32Array, envelope: number): void
   lose(state: Int32Array, envelope: number): void
   /** Removes all messages in flight between two nodes, including duplicates and queued messages. */
   losePair(state: Int32Array, pair: number): void
 }
 
-/** The envelope lookups that networks need. */
+/** The envelope lookups that networks need. A _copy_ is a further ID for an identical message, to count it twice. */
 export interface Envelopes {
   /** Returns the ID of the envelope's next copy, creating it if necessary. */
   anotherCopy(envelope: number): number
@@ -43,6 +47,7 @@ export interface Envelopes {
   between(pair: number): readonly number[]
 }
 
+/** `pairs` is the number of pairs of a sender and a recipient. */
 export function createNetwork(kind: NetworkKind, place: Place, envelopes: Envelopes, pairs: number): Network {
   switch (kind) {
     case 'set':
@@ -56,7 +61,10 @@ export function createNetwork(kind: NetworkKind, place: Place, envelopes: Envelo
   }
 }
 
-/** Uses one bit per envelope. Interning the whole set would create a new value for nearly every state. */
+/**
+ * A network that merges identical messages. Envelope n is in flight if bit n of the bit set is 1. Interning the whole
+ * set instead would create a new value for nearly every state.
+ */
 class SetNetwork implements Network {
   readonly slots: number = 0
   readonly countsAll: boolean = false
@@ -122,7 +130,7 @@ class DuplicatingNetwork extends SetNetwork {
   override readonly slots: number = 1
 
   override deliver(state: Int32Array, envelope: number): void {
-    // 0 means that nothing has been delivered yet.
+    // The ID is stored plus 1, because 0 means that nothing has been delivered yet.
     state[this.place.slot] = envelope + 1
   }
 }
@@ -154,7 +162,9 @@ class MultisetNetwork extends SetNetwork {
   }
 }
 
-/** Uses one slot for each pair of nodes, which holds the ID of its interned queue. */
+/**
+ * A network with a FIFO queue for each pair of nodes. The pair's slot holds the ID of that queue, which is 0 if empty.
+ */
 class OrderedNetwork implements Network {
   readonly slots: number
   readonly countsAll = true
@@ -162,9 +172,9 @@ class OrderedNetwork implements Network {
   private readonly envelopes: Envelopes
   private readonly queues = new Interner<readonly number[]>()
   /** Maps a queue and an envelope to the queue with that envelope appended. */
-  private readonly longer = new PairMap()
+  private readonly appended = new PairMap()
   /** Maps a queue to the queue without its first envelope. */
-  private readonly shorter: number[] = []
+  private readonly withoutFirst: number[] = []
 
   constructor(place: Place, envelopes: Envelopes, pairs: number) {
     this.place = place
@@ -186,12 +196,12 @@ class OrderedNetwork implements Network {
   put(state: Int32Array, envelope: number): Int32Array {
     const slot = this.place.slot + this.envelopes.pair(envelope)
     const queue = state[slot] ?? 0
-    let longer = this.longer.get(queue, envelope)
-    if (longer < 0) {
-      longer = this.queues.number([...this.queues.value(queue), envelope])
-      this.longer.set(queue, envelope, longer)
+    let appended = this.appended.get(queue, envelope)
+    if (appended < 0) {
+      appended = this.queues.number([...this.queues.value(queue), envelope])
+      this.appended.set(queue, envelope, appended)
     }
-    state[slot] = longer
+    state[slot] = appended
     return state
   }
 
@@ -202,7 +212,7 @@ class OrderedNetwork implements Network {
   lose(state: Int32Array, envelope: number): void {
     const slot = this.place.slot + this.envelopes.pair(envelope)
     const queue = state[slot] ?? 0
-    const rest = (this.shorter[queue] ??= this.queues.number(this.queues.value(queue).slice(1)))
+    const rest = (this.withoutFirst[queue] ??= this.queues.number(this.queues.value(queue).slice(1)))
     state[slot] = rest
   }
 

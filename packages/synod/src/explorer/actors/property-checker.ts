@@ -19,6 +19,7 @@ import type {
 } from './system.ts'
 import type { Transitions } from './transitions.ts'
 
+/** One of the user's properties. It has one of the functions `broken`, `brokenHistory`, `seen`, `sent` and `holds`. */
 type Test<P extends Participant, History> = SystemProperty<StateOf<P>, MessageOf<P>, History>
 
 /**
@@ -32,11 +33,11 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   readonly properties: readonly Property[]
   private readonly tests: readonly Test<P, History>[]
   /** The names of the built-in properties, which fail inside a handler run: the assertions and the step properties. */
-  private readonly failures: readonly string[]
+  private readonly builtInNames: readonly string[]
   private readonly transitions: Transitions<P, Env, History>
   private readonly histories: Interner<History>
   /** Assigns an index to each situation. */
-  private readonly seen = new Fingerprints()
+  private readonly knownSituations = new Fingerprints()
   /** Set when the cache runs out of memory. All later states are checked without it. */
   private isFull = false
   /** For each situation, the properties that it decides, and those that it was checked for. */
@@ -46,6 +47,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
   private readonly decidedByHistory: number[] = []
   /** A reused buffer for the first slots of a state: one for each node, and one for the history. */
   private readonly situation: Int32Array
+  /** The history of every state in a system that records none, or has recorded nothing yet. */
   private readonly initial: History
   /** The properties that read the messages in flight, only the history, and the whole situation. */
   private readonly networkMask: number
@@ -62,9 +64,9 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     histories: Interner<History>,
   ) {
     this.tests = system.properties ?? []
-    this.failures = [failedAssertion, ...(system.steps ?? []).map(({ name }) => name)]
+    this.builtInNames = [failedAssertion, ...(system.steps ?? []).map(({ name }) => name)]
     this.properties = checkPropertyCount([
-      ...this.failures.map((name) => ({ name, kind: 'always', builtIn: true }) as const),
+      ...this.builtInNames.map((name) => ({ name, kind: 'always', builtIn: true }) as const),
       ...this.tests.map(({ name, kind }) => ({ name, kind })),
     ])
 
@@ -83,7 +85,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** The number of distinct situations so far. */
   get situations(): number {
-    return this.seen.size
+    return this.knownSituations.size
   }
 
   readsNetwork(open: number): boolean {
@@ -102,7 +104,8 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
 
   /** Describes how a state decides a property. */
   text(state: Int32Array, property: number): string {
-    const test = this.tests[property - this.failures.length]
+    const test = this.tests[property - this.builtInNames.length]
+    // The built-in properties come first, and have no test.
     if (test === undefined) return this.findFailedNode(state)?.text ?? ''
 
     const { history, nodes } = this.decoded(state)
@@ -110,9 +113,10 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return 'broken' in test ? (test.broken({ history, nodes }) ?? '') : test.name
   }
 
+  /** Returns the bit of the built-in property that a node of this state has violated, or 0 if there is none. */
   private checkFailures(state: Int32Array): number {
     const failed = this.findFailedNode(state)
-    return failed === undefined ? 0 : 1 << this.failures.indexOf(failed.property)
+    return failed === undefined ? 0 : 1 << this.builtInNames.indexOf(failed.property)
   }
 
   private checkNetwork(sent: readonly Envelope<MessageOf<P>>[]): number {
@@ -131,6 +135,9 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     })
   }
 
+  /**
+   * Like `decideSituation`, but answers from the cache if the situation was already checked for all open properties.
+   */
   private checkSituation(state: Int32Array, open: number): number {
     const { situation, decidedBySituation, checkedMasks } = this
     for (let slot = 0; slot < situation.length; slot++) situation[slot] = state[slot] ?? 0
@@ -140,7 +147,8 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
       // Reserve memory first, so that a combination is never recorded without its result.
       decidedBySituation.reserve(1)
       checkedMasks.reserve(1)
-      const index = this.seen.add(situation)
+      // For a known situation, `add` returns the complement (`~`) of its index, which is negative.
+      const index = this.knownSituations.add(situation)
       const isKnown = index < 0
       if (isKnown) {
         const unchecked = open & this.situationMask & ~checkedMasks.at(~index)
@@ -195,6 +203,7 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return undefined
   }
 
+  /** Turns a state's IDs into the values that properties read, with the nodes renamed if `names` is given. */
   private decoded(state: Int32Array, names?: Names): Situation<StateOf<P>, History> {
     const historySlot = this.situation.length - 1
     const nodes: SituationNode<StateOf<P>>[] = []
@@ -213,7 +222,8 @@ export class PropertyChecker<P extends Participant, Env extends EnvironmentOf<P>
     return names === undefined ? history : names.in(history)
   }
 
+  /** Returns the bit of the user's property with this index. */
   private bit(test: number): number {
-    return 1 << (this.failures.length + test)
+    return 1 << (this.builtInNames.length + test)
   }
 }

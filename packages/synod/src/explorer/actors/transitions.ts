@@ -38,9 +38,9 @@ export interface Transition {
   readonly sends: readonly number[]
   /** The ID of the outputs for the history, or -1 if there are none. */
   readonly outputs: number
-  /** The event had no effect. */
+  /** Whether the event had no effect: the node is unchanged, and has neither sent nor output anything. */
   readonly idle: boolean
-  /** The transition leads beyond the bounds. */
+  /** Whether the node's next state is beyond `Bounds.within`, so that the search must skip the transition. */
   readonly beyond: boolean
   /** The messages that this transition makes irrelevant. Computed on demand. */
   newlyIrrelevant: NewlyIrrelevant | undefined
@@ -96,10 +96,14 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
   private readonly runners: readonly HandlerRunner<P, Env, History>[]
   private readonly components = new Interner<Component<P>>()
   private readonly images = new Pool()
+  /** The caches of `view` and `localEvents` (below) are indexed by component. */
   private readonly views: SituationNode<StateOf<P>>[] = []
   private readonly localEventIds = new Interner<LocalEvent<MessageOf<P>>>()
   private readonly localEventsOf: (readonly Happening[])[] = []
-  /** Maps a component and an event to an index in `results`. An event is an envelope, or `~` of a local event. */
+  /**
+   * Maps a component and an event to an index in `results`. An event's key is its envelope, or the complement (`~`) of
+   * a local event's ID, which is negative and so never collides with an envelope.
+   */
   private readonly resultIndexes = new PairMap()
   private readonly results: (readonly Transition[])[] = [[]]
 
@@ -156,7 +160,10 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.runner(slot).view(image)
   }
 
-  /** Returns the transitions of a delivery: one for each combination of the handler's random choices. */
+  /**
+   * Returns the transitions of a delivery: one for each combination of the handler's random choices, or none if the
+   * node is not up.
+   */
   delivery(component: number, envelope: number): readonly Transition[] {
     this.lookups++
     const known = this.resultIndexes.get(component, envelope)
@@ -166,7 +173,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.run(component, envelope, { type: 'deliver', from, message })
   }
 
-  /** Like `delivery`, for a local event. */
+  /** Like `delivery`, for the local event with this ID. */
   happening(component: number, localEvent: number): readonly Transition[] {
     this.lookups++
     const known = this.resultIndexes.get(component, ~localEvent)
@@ -191,7 +198,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.localEventIds.value(id)
   }
 
-  /** Returns a node's timeouts, including those that `fires` excludes. */
+  /** Returns the local event IDs of a node's timeouts, including those that `Bounds.fires` excludes. */
   timeouts(component: number): number[] {
     const { slot, image } = this.components.value(component)
     if (image.phase !== 'up') return []
@@ -203,7 +210,7 @@ export class Transitions<P extends Participant, Env extends EnvironmentOf<P>, Hi
     return this.localEventIds.number({ slot, event, cost }, encode([slot, event]))
   }
 
-  /** The results of the first start. */
+  /** Returns the transitions of a node's first start. */
   firstStarts(slot: number): readonly Transition[] {
     const number = this.localEventId(slot, { type: 'restart' }, undefined)
     return this.happening(this.neverStarted(slot), number)

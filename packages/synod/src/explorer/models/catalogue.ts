@@ -35,7 +35,11 @@ function register(
   })
 }
 
-/** Published specifications, whose state counts are compared in verify/state-counts.md. */
+/**
+ * The published specifications that `synod explore` offers. verify/state-counts.md compares their state counts with the
+ * published ones. Each bound is a flag: `integer(description, default, least, most)`, or `toggle(description, default)`
+ * for one that is 0 or 1.
+ */
 export const catalogue: readonly Explorable[] = [
   register(
     'paxos-register',

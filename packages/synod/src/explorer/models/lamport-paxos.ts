@@ -36,10 +36,11 @@ export interface LamportPaxosBounds {
 export function lamportPaxos({ acceptors, values, maxBallot }: LamportPaxosBounds): Model<Acceptor, null, Message> {
   const ballots = upTo(maxBallot)
   const quorums = majorities(acceptors)
-  const none: Acceptor = { maxBal: -1, vote: { ballot: -1, value: undefined } }
+  const initialAcceptor: Acceptor = { maxBal: -1, vote: { ballot: -1, value: undefined } }
 
   return {
-    initial: [{ processes: Array.from({ length: acceptors }, () => none), shared: null, messages: [] }],
+    initial: [{ processes: Array.from({ length: acceptors }, () => initialAcceptor), shared: null, messages: [] }],
+    // `take` declares each action that is enabled in this state, with its name and its changes.
     actions(state, take) {
       for (const ballot of ballots) {
         take(`1a in ${ballot}`, { sends: [{ type: '1a', ballot }] })

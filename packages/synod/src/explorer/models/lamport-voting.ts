@@ -35,14 +35,17 @@ export function lamportVoting({ acceptors, values, maxBallot, symmetric }: Votin
     initial: [
       { processes: Array.from({ length: acceptors }, () => ({ maxBal: -1, votes: [] })), shared: null, messages: [] },
     ],
+    // `take` declares each action that is enabled in this state, with its name and its changes.
     actions(state, take) {
       for (const [i, acceptor] of state.processes.entries()) {
         for (const ballot of upTo(maxBallot)) {
           if (ballot > acceptor.maxBal)
             take(`${i} enters ballot ${ballot}`, { process: [i, { ...acceptor, maxBal: ballot }] })
 
+          // An acceptor votes once per ballot, and never in a ballot below the one that it has entered.
           if (acceptor.maxBal > ballot || valueAt(acceptor, ballot) !== undefined) continue
           for (const value of upTo(values - 1)) {
+            // A ballot is contested if any acceptor has voted for another value in it.
             const isContested = state.processes.some((other) => (valueAt(other, ballot) ?? value) !== value)
             const isSafe = !isContested && quorums.some((quorum) => showsSafe(state, quorum, ballot, value))
             if (!isSafe) continue
@@ -69,6 +72,7 @@ export function lamportVoting({ acceptors, values, maxBallot, symmetric }: Votin
   }
 }
 
+/** Returns the value for which the acceptor has voted in this ballot, or undefined if it has not. */
 function valueAt({ votes }: Acceptor, ballot: number): number | undefined {
   return votes.find((vote) => vote.ballot === ballot)?.value
 }

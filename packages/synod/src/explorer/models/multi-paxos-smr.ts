@@ -35,7 +35,7 @@ interface Replica {
   readonly done: boolean
 }
 
-/** The events that clients see. */
+/** The events that clients see. `was` is the register's value before the command. */
 type Observed =
   | { readonly type: 'request'; readonly command: Command }
   | { readonly type: 'answer'; readonly command: Command; readonly was: Command | undefined }
@@ -103,6 +103,7 @@ export function multiPaxosSmr({
     ],
     actions(state, take) {
       const { pending, observed } = state.shared
+      // Every command has been requested and answered, which makes two observed events each.
       const isOver = pending.length === 0 && observed.length === 2 * commands.length
 
       for (const [i, replica] of state.processes.entries()) {
@@ -153,7 +154,9 @@ function withChange(instances: readonly Instance[], slot: number, change: Partia
   return instances.map((instance, i) => (i === slot ? { ...instance, ...change } : instance))
 }
 
-/** A ballot is prepared once, since each server has ballots of its own. */
+/**
+ * The replica campaigns in a ballot, unless one already has. This stands for each replica having ballots of its own.
+ */
 function becomeLeader({ processes, messages }: State, i: number, ballot: number): Changed | undefined {
   const replica = processes[i]
   if (replica === undefined || replica.leader === i) return undefined
@@ -242,7 +245,9 @@ function handlePrepareReplies({ processes, messages }: State, i: number, majorit
   }
 }
 
-/** The command that was voted for in the highest ballot. */
+/**
+ * The command that was voted for in the highest ballot, or undefined if there is no vote, which ballot 0 stands for.
+ */
 function highestVoted(votes: readonly Vote[]): Command | undefined {
   const highest = votes.reduce((peak, vote) => (vote.ballot > peak.ballot ? vote : peak))
   return highest.ballot === 0 ? undefined : highest.command
@@ -297,6 +302,7 @@ function withObserved(observed: readonly Observed[], event: Observed): readonly 
   return observed.some((other) => JSON.stringify(other) === text) ? observed : [...observed, event]
 }
 
+/** Renames each replica i to `order[i]`, for symmetry reduction. */
 function renaming(order: readonly number[]): ModelRenaming<Replica, Clients, Message> {
   const number = (replica: number): number => order[replica] ?? replica
   return {

@@ -45,6 +45,7 @@ export interface PingPongBounds {
   readonly lossy: boolean
 }
 
+/** Describes two `PingPong` nodes to the model checker, which must find that their counts stay close. */
 export function pingPong({ maxCount, network, lossy }: PingPongBounds): System<PingPong, Env> {
   return {
     nodes: ['a', 'b'],

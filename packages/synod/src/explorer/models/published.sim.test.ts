@@ -10,6 +10,7 @@ import { srikanthToueg } from './srikanth-toueg.ts'
 // with those that other checkers published for the same models.
 
 const file = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
+// The rows of published counts. `reproduced` is false for one that no second program has confirmed.
 const rows = (JSON.parse(readFileSync(file, 'utf8')) as Published[]).filter(({ reproduced }) => reproduced !== false)
 
 /** These take over a second or gigabytes of memory, so only `npm run explore:counts` runs them. */
@@ -30,7 +31,9 @@ function isReproduced({ reproduced }: Published, figure: 'generated' | 'depth'):
   return reproduced === true || (typeof reproduced === 'string' && reproduced.includes(figure))
 }
 
-/** A row for a model whose published count comes from a search that stopped early. */
+/**
+ * A row that searches two single-copy registers completely. Their published count is of a search that stopped early.
+ */
 const singleCopies = {
   model: 'single-copy-register',
   parameters: { clients: 2, servers: 2 },
@@ -57,6 +60,7 @@ describe('as published', () => {
   })
 
   test('two single-copy registers have 62 states if the search does not stop early', () => {
+    // The first row only fills in the remaining fields. An empty ID selects no special options.
     const { space } = publishedSpace({ ...rows[0], id: '', ...singleCopies })
 
     expect(search(space, { stop: 'never' }).states).toBe(62)
@@ -64,6 +68,7 @@ describe('as published', () => {
 })
 
 test('one Byzantine participant more than the thresholds tolerate can forge a broadcast', () => {
+  // The thresholds tolerate one (`faults`), there are two (`liars`), and the sender sends nothing.
   const space = new ModelSpace(srikanthToueg({ participants: 4, faults: 1, liars: 2, isSent: false }))
 
   expect(JSON.stringify(search(space))).toContain('has accepted what the sender never sent')

@@ -14,10 +14,13 @@ export interface Published {
   readonly parameters: Readonly<Record<string, number | string>>
   readonly network?: string
   readonly symmetry?: string
+  /** The number of distinct states. `generated` also counts those that were reached again. */
   readonly distinct: number
   readonly generated?: number
   readonly depth?: number
+  /** The number of states when all that differ only in node names are merged. */
   readonly canonicalOrbits?: number
+  /** Set if the published count depends on the order of the search. */
   readonly orderDependent?: true
   /** Which of the numbers another program has confirmed: all, none, or those named. */
   readonly reproduced: boolean | string
@@ -32,6 +35,7 @@ const names: Readonly<Record<string, string>> = {
 
 /** Returns a row's state space, and the search options that its publisher used. */
 export function publishedSpace(row: Published): { readonly space: Space; readonly options: SearchOptions } {
+  // This count ends at the first state that decides all properties, so it needs Stateright's order of deliveries.
   if (row.id === 'stateright-single-copy-2c2s') {
     const system = { ...singleCopyRegister({ clients: 2, servers: 2 }), deliveryOrder: bySourceAndDestination }
     return { space: new ActorSpace(system), options: { stop: 'together' } }

@@ -1,4 +1,4 @@
-/** All subsets of this size of the numbers 0 … count - 1. */
+/** Returns all subsets with `size` elements of the numbers from `from` to `count - 1`. */
 export function subsets(count: number, size: number, from = 0): number[][] {
   if (size === 0) return [[]]
   const found: number[][] = []
@@ -7,12 +7,12 @@ export function subsets(count: number, size: number, from = 0): number[][] {
   return found
 }
 
-/** All minimal majorities. */
+/** Returns all smallest majorities of `count` nodes, which are numbered from 0. */
 export function majorities(count: number): number[][] {
   return subsets(count, Math.floor(count / 2) + 1)
 }
 
-/** From 0 to `last`. */
+/** Returns the integers from 0 to `last`, inclusive. */
 export function upTo(last: number): number[] {
   return Array.from({ length: last + 1 }, (_, i) => i)
 }

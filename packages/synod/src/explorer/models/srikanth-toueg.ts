@@ -40,11 +40,13 @@ export function srikanthToueg(bounds: BroadcastBounds): Model<Participant, reado
   return {
     initial,
     actions({ processes, shared: liars, messages }, take) {
-      // The published number of transitions includes this one.
+      // The specification has a step that changes nothing, and the published number of transitions includes it.
       take('nothing happens', {})
 
       for (const [i, { phase, heard: before }] of processes.entries()) {
         if (liars.includes(i)) continue
+        // Any subset of the sent echoes, and of those that the Byzantine participants could send, may arrive in one
+        // step.
         for (const arriving of subsetsOf([...messages, ...liars])) {
           const heard = everyone.filter((sender) => before.includes(sender) || arriving.includes(sender))
           for (const next of nextPhases(phase, heard.length, bounds)) {
@@ -80,6 +82,9 @@ function hasAccepted({ processes }: State): boolean {
   return processes.some(({ phase }) => phase === 'accepted')
 }
 
+/**
+ * Checks unforgeability: nobody accepts unless the sender has broadcast. Returns the violation's text, or undefined.
+ */
 function forged(state: State, { isSent }: BroadcastBounds): string | undefined {
   return !isSent && hasAccepted(state) ? 'a participant has accepted what the sender never sent' : undefined
 }

@@ -3,12 +3,16 @@ import { join } from 'node:path'
 import { expect, inject, test } from 'vitest'
 import type { Published } from './published.ts'
 
-// Goal: the state counts that the tests and `npm run explore:counts` expect match the published ones.
+// Goal: our copy of the published state counts, which the tests and `npm run explore:counts` expect, matches the
+// original. `npm run reference` provides the folder of the original.
 
 const ourFile = join(import.meta.dirname, '../../../testdata/state-counts/counts.json')
 const publishedFile = join(inject('published')['state-counts'] ?? '', 'state-counts/counts.json')
 
-/** Reads the counts by row ID: those of the reproduced rows, and of any other row that `alsoOf` has. */
+/**
+ * Reads the counts by row ID. It takes the rows that a second program has confirmed (`reproduced`), and any other row
+ * whose ID is in `alsoOf`.
+ */
 function figures(file: string, alsoOf: ReadonlyMap<string, unknown> = new Map()): Map<string, unknown> {
   const rows = JSON.parse(readFileSync(file, 'utf8')) as Published[]
   const counted = rows.filter(({ id, reproduced }) => reproduced !== false || alsoOf.has(id))

@@ -1,5 +1,6 @@
 import type { Model } from '../model.ts'
 
+/** The state of a resource manager, which is one participant of the transaction. */
 type Manager = 'working' | 'prepared' | 'committed' | 'aborted'
 
 /**
@@ -10,6 +11,7 @@ export function transactionCommit(managers: number): Model<Manager, null, never>
   const processes = Array.from({ length: managers }, (): Manager => 'working')
   return {
     initial: [{ processes, shared: null, messages: [] }],
+    // `take` declares each action that is enabled in this state. `process: [i, next]` gives manager i a new state.
     actions({ processes: states }, take) {
       const canCommit = states.every((state) => state === 'prepared' || state === 'committed')
       const notCommitted = !states.includes('committed')

@@ -24,6 +24,8 @@ export function twoPhaseCommit(managers: number, symmetric = false): Model<Manag
 
   return {
     initial: [{ processes, shared: { state: 'init', prepared: [] }, messages: [] }],
+    // `take` declares each action that is enabled in this state. The resource managers are the processes, and the
+    // transaction manager is the shared state.
     actions({ processes: states, shared: transaction, messages }, take) {
       const isSent = (type: 'commit' | 'abort'): boolean => messages.some((message) => message.type === type)
       if (transaction.state === 'init') {

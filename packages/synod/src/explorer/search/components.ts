@@ -16,10 +16,10 @@ export interface Graph {
 export function* components(graph: Graph, includes: (vertex: number) => boolean): Generator<readonly number[]> {
   const yielded = graph.size + 1
   // Each vertex's position in the order of discovery, from 1, or 0 before that. Once its component is complete, it
-  // becomes `yielded`, which is too high to lower any `lowest`.
+  // becomes `yielded`, which is too high to lower any `lowlink`.
   const order = zeros(graph.size)
   // Tarjan's "lowlink": the earliest open vertex that is known to be reachable from each vertex.
-  const lowest = zeros(graph.size)
+  const lowlink = zeros(graph.size)
   const nextEdge = zeros(graph.size)
   // The path from the root, which replaces the call stack.
   const path: number[] = []
@@ -30,13 +30,13 @@ export function* components(graph: Graph, includes: (vertex: number) => boolean)
   const discover = (vertex: number): void => {
     count++
     order[vertex] = count
-    lowest[vertex] = count
+    lowlink[vertex] = count
     nextEdge[vertex] = graph.firstEdge(vertex)
     path.push(vertex)
     open.push(vertex)
   }
-  const lower = (vertex: number, to: number): void => {
-    lowest[vertex] = Math.min(lowest[vertex] ?? 0, to)
+  const lowerLowlink = (vertex: number, to: number): void => {
+    lowlink[vertex] = Math.min(lowlink[vertex] ?? 0, to)
   }
 
   for (let root = 0; root < graph.size; root++) {
@@ -46,15 +46,15 @@ export function* components(graph: Graph, includes: (vertex: number) => boolean)
       if (edge < graph.endEdge(vertex)) {
         nextEdge[vertex] = edge + 1
         const target = graph.target(edge)
-        if (order[target] !== 0) lower(vertex, order[target] ?? 0)
+        if (order[target] !== 0) lowerLowlink(vertex, order[target] ?? 0)
         else if (includes(target)) discover(target)
         continue
       }
 
       // All of the vertex's edges are done, so return to its parent.
       path.pop()
-      lower(path.at(-1) ?? vertex, lowest[vertex] ?? 0)
-      if (lowest[vertex] !== order[vertex]) continue
+      lowerLowlink(path.at(-1) ?? vertex, lowlink[vertex] ?? 0)
+      if (lowlink[vertex] !== order[vertex]) continue
 
       // The vertex reaches no earlier open vertex, so it is the first of its component.
       const component = open.splice(open.lastIndexOf(vertex))

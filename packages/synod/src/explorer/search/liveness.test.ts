@@ -8,8 +8,9 @@ import { randomWalk } from './random-walk.ts'
 import { search } from './search.ts'
 import { searchWithSleepSets } from './sleep-sets.ts'
 
-// Goal: an `eventually` property is violated exactly if a fair run avoids it. Method: two nodes with scripted handlers,
-// and small random graphs, on which every set of states is tried as the loop.
+// Goal: an `eventually` property is violated exactly if a fair run avoids it. A run is fair if every event that stays
+// due does happen. Deliveries, timeouts, restarts and inputs are due, but losses and crashes are not. Method: two nodes
+// with scripted handlers, and small random graphs, on which every set of states is tried as the loop.
 
 type Env = Environment<string, never> & Decides & Clocked
 interface State {
@@ -57,7 +58,10 @@ function spaceOf(script: Script, change: Change = {}): Space {
   })
 }
 
-/** Returns `proven`, `unproven`, or the counterexample's events with `loop:` before those that repeat. */
+/**
+ * Returns `proven`, `unproven`, or the counterexample's events with `loop:` before those that repeat forever. If
+ * nothing follows `loop:`, the run stays in its last state.
+ */
 function verdict(script: Script, change?: Change): string | string[] {
   const { findings, unproven } = search(spaceOf(script, change))
   const [finding] = findings
@@ -72,6 +76,7 @@ function expectReplay(space: Space, { start, path, loopStart }: Finding): void {
   const atLoopStart = replay(space, start.number, path.slice(0, loopStart))
   const atLoopEnd = replay(space, start.number, path)
 
+  // `at` would be the index of a step that cannot be replayed.
   expect(atLoopEnd.at).toBeUndefined()
   const endText = space.stateText(present(atLoopEnd.state, 'the whole path must replay'))
   const startText = space.stateText(present(atLoopStart.state, 'the path to the loop must replay'))
@@ -121,6 +126,7 @@ describe('an eventually property', () => {
   })
 
   test('is not helped by a timer without effect, or by luck', () => {
+    // The timer keeps tossing a coin, which may always come up 0.
     const toss = (env: Env, state: State): void => {
       state.isDone = env.choose(2) === 1
       if (!state.isDone) env.setTimer('toss', 1, 1)
@@ -150,6 +156,7 @@ describe('an eventually property', () => {
   })
 
   test.each<Change['bounds']>([
+    // The timer may not fire often enough, may never fire, or the state in which b is done is beyond the bounds.
     { losses: 2, timeouts: { retry: 1 } },
     { losses: 1, fires: () => false },
     { within: ({ isDone }) => !isDone, timeouts: { retry: 0 } },
@@ -174,6 +181,7 @@ describe('an eventually property', () => {
 })
 
 describe('a Byzantine node', () => {
+  // Node c runs no protocol, and may send "ping" at any time.
   const byzantine = { c: ['ping'] }
   const script: Script = { 'b start': (env) => env.send('c', 'hello'), 'b ping': finish }
 

@@ -37,6 +37,7 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
     if (kind !== 'eventually') continue
 
     graph ??= new WaitingStates(space, known)
+    // Without a fair component the property holds, unless the bounds have cut a run short before it could hold.
     const { fair, isCutShort } = fairComponent(graph, property)
     if (fair === undefined) {
       if (isCutShort) unproven.push(name)
@@ -68,7 +69,7 @@ export function checkLiveness(space: Space, known: Fingerprints, parents: Number
 class WaitingStates implements Graph {
   readonly size: number
   /** For each state, the properties that do not hold. */
-  private readonly awaited: Int32Array
+  private readonly unsatisfied: Int32Array
   private readonly firstEdges: Int32Array
   private readonly endEdges: Int32Array
   /** For each state, the ID in `lists` of its due events. */
@@ -81,7 +82,7 @@ class WaitingStates implements Graph {
   /** Visits all states again, because a search keeps only their fingerprints. */
   constructor(space: Space, known: Fingerprints) {
     this.size = known.size
-    this.awaited = zeros(this.size)
+    this.unsatisfied = zeros(this.size)
     this.firstEdges = zeros(this.size)
     this.endEdges = zeros(this.size)
     this.dueLists = zeros(this.size)
@@ -100,26 +101,26 @@ class WaitingStates implements Graph {
     const state = new Int32Array(space.width)
     while (pending.size > 0) {
       const index = pending.shift(state)
-      const awaited = all & ~space.judge(state, all)
-      this.awaited[index] = awaited
+      const unsatisfied = all & ~space.judge(state, all)
+      this.unsatisfied[index] = unsatisfied
       this.firstEdges[index] = this.targets.length
 
       space.successors(state, (next, event) => {
         const target = reach(next)
-        if (awaited === 0) return
+        if (unsatisfied === 0) return
         this.targets.push(target)
         this.events.push(event)
       })
       this.endEdges[index] = this.targets.length
 
-      if (awaited === 0) continue
+      if (unsatisfied === 0) continue
       const due = present(space.due?.(state), 'a space with an `eventually` property defines `due`')
       this.dueLists[index] = this.lists.number(due, due.join())
     }
   }
 
   awaits(state: number, property: number): boolean {
-    return ((this.awaited[state] ?? 0) & (1 << property)) !== 0
+    return ((this.unsatisfied[state] ?? 0) & (1 << property)) !== 0
   }
 
   due(state: number): readonly number[] {
@@ -149,8 +150,8 @@ function earliest(states: readonly number[]): number {
 }
 
 /**
- * Returns the earliest component in which a fair run can stay. `isCutShort` means that a run can leave some component
- * only by events that the bounds exclude.
+ * Returns as `fair` the earliest component in which a fair run can stay while the property does not hold, or undefined
+ * if there is none. `isCutShort` means that a run can leave some component only by events that the bounds exclude.
  */
 function fairComponent(
   graph: WaitingStates,
@@ -161,22 +162,22 @@ function fairComponent(
   let isCutShort = false
   for (const component of components(graph, (state) => graph.awaits(state, property))) {
     const members = new Set(component)
-    const inside = new Set<number>()
-    const possible = new Set<number>()
+    const takenInside = new Set<number>()
+    const possibleEvents = new Set<number>()
     let alwaysDue: readonly number[] | undefined
     for (const state of component) {
       const due = graph.due(state)
       alwaysDue = alwaysDue?.filter((event) => due.includes(event)) ?? due
       for (let edge = graph.firstEdge(state); edge < graph.endEdge(state); edge++) {
-        possible.add(graph.event(edge))
-        if (members.has(graph.target(edge))) inside.add(graph.event(edge))
+        possibleEvents.add(graph.event(edge))
+        if (members.has(graph.target(edge))) takenInside.add(graph.event(edge))
       }
     }
 
     // A run that stays in the component is unfair to the events that are always due there, but never taken inside it.
-    const neglected = (alwaysDue ?? []).filter((event) => !inside.has(event))
+    const neglected = (alwaysDue ?? []).filter((event) => !takenInside.has(event))
     if (neglected.length > 0) {
-      isCutShort ||= !neglected.some((event) => possible.has(event))
+      isCutShort ||= !neglected.some((event) => possibleEvents.has(event))
     } else if (earliest(component) < first) {
       fair = component
       first = earliest(component)
@@ -188,6 +189,7 @@ function fairComponent(
 /** Returns the edges of a cycle through `entry`, on which each event that is due at `entry` happens or ceases to be due. */
 function fairLoop(graph: WaitingStates, members: ReadonlySet<number>, entry: number): number[] {
   const loop: number[] = []
+  // An edge relieves the run of its duty to an event if it takes that event, or leads to a state where it is not due.
   const relieves = (edge: number, event: number): boolean =>
     graph.event(edge) === event || !graph.due(graph.target(edge)).includes(event)
   let current = entry
@@ -213,6 +215,7 @@ function shortestWalk(
   from: number,
   isLast: (edge: number) => boolean,
 ): number[] {
+  // A walk is a linked list of edges, from the last to the first. The empty walk is undefined.
   type Walk = { readonly edge: number; readonly before: Walk } | undefined
   const walks = new Map<number, Walk>([[from, undefined]])
   // This is a breadth-first search: the iteration includes the entries that are added during it.

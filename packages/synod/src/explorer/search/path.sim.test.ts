@@ -6,7 +6,8 @@ import { randomWalk } from './random-walk.ts'
 import { search } from './search.ts'
 
 // Goal: every counterexample can be replayed. Method: models whose violation is reachable from only one of several
-// initial states, or is found under symmetry reduction.
+// initial states, or is found under symmetry reduction. `replay(space, start, path)` begins at the initial state with
+// the number `start`. Its result's `at` is the first step that is impossible, or undefined on success.
 
 /** Counts up to 3 from each initial value. Negative values never change. */
 function counting(...from: readonly number[]): Model<number, null, never> {
@@ -25,6 +26,7 @@ test.each([
   ['searched', search],
   ['walked at random', (space: ModelSpace<number, null, never>) => randomWalk(space, { walks: 20 })],
 ] as const)('a path records its initial state: %s', (_, explore) => {
+  // Initial state 0 has the value -1. Only initial state 1, with the value 1, can reach 3.
   const space = new ModelSpace(counting(-1, 1))
 
   const [finding] = explore(space).findings

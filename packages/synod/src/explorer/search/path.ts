@@ -49,6 +49,7 @@ export interface Path {
  * of its initial state.
  */
 export function pathTo(space: Space, index: number, parents: Numbers, known: Fingerprints): Path {
+  // An initial state has the parent -1.
   const indexes = [index]
   for (let at = parents.at(index); at >= 0; at = parents.at(at)) indexes.push(at)
   indexes.reverse()
@@ -81,7 +82,7 @@ export function startAt(space: Space, number: number): { readonly described: Sta
   return { described: { number, state: space.stateText(state) }, state }
 }
 
-/** Returns the first successor that `isWanted` accepts. */
+/** Returns the first successor that `isWanted` accepts, with the step that describes it. There must be one. */
 export function stepTo(
   space: Space,
   state: Int32Array,

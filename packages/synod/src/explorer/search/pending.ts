@@ -33,7 +33,9 @@ export class Pending {
     return this.count
   }
 
-  /** Adds a state: the words from `from` to `to`. */
+  /**
+   * Adds a state, which is the part of `state` from `from` up to `to`. `index` is its number among the visited states.
+   */
   push(state: Int32Array, index: number, from: number = 0, to: number = state.length): void {
     let length = to - from
     while (length > 0 && state[from + length - 1] === 0) length--
@@ -83,6 +85,9 @@ export class Pending {
     this.chunkWithSpace(words + entryOverhead * states)
   }
 
+  /**
+   * Returns the last chunk if it has space for this many more words. Otherwise it adds one, in place of an empty one.
+   */
   private chunkWithSpace(words: number): Chunk {
     const last = this.chunks.at(-1)
     if (last !== undefined && last.to + words <= last.words.length) return last

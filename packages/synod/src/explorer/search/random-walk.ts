@@ -38,8 +38,9 @@ export function* walking(space: Space, options: WalkOptions = {}): Searching {
 
   let outOfMemory = false
   for (let walk = 0; walk < walks; walk++) {
-    if (walker.isBroken || outOfMemory || known.size >= maxStates) break
+    if (walker.hasViolation || outOfMemory || known.size >= maxStates) break
     outOfMemory = !withinMemory(() => walker.walk(steps))
+    // The caller stops the search by passing false to `next`.
     const continues = yield { states: known.size, depth: walker.depth }
     if (continues === false) break
   }
@@ -58,7 +59,7 @@ class Walker {
   depth = 0
   ends = 0
   /** Whether a walk has violated an `always` property. */
-  isBroken = false
+  hasViolation = false
   private readonly space: Space
   private readonly stream: RandomState
   private readonly decided: Decided
@@ -80,7 +81,7 @@ class Walker {
     const choices: number[] = []
     for (;;) {
       this.visit(state, start, choices)
-      if (this.isBroken || choices.length === steps) return
+      if (this.hasViolation || choices.length === steps) return
 
       const next = this.successors(state)
       if (next.length === 0) {
@@ -101,8 +102,12 @@ class Walker {
     const { space, findings, decided } = this
     const { representative = (same) => same } = space
     this.depth = Math.max(this.depth, choices.length + 1)
-    // The last state is checked even if there is no memory for it.
-    this.isBroken = decided.examine(state, 0, 'violation')
+    // The state is checked before it is stored, so it is checked even if there is no memory for it. A walk finds its
+    // way back by its choices, and needs no index of the state.
+    const unusedIndex = 0
+    this.hasViolation = decided.examine(state, unusedIndex, 'violation')
+
+    // Describe each property that this state is the first to decide.
     while (findings.length < decided.indexes.length) {
       const [property] = present(decided.indexes[findings.length], 'a decided property must lack its finding')
       findings.push(describeWalk(space, property, start, choices))

@@ -6,7 +6,7 @@ export const commonRules: Readonly<Record<'maxStates' | 'seed', Rule>> = {
   seed: aNumber,
 }
 
-/** For the options of a space that users pass to the search instead. */
+/** The error messages' hints for options that belong to `ActorSpace`, in case a user passes one to a search instead. */
 export const searchAdvice: Advice = Object.fromEntries([
   ...['bounds', 'properties'].map((name) => [name, 'pass it to `new ActorSpace`'] as const),
   ...['crashes', 'losses', 'duplicates', 'inputs', 'timeouts'].map(

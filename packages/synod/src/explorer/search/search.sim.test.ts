@@ -38,7 +38,7 @@ describe('at the state limit', () => {
 })
 
 describe('running out of memory', () => {
-  /** Makes the allocation of longer arrays fail. */
+  /** Makes the allocation of every `Int32Array` with more than `most` elements fail. */
   function limitArrayLength(most: number): void {
     const Narrow = new Proxy(Int32Array, {
       construct(array, [length]: [number]) {
@@ -56,6 +56,7 @@ describe('running out of memory', () => {
     ['at random', (space) => randomWalk(space, { walks: 100_000 })],
   ])('ends the search with a partial report, %s', (how, explore) => {
     const allStates = 16_668
+    // This allows the search's chunks of 65,536 integers, but no table of visited states that could hold all states.
     limitArrayLength(65_536)
     const space = new ActorSpace(paxosRegister({ clients: 2, servers: 3 }))
 
@@ -89,7 +90,8 @@ test.each([
   const { value: progress, done } = run.next()
   expect(done).toBe(false)
 
-  const { value: report } = run.next(false)
+  const continues = false
+  const { value: report } = run.next(continues)
 
   expect(report).toMatchObject({ states: progress.states, outOfMemory: false })
   expect('complete' in report && report.complete).toBe(false)

@@ -105,11 +105,11 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
     continues = frontier.expand(index, maxStates) && known.size <= maxStates
     if (!continues || expanded % statesPerProgress !== 0) continue
 
-    continues = frontier.settle()
+    continues = frontier.flushBatch()
     if (continues) continues = (yield { states: known.size, depth: frontier.depth }) !== false
   }
 
-  continues = frontier.settle() && continues
+  continues = frontier.flushBatch() && continues
   // One more state is pending if there was no memory for its successors.
   const unexpanded = pending.size + (frontier.outOfMemory ? 1 : 0)
   const { depth } = frontier
@@ -150,7 +150,7 @@ export function* searching(space: Space, options: SearchOptions = {}): Searching
 
 /**
  * The states that were found, and those that are still to be expanded. A generated state first waits in `batch`. When
- * the batch is settled, each new state gets the next index in `known`, and joins `pending`.
+ * the batch is flushed, each new state gets the next index in `known`, and joins `pending`.
  */
 class Frontier {
   readonly known: Fingerprints
@@ -159,6 +159,7 @@ class Frontier {
   readonly pending = new Pending()
   /** The state that was taken last. */
   state: Int32Array
+  /** The counters of `SearchReport`. */
   generated = 0
   depth = 0
   ends = 0
@@ -167,7 +168,7 @@ class Frontier {
   private readonly space: Space
   private readonly order: 'breadth' | 'depth'
   private readonly visit: (found: Int32Array) => void
-  private readonly follow = (): void => this.space.successors(this.state, this.visit)
+  private readonly generateSuccessors = (): void => this.space.successors(this.state, this.visit)
   /** The index of the state that is being expanded. */
   private parent = -1
   /** The index of the first state of the next breadth-first level. */
@@ -189,7 +190,7 @@ class Frontier {
   /** Adds the initial states. Returns false if memory ran out. */
   begin(): boolean {
     this.outOfMemory = !withinMemory(() => this.space.starts(this.visit))
-    return this.settle()
+    return this.flushBatch()
   }
 
   /** Moves the next pending state into `state`, and returns its index. */
@@ -209,25 +210,25 @@ class Frontier {
   expand(index: number, maxStates: number): boolean {
     const { generated: generatedBefore, batch, pending, known } = this
     this.parent = index
-    this.outOfMemory = !withinMemory(this.follow)
+    this.outOfMemory = !withinMemory(this.generateSuccessors)
     if (this.generated === generatedBefore) this.ends++
 
     // The found states are looked up at once if the next step depends on which of them are new.
-    const isAwaited = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
+    const isNeededNow = this.order === 'depth' || pending.size === 0 || index + 1 >= this.levelEnd
     const isDue = batch.count >= batchSize || known.size + batch.count > maxStates
-    return isAwaited || isDue || this.outOfMemory ? this.settle() : true
+    return isNeededNow || isDue || this.outOfMemory ? this.flushBatch() : true
   }
 
   /** Looks up the found states, and keeps the new ones for expansion. Returns false if memory ran out. */
-  settle(): boolean {
+  flushBatch(): boolean {
     if (this.batch.count > 0) {
-      const hadMemory = withinMemory(() => this.enter())
+      const hadMemory = withinMemory(() => this.addBatch())
       if (!hadMemory) this.outOfMemory = true
     }
     return !this.outOfMemory
   }
 
-  private enter(): void {
+  private addBatch(): void {
     const { batch, known, parents, pending } = this
     // Reserve memory first, so that no state becomes known without being queued.
     parents.reserve(batch.count)
@@ -236,6 +237,7 @@ class Frontier {
 
     for (let i = 0; i < batch.count; i++) {
       const index = batch.numbers[i] ?? 0
+      // A negative result means that the state is already known.
       if (index < 0) continue
       parents.push(batch.parents[i] ?? 0)
       pending.push(batch.words, index, batch.from(i), batch.ends[i])
@@ -272,6 +274,7 @@ export class Decided {
 
   /** Checks a state; returns whether the search must stop at it. */
   examine(state: Int32Array, index: number, stop: SearchOptions['stop']): boolean {
+    // A mask in which all bits are set.
     const allProperties = -1
     const decided = this.space.judge(state, stop === 'together' ? allProperties : this.open)
     const newlyDecided = decided & this.open

@@ -48,7 +48,7 @@ class SleepSearch {
   private readonly pending = new Pending()
   private readonly sets = new Interner<Events>()
   /** For each state, the ID in `sets` of its sleeping events. */
-  private readonly asleep = new Numbers()
+  private readonly sleepSetIds = new Numbers()
   /**
    * A stack with two set IDs for each pending state: its sleeping events, and the events to expand. The latter is -1 on
    * the state's first visit, which expands all events that are awake.
@@ -68,6 +68,7 @@ class SleepSearch {
     const decided = new Decided(space)
     const none = this.sets.number([])
 
+    // Initial states have the parent -1, and no sleeping events.
     let hasMemory = withinMemory(() => space.starts((state) => this.reach(state, -1, none)))
     let continues = hasMemory
     let isDecided = false
@@ -116,9 +117,9 @@ class SleepSearch {
     }
   }
 
-  /** Follows the events that are awake in a state. If `only` is given, it follows just those. */
-  private expand(state: Int32Array, index: number, sleeping: Events, only: Events | undefined): void {
-    const done: number[] = []
+  /** Follows the events that are awake in a state. If `woken` is given, it follows just those. */
+  private expand(state: Int32Array, index: number, sleeping: Events, woken: Events | undefined): void {
+    const tried: number[] = []
     let count = 0
     let lastEvent = -1
     let successorSleepSet = 0
@@ -126,13 +127,13 @@ class SleepSearch {
     this.space.successors(state, (next, event) => {
       count++
       if (sleeping.includes(event)) return
-      if (only !== undefined && !only.includes(event)) return
+      if (woken !== undefined && !woken.includes(event)) return
 
       // The outcomes of a random choice belong to one event.
       if (event !== lastEvent) {
-        if (lastEvent >= 0) done.push(lastEvent)
+        if (lastEvent >= 0) tried.push(lastEvent)
         lastEvent = event
-        const commuting = [...sleeping, ...done].filter((other) => this.independence.commute(other, event, state))
+        const commuting = [...sleeping, ...tried].filter((other) => this.independence.commute(other, event, state))
         successorSleepSet = this.sets.number(commuting.toSorted((a, b) => a - b))
       }
       this.reach(next, index, successorSleepSet)
@@ -140,26 +141,30 @@ class SleepSearch {
     if (count === 0) this.ends++
   }
 
-  /** Records a successor with its sleep set, and queues it if it has events to expand. */
+  /**
+   * Records a state that was reached from `parent`, and queues it if it has events to expand. `sleeping` is the ID of
+   * the set of events that sleep there on this path.
+   */
   private reach(state: Int32Array, parent: number, sleeping: number): void {
     this.generated++
+    // `add` returns the index of a new state, or the complement (`~`) of a known state's index, which is negative.
     const index = this.known.add(state)
     if (index >= 0) {
       this.parents.push(parent)
-      this.asleep.push(sleeping)
+      this.sleepSetIds.push(sleeping)
       this.pending.push(state, index)
       this.tasks.push(sleeping, -1)
       return
     }
 
     // The state is known. An event that slept there before, but does not on this path, must be expanded after all.
-    const slept = this.sets.value(this.asleep.at(~index))
+    const slept = this.sets.value(this.sleepSetIds.at(~index))
     const sleeps = this.sets.value(sleeping)
     const woken = slept.filter((event) => !sleeps.includes(event))
     if (woken.length === 0) return
 
     const stillAsleep = this.sets.number(slept.filter((event) => sleeps.includes(event)))
-    this.asleep.set(~index, stillAsleep)
+    this.sleepSetIds.set(~index, stillAsleep)
     this.pending.push(state, ~index)
     this.tasks.push(stillAsleep, this.sets.number(woken))
   }

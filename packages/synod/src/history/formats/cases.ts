@@ -31,12 +31,15 @@ const caseShape = record({
 })
 
 /** Other names for operations of our models. */
-const names = new Map([
+const operationAliases = new Map([
   ['put', 'write'],
   ['get', 'read'],
 ])
 
-/** Reads a JSON array of small cases, each with a name, a model, an initial state and timed operations. */
+/**
+ * Reads one of the formats of `synod check`: a JSON array of small histories (cases), each with a name, a model, an
+ * initial state and timed operations. Throws `MalformedHistory`.
+ */
 export function readCases(value: unknown): History[] {
   if (!Array.isArray(value)) throw new MalformedHistory(`expected a list of cases, ${caseShape.expected}`)
   if (value.length === 0) throw new MalformedHistory('no history found: the list of cases is empty')
@@ -65,9 +68,10 @@ function problemOf({ call, return: returned, op, result }: TimedOperation): stri
   return isRead && result === undefined ? `${op} has no result` : undefined
 }
 
+/** Returns an operation's invocation and its response. The result `"unknown"` stands for an unknown outcome. */
 function eventsOf({ client: id, call, return: returned, op, value, result }: TimedOperation): HistoryEvent[] {
   const client = String(id)
-  const type = names.get(op) ?? op
+  const type = operationAliases.get(op) ?? op
   const operation = value === undefined ? { type } : { type, value }
   const response: HistoryEvent =
     result === 'unknown'

@@ -12,7 +12,9 @@ export type EdnMap = ReadonlyMap<string, string | number | null | { readonly key
  * Matches one key and its value. The groups are the key, and then one for each kind of value: nil, an integer, a
  * keyword, and the contents of a string. Commas are white space in EDN.
  */
-const field = /[\s,]*:([\w-]+)[\s,]+(?:(nil)|(-?\d+)|:([\w-]+)|"([^"\\]*(?:\\.[^"\\]*)*)")(?:[\s,]+|$)/sy
+const fieldPattern = /[\s,]*:([\w-]+)[\s,]+(?:(nil)|(-?\d+)|:([\w-]+)|"([^"\\]*(?:\\.[^"\\]*)*)")(?:[\s,]+|$)/sy
+
+/** The character that each letter after a backslash stands for. */
 const escapes: Readonly<Record<string, string>> = {
   t: '\t',
   r: '\r',
@@ -34,9 +36,9 @@ export function ednMap({ number, text }: Line, expected: string): EdnMap {
   const inner = text.slice(1, -1)
   const fields = new Map<string, Exclude<ReturnType<EdnMap['get']>, undefined>>()
   // The pattern is sticky, so each match begins where the last one ended.
-  field.lastIndex = 0
-  while (field.lastIndex < inner.length) {
-    const found = field.exec(inner)
+  fieldPattern.lastIndex = 0
+  while (fieldPattern.lastIndex < inner.length) {
+    const found = fieldPattern.exec(inner)
     if (found === null) throw malformed(number, expected, text)
 
     const [, name = '', nil, digits, keyword, quoted = ''] = found
@@ -49,7 +51,10 @@ export function ednMap({ number, text }: Line, expected: string): EdnMap {
   return fields
 }
 
-/** Unlike JSON strings, EDN strings may contain unescaped tabs and other control characters. */
+/**
+ * Replaces the escapes in a string's contents. `JSON.parse` cannot do that, because EDN strings may contain unescaped
+ * tabs and other control characters.
+ */
 function unescaped(line: number, text: string): string {
   return text.replaceAll(/\\(u[\da-fA-F]{4}|.)/gs, (written, rest: string) => {
     const isUnicode = rest.length > 1

@@ -14,12 +14,15 @@ import { excerpt } from './shape.ts'
 /** Reads Porcupine's key-value test histories, which have one EDN map per line. Line numbers serve as times. */
 export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueOperation, KeyValueResult> {
   const calls = new Calls<KeyValueOperation>()
+  // The highest :time and :index so far. Both fields are optional.
   const newest = { time: -Infinity, index: -Infinity }
   const events = lines.map((line) => {
     const fields = ednMap(line, keyValueForm)
-    const unknown = [...fields.keys()].find((name) => !keyValueFields.has(name))
-    if (unknown !== undefined)
-      throw new MalformedHistory(`line ${line.number}: unknown field :${excerpt(unknown)}: expected ${keyValueForm}`)
+    const unknownField = [...fields.keys()].find((name) => !keyValueFields.has(name))
+    if (unknownField !== undefined)
+      throw new MalformedHistory(
+        `line ${line.number}: unknown field :${excerpt(unknownField)}: expected ${keyValueForm}`,
+      )
 
     // Only the line order is used, so timestamps that contradict it would lead to a wrong verdict.
     for (const name of ['time', 'index'] as const) {
@@ -34,6 +37,7 @@ export function readPorcupineKeyValue(lines: readonly Line[]): History<KeyValueO
   return { model: 'key-value', events }
 }
 
+/** What a line must look like, for error messages. */
 const keyValueForm = '{:process N, :type :invoke or :ok, :f :get, :put or :append, :key "…", :value "…" or nil}'
 const keyValueFields = new Set(['process', 'type', 'f', 'key', 'value', 'time', 'index'])
 
@@ -66,6 +70,7 @@ function keyValueEvent(
   return { type, time, client, result: f === 'get' && typeof value === 'string' ? value : null }
 }
 
+/** Returns the name of an EDN keyword, such as `invoke` for `:invoke`, or undefined for any other value. */
 function keyword(value: ReturnType<EdnMap['get']>): string | undefined {
   return typeof value === 'object' ? value?.keyword : undefined
 }
@@ -81,6 +86,7 @@ class Calls<Operation extends { readonly type: string }> {
     return operation
   }
 
+  /** Ends the process's call. Throws `MalformedHistory` if it has none, or if `matches` rejects its operation. */
   respond(line: Line, process: string, matches: (operation: Operation) => boolean): void {
     const call = this.inFlight.get(process)
     if (call === undefined) throw malformed(line.number, `a call of process ${process} before its response`, line.text)
@@ -118,6 +124,8 @@ export function readJepsenLog(lines: readonly Line[]): History<RegisterOperation
       hasReason ? call.type === f : JSON.stringify(call) === JSON.stringify(registerOperation(line, f, value)),
     )
 
+    // A cas that failed without a reason has completed, and its result is false. One that timed out is unknown. Any
+    // other failure means that the operation did not take effect.
     if (type === 'info') return [{ type: 'unknown', time, client, reason: value }]
     if (type === 'fail' && f === 'cas' && value === ':timed-out')
       return [{ type: 'unknown', time, client, reason: value }]

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { check, MalformedHistory, modelOf, parseHistories, parseHistory } from '../index.ts'
 
-// Goal: the message tells the author of a file what is wrong with it, and where. Method: one defect in each file; the
-// message names the line and what was expected.
+// Goal: if a history file for `synod check` is invalid, the message tells its author what is wrong, and where. Method:
+// one defect in each file, mostly made by replacing a part of these three valid lines.
 
 const header = '{"synod":"history","version":1,"model":"register"}'
 const invoke = '{"type":"invoke","time":1,"client":"a","operation":{"type":"write","value":1}}'
@@ -196,6 +196,7 @@ describe('other formats are detected by their content, and errors name the line'
   })
 
   test('quoted input is truncated, and its control characters are escaped', () => {
+    // Terminal escape sequences, a change of text direction, and a long run of binary junk.
     const message = messageOf(`\u001B[2J\u009B2J\u202E${'\u0000\uFFFD'.repeat(100)}`)
 
     expect(message).toContain(
@@ -218,8 +219,10 @@ describe('other formats are detected by their content, and errors name the line'
 const edn = (...events: string[]): string => events.map((event) => `{:process 0, ${event}}`).join('\n')
 const ednPut = ':type :invoke, :f :put, :key "a", :value "x"'
 const jepsenLog = (...events: string[]): string => events.map((event) => `INFO  jepsen.util - 0 ${event}`).join('\n')
+/** A list with one case of one operation. `operation` adds fields to that operation, and `more` to the case. */
 const caseOf = (operation: string, more = ''): string =>
   `[{"name":"n","model":"register"${more},"operations":[{"client":0,"call":1,${operation}}]}]`
+/** A history of the `store` model with one call, whose operation and result are given as JSON. */
 const storeCall = (operation: string, result: string): string =>
   [
     header.replace('register', 'store'),
@@ -301,6 +304,7 @@ test('the nondeterministic register starts in its initial state, and gives up on
   }
 
   expect(outcomeOf('"op":"get-all","result":[7]')).toBe('linearizable')
+  // Thirty values have about a billion subsets.
   expect(outcomeOf(`"op":"put-any","value":[${Array.from({ length: 30 }, (_, i) => i).join()}]`)).toBe('unknown')
 })
 

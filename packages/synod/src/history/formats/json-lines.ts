@@ -36,8 +36,8 @@ const headerShape = record({
 })
 
 /**
- * Whether the line is a header. It must be parsed, because its fields may come in any order, and an operation of a
- * user's model may contain the same strings.
+ * Whether the line is the header of a history. Searching its text is not enough: the header's fields may come in any
+ * order, and an operation of a user's model may contain the same strings.
  */
 export function isHeader(line: string): boolean {
   if (!/"synod"\s*:\s*"history"/.test(line)) return false
@@ -45,7 +45,7 @@ export function isHeader(line: string): boolean {
   try {
     return Object(JSON.parse(line)).synod === 'history'
   } catch {
-    // `readHeader` reports the error.
+    // A damaged line that looks like a header counts as one, so that `readHeader` reports the error.
     return true
   }
 }
@@ -73,7 +73,8 @@ function historyOf({ model, initial, name }: Header, events: readonly HistoryEve
 
 function readHeader(line: Line): Header {
   const header = parseJson(line, `a history header, ${headerShape.expected}`)
-  // Another version may have other fields, so they are checked after the version.
+  // Another version may have other fields. So this first check allows unknown fields, by passing a list to collect
+  // them, and the strict check follows that of the version.
   if (!headerShape.accepts(header, []))
     throw malformed(line.number, `a history header, ${headerShape.expected}`, line.text)
 
@@ -112,6 +113,7 @@ class EventReader {
   /** The call for which each client awaits a response. */
   private readonly waiting = new Map<string, { readonly line: number; readonly result: Shape }>()
   private readonly expected: string
+  /** The time of the previous event. */
   private now = Number.NEGATIVE_INFINITY
 
   constructor(model: string) {
@@ -157,6 +159,7 @@ class EventReader {
     this.waiting.delete(event.client)
     if (event.type !== 'ok' || call.result.accepts(event.result)) return
 
+    // The result does not fit, so this throws, with a message that names the call.
     const expected = `a response to the call in line ${call.line}, with the result: ${call.result.expected}`
     expectShape(line, { ...call.result, expected }, event.result)
   }

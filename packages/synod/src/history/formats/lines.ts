@@ -3,7 +3,7 @@ import { MalformedHistory } from '../history.ts'
 import { excerpt, mismatch } from './shape.ts'
 import type { Shape } from './shape.ts'
 
-/** A non-empty line of a file. */
+/** A non-empty line of a history file. */
 export interface Line {
   /** The line number, counting from 1. */
   readonly number: number
@@ -17,7 +17,7 @@ export function linesOf(text: string): Line[] {
   return lines.filter((line) => line.text !== '')
 }
 
-/** Names the line, what was expected there, and what was found. */
+/** Returns an error that names the line, what was expected there, and what was found. */
 export function malformed(line: number, expected: string, found: string): MalformedHistory {
   return new MalformedHistory(`line ${line}: expected ${expected}, found ${excerpt(found)}`)
 }
@@ -39,7 +39,9 @@ export function parseJson(line: Line, expected: string): unknown {
   }
 }
 
-/** `JSON.stringify` is recursive in Node.js 20, and overflows the stack at a few thousand levels. */
+/**
+ * The deepest nesting that is accepted. `JSON.stringify` in Node.js 20 overflows the stack at a few thousand levels.
+ */
 const depthMax = 1000
 
 /** All numbers of up to this many digits are exact, unless an exponent makes them too large or too small. */
@@ -70,6 +72,7 @@ function rejectLossyJson({ number, text }: Line): void {
     } else if (token === '}' || token === ']') {
       open.pop()
     } else if (digits !== undefined) {
+      // This throws if the number would be rounded.
       if (digits.length > exactDigitsMax || /e/i.test(digits)) exactNumber(line, digits)
     } else if (colon !== undefined) {
       if (open.at(-1)?.has(name) === true)
@@ -79,7 +82,10 @@ function rejectLossyJson({ number, text }: Line): void {
   }
 }
 
-/** Parses a number. Throws `MalformedHistory` if a double cannot hold it, because two different ones would be equal. */
+/**
+ * Parses a number. Throws `MalformedHistory` if a 64-bit float cannot hold it exactly, because two different values in
+ * the history could then become equal.
+ */
 export function exactNumber(line: number, digits: string): number {
   const value = Number(digits)
   const { significant } = decimal(digits)

@@ -4,8 +4,11 @@
  */
 export interface Shape {
   readonly expected: string
-  /** Unknown fields are a mismatch, unless the caller passes `unknown` to collect their names. */
-  accepts(value: unknown, unknown?: string[]): boolean
+  /**
+   * Returns whether the value has this shape. An object with unknown fields does not, unless the caller passes the list
+   * `unknownFields`: their names are then appended to it, and they are tolerated.
+   */
+  accepts(value: unknown, unknownFields?: string[]): boolean
 }
 
 export const text: Shape = { expected: 'text', accepts: (value) => typeof value === 'string' }
@@ -21,12 +24,12 @@ export function literal(value: string | null): Shape {
 export function oneOf(...shapes: readonly Shape[]): Shape {
   return {
     expected: shapes.map(({ expected }) => expected).join(' | '),
-    accepts(value, unknown) {
-      if (unknown === undefined) return shapes.some((shape) => shape.accepts(value))
+    accepts(value, unknownFields) {
+      if (unknownFields === undefined) return shapes.some((shape) => shape.accepts(value))
 
       // Only the matching alternative may add its unknown fields to the caller's list.
       const matching = shapes.find((shape) => shape.accepts(value, []))
-      return matching?.accepts(value, unknown) === true
+      return matching?.accepts(value, unknownFields) === true
     },
   }
 }
@@ -38,7 +41,8 @@ export function literals(...values: readonly string[]): Shape {
 export function list(element: Shape): Shape {
   return {
     expected: `[${element.expected}, …]`,
-    accepts: (value, unknown) => Array.isArray(value) && value.every((item) => element.accepts(item, unknown)),
+    accepts: (value, unknownFields) =>
+      Array.isArray(value) && value.every((item) => element.accepts(item, unknownFields)),
   }
 }
 
@@ -57,19 +61,19 @@ export function record(fields: Readonly<Record<string, Shape>>): Shape {
 
   return {
     expected: `{${descriptions.join(', ')}}`,
-    accepts(value, unknown) {
+    accepts(value, unknownFields) {
       if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
 
       const found = value as Readonly<Record<string, unknown>>
       const matches = named.every(({ name, mayBeMissing, shape }) =>
-        found[name] === undefined ? mayBeMissing : shape.accepts(found[name], unknown),
+        found[name] === undefined ? mayBeMissing : shape.accepts(found[name], unknownFields),
       )
       if (!matches) return false
 
       for (const name in found) {
         if (known.has(name) || found[name] === undefined) continue
-        if (unknown === undefined) return false
-        unknown.push(name)
+        if (unknownFields === undefined) return false
+        unknownFields.push(name)
       }
       return true
     },
@@ -78,14 +82,14 @@ export function record(fields: Readonly<Record<string, Shape>>): Shape {
 
 /** A recursive shape. Error messages refer to it by the name `expected`. */
 export function recursive(expected: string, shape: () => Shape): Shape {
-  return { expected, accepts: (value, unknown) => shape().accepts(value, unknown) }
+  return { expected, accepts: (value, unknownFields) => shape().accepts(value, unknownFields) }
 }
 
 /** Explains why the shape rejects a value. `found` is the text to quote for it. */
 export function mismatch(shape: Shape, value: unknown, found: string): string {
-  const unknown: string[] = []
-  const matchesOtherwise = shape.accepts(value, unknown)
-  const field = matchesOtherwise ? unknown[0] : undefined
+  const unknownFields: string[] = []
+  const matchesOtherwise = shape.accepts(value, unknownFields)
+  const field = matchesOtherwise ? unknownFields[0] : undefined
   const cause = field === undefined ? '' : `unknown field ${JSON.stringify(excerpt(field))}: `
   return `${cause}expected ${shape.expected}, found ${excerpt(found)}`
 }

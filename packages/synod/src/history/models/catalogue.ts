@@ -11,7 +11,7 @@ import { storeShapes } from './store-shapes.ts'
 import { store } from './store.ts'
 import { present } from '../../core/index.ts'
 
-/** A built-in model's factory, and the shapes that validate its histories. */
+/** A built-in model's factory, and the shapes (required forms of JSON values) that validate its histories. */
 export interface CatalogueEntry {
   readonly operation: Shape
   /** The result of each type of operation. */
@@ -20,23 +20,23 @@ export interface CatalogueEntry {
   create(initial: unknown): Model<unknown, unknown, unknown>
 }
 
-const value = oneOf(text, number, boolean, literal(null))
-const content = oneOf(text, number, boolean)
+const anyValue = oneOf(text, number, boolean, literal(null))
+const nonNullValue = oneOf(text, number, boolean)
 const nothing = literal(null)
 
 const registerEntry = (name: string): CatalogueEntry =>
   entry({
     operation: oneOf(
       record({ type: literal('read') }),
-      record({ type: literal('write'), value }),
-      record({ type: literal('cas'), from: value, to: value }),
+      record({ type: literal('write'), value: anyValue }),
+      record({ type: literal('cas'), from: anyValue, to: anyValue }),
     ),
-    results: { read: value, write: nothing, cas: boolean },
-    initial: value,
+    results: { read: anyValue, write: nothing, cas: boolean },
+    initial: anyValue,
     create: (initial?: RegisterResult) => register(initial, name),
   })
 
-/** The models that a file may name. */
+/** The built-in models, under the names by which a history file refers to them. */
 export const catalogue: Readonly<Record<string, CatalogueEntry>> = {
   register: registerEntry('register'),
   'cas-register': registerEntry('cas-register'),
@@ -50,15 +50,15 @@ export const catalogue: Readonly<Record<string, CatalogueEntry>> = {
     create: keyValue,
   }),
   set: entry({
-    operation: oneOf(record({ type: literals('add', 'remove'), value }), record({ type: literal('read') })),
-    results: { add: nothing, remove: nothing, read: list(value) },
-    initial: list(value),
+    operation: oneOf(record({ type: literals('add', 'remove'), value: anyValue }), record({ type: literal('read') })),
+    results: { add: nothing, remove: nothing, read: list(anyValue) },
+    initial: list(anyValue),
     create: set,
   }),
   queue: entry({
-    operation: oneOf(record({ type: literal('enqueue'), value: content }), record({ type: literal('dequeue') })),
-    results: { enqueue: nothing, dequeue: value },
-    initial: list(content),
+    operation: oneOf(record({ type: literal('enqueue'), value: nonNullValue }), record({ type: literal('dequeue') })),
+    results: { enqueue: nothing, dequeue: anyValue },
+    initial: list(nonNullValue),
     create: queue,
   }),
   lock: entry({
@@ -87,21 +87,21 @@ export const modelNames: readonly string[] = Object.keys(catalogue)
  * name that is not in the catalogue, and for an initial state, an operation or a result that does not fit the model.
  */
 export function modelOf({ model, initial, events }: History, name: string = model): Model<unknown, unknown, unknown> {
-  const named = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
-  if (named === undefined)
+  const catalogueEntry = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined
+  if (catalogueEntry === undefined)
     throw new MalformedHistory(`the model '${name}' is unknown: expected ${modelNames.join(', ')}`)
-  if (initial !== undefined && !named.initial.accepts(initial))
+  if (initial !== undefined && !catalogueEntry.initial.accepts(initial))
     throw new MalformedHistory(
-      `the initial state of '${name}': ${mismatch(named.initial, initial, JSON.stringify(initial))}`,
+      `the initial state of '${name}': ${mismatch(catalogueEntry.initial, initial, JSON.stringify(initial))}`,
     )
 
-  const created = named.create(initial)
+  const created = catalogueEntry.create(initial)
   // For each client, the shape of the result that its last call must have.
   const results = new Map<string, Shape>()
   for (const [i, event] of events.entries()) {
     if (event.type === 'invoke') {
-      expectFit(i, `an operation of '${name}'`, named.operation, event.operation)
-      results.set(event.client, resultOf(named, event.operation))
+      expectFit(i, `an operation of '${name}'`, catalogueEntry.operation, event.operation)
+      results.set(event.client, resultOf(catalogueEntry, event.operation))
     } else if (event.type === 'ok') {
       const shape = results.get(event.client) ?? anything
       expectFit(i, `the result of the call by client ${event.client}`, shape, event.result)

@@ -1,3 +1,7 @@
+// Sequential models of a set, a queue and a lock, for the linearizability checker. A model's `step` returns the next
+// state, or undefined if the operation cannot have this result. A `result` of undefined is an unknown outcome, which
+// any state allows.
+
 import type { Model } from '../model.ts'
 import type { Value } from './register.ts'
 

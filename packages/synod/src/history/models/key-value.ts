@@ -8,7 +8,10 @@ export type KeyValueOperation =
 /** The result of a `keyValue` operation: the string that was read, or null for a write. */
 export type KeyValueResult = string | null
 
-/** Returns the model of a string map with `get`, `put` and `append`. Each key is checked separately. */
+/**
+ * Returns the model of a string map with `get`, `put` and `append`. Each key is checked separately, so the model's
+ * state is the value of one key.
+ */
 export function keyValue(): Model<KeyValueOperation, KeyValueResult, string> {
   return {
     name: 'key-value',
@@ -16,6 +19,8 @@ export function keyValue(): Model<KeyValueOperation, KeyValueResult, string> {
     step(state, operation, result) {
       switch (operation.type) {
         case 'get':
+          // A read fits if its outcome is unknown, or if it returned the current value. Undefined means that it does
+          // not.
           return result === undefined || result === state ? state : undefined
         case 'put':
           return operation.value

@@ -19,6 +19,7 @@ export function register(initial: Value = null, name = 'register'): Model<Regist
   return {
     name,
     initial,
+    // Returns the next state, or undefined if the operation cannot have this result. An unknown result is undefined.
     step(state, operation, result) {
       switch (operation.type) {
         case 'read':
@@ -66,6 +67,7 @@ export function nondeterministicRegister(
   const model: NondeterministicModel<SubsetOperation, readonly number[] | null, readonly number[]> = {
     name: 'nondeterministic-register',
     initial: ascending(initial),
+    // Returns all possible next states, which are none if the operation cannot have this result.
     steps(state, operation, result) {
       switch (operation.type) {
         case 'put-any':
@@ -93,7 +95,7 @@ function ascending(values: readonly number[]): number[] {
 
 function subsetsOf(values: readonly number[]): number[][] {
   const distinct = ascending(values)
-  // A single step would keep more than 65,536 states.
+  // More than 16 values have more than 65,536 subsets, each of which would be a state.
   if (distinct.length > 16) throw new LimitReached('memory')
 
   const subsets: number[][] = [[]]

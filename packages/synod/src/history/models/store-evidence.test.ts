@@ -3,32 +3,36 @@ import { check, Recorder, store } from '../index.ts'
 import type { StoreOperation, StoreResult } from '../index.ts'
 
 // Goal: evidence about operations with an unknown outcome speeds up the check without changing its verdict. Method:
-// small, explicit histories.
+// small, explicit histories of a store that starts at revision 1, in which each write creates the next revision.
+//
+// The recorder's methods take the client, the time, and the operation or its result. `observed(time, revision,
+// changes)` records what a watch saw. `verdict.steps` measures the search's cost. "Patching" is etcd's word for using
+// such evidence.
 
 describe('etcd#19303: patching', () => {
-  /**
-   * The verdict if a put of `value` times out, revision 2 is observed with `observedValue`, and a read finds `value`.
-   */
-  const outcomeOfUnknownPut = (value: string, observedValue: string | undefined, readTime: number): string => {
+  /** The verdict if a put of "1" times out, revision 2 is observed with `observedValue`, and a read finds "1". */
+  const outcomeIfObserved = (observedValue: string): string => {
+    const value = '1'
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value })
     recorder.unknown('a', 1, 'timeout')
-    if (observedValue !== undefined) recorder.observed(2, 2, [{ type: 'put', key: 'k', value: observedValue }])
-    recorder.invoke('b', readTime, { type: 'get', key: 'k' })
+    recorder.observed(2, 2, [{ type: 'put', key: 'k', value: observedValue }])
+    recorder.invoke('b', 3, { type: 'get', key: 'k' })
     const kv = { key: 'k', value, createRevision: 2, modRevision: 2, version: 1 }
-    recorder.ok('b', readTime + 1, { type: 'get', kvs: [kv], revision: 2 })
+    recorder.ok('b', 4, { type: 'get', kvs: [kv], revision: 2 })
     return check(recorder.history(), store()).outcome
   }
 
   test('an unknown write that was observed took effect at that revision', () => {
-    expect(outcomeOfUnknownPut('1', '1', 3)).toBe('linearizable')
-    expect(outcomeOfUnknownPut('1', '2', 3)).toBe('not-linearizable')
+    expect(outcomeIfObserved('1')).toBe('linearizable')
+    expect(outcomeIfObserved('2')).toBe('not-linearizable')
   })
 
   test('an unknown write gets no return time, and may take effect long after its timeout', () => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.unknown('a', 1, 'timeout')
+    // The write has not happened by this read, but the next put skips revision 2.
     recorder.invoke('b', 5, { type: 'get', key: 'k' })
     recorder.ok('b', 6, { type: 'get', kvs: [], revision: 1 })
     recorder.invoke('b', 7, { type: 'put', key: 'j', value: '2' })
@@ -92,6 +96,7 @@ describe('an error carries no revision', () => {
   const compacted: StoreResult = { type: 'error', error: 'compacted' }
 
   test('it can imply a compaction and a revision that no read saw', () => {
+    // The error is possible only if the unknown put created revision 2, and the unknown compaction happened.
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recordUnknownPut(recorder, 'a', 0)
     invokeCompaction(recorder, 'b', 2)
@@ -157,6 +162,7 @@ describe('an error carries no revision', () => {
   test.each(['k', 'j'])('it can imply a branch that depends on an unobserved write to %s', (key) => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recordUnknownPut(recorder, 'a', 0, key)
+    // Only the success branch can fail, and it runs only if k was written once.
     recorder.invoke('b', 2, {
       type: 'txn',
       compare: [{ target: 'version', key: 'k', is: '=', operand: 1 }],

@@ -8,10 +8,12 @@ type StoreCall = Call<StoreOperation, StoreResult>
 /**
  * The `store` model's `prepare` step, which runs before the search and spares it most choices.
  *
- * It narrows down writes with an unknown outcome, using responses and observations. Each revision was created by one
- * write, so any relevant revision that no completed write created is a gap that an unknown write filled. An unknown
- * write that fits no gap had no visible effect, and is dropped. The others may fill only gaps that were not observed
- * with different contents.
+ * It narrows down the writes with an unknown outcome, using responses and observations (such as watch events). Each
+ * revision was created by one write. So a revision that no completed write created is a _gap_, which an unknown write
+ * must have filled. A write fits a gap unless that revision was observed with changes that the write cannot make.
+ *
+ * An unknown write that fits no gap had no visible effect, and is dropped. Each other one becomes a `within` operation,
+ * which lists the gaps that it may have filled.
  *
  * etcd patches its histories for the same purpose. Unlike etcd, this never invents a return time for a write: it stays
  * open, whenever it was observed (etcd#19303, #19579).
@@ -39,6 +41,7 @@ export function patch(all: readonly StoreCall[], firstRevision: number): readonl
 
   return mergeObservations(calls).flatMap((call) => {
     const { operation, result, outcome } = call
+    // Only calls without any result are narrowed down. An unknown read has no effect, and is dropped.
     if (outcome !== 'unknown' || result !== undefined || operation.type === 'compact') return [call]
     if (!isWriter(operation)) return []
 
@@ -59,39 +62,47 @@ function withoutIdleCompactions(calls: readonly StoreCall[]): readonly StoreCall
   const completed = calls.filter(({ result }) => result?.type === 'compact')
   const unexplainedErrors = calls.filter((call) => {
     if (call.result?.type !== 'error' || call.result.error !== 'compacted') return false
-    return !completed.some((compaction) => compaction.returned < call.invoked && explains(compaction, call))
+    return !completed.some((compaction) => compaction.returned < call.invoked && mayExplain(compaction, call))
   })
 
   return calls.filter((call) => {
     if (call.outcome !== 'unknown' || call.operation.type !== 'compact') return true
-    return unexplainedErrors.some((refusal) => refusal.returned >= call.invoked && explains(call, refusal))
+    return unexplainedErrors.some((refusal) => refusal.returned >= call.invoked && mayExplain(call, refusal))
   })
 }
 
-/** Whether the compaction may have caused this error. A failed transaction does not show which branch it took. */
-function explains(compaction: StoreCall, { operation }: StoreCall): boolean {
-  const through = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
-  if (operation.type === 'compact') return operation.revision <= through
-  if (operation.type === 'get') return (operation.revision ?? 0) < through
+/**
+ * Whether the compaction may have caused the `compacted` error of the other call. A failed transaction does not show
+ * which revision it read, so any unknown compaction may explain it, and no completed one does for certain.
+ */
+function mayExplain(compaction: StoreCall, { operation }: StoreCall): boolean {
+  const compactedRevision = compaction.operation.type === 'compact' ? compaction.operation.revision : 0
+  if (operation.type === 'compact') return operation.revision <= compactedRevision
+  if (operation.type === 'get') return (operation.revision ?? 0) < compactedRevision
   return compaction.outcome === 'unknown'
 }
 
 /**
- * The last revision whose origin can affect a response. A response with a revision cannot follow a later revision,
- * except for a stale read, which is unaffected. An error has no revision: a transaction's failing branch may depend on
- * any write, and a compaction error may depend on an unknown compaction at a revision that no client saw. (No write can
- * turn an existing revision into a future one.)
+ * Returns the last revision for which it can matter which write created it. Usually that is `newest`, the highest
+ * revision in any response: a later one comes after all responses that have a revision, or does not affect them.
+ *
+ * Errors have no revision, so they can depend on later ones:
+ *
+ * - Any write may have made a transaction take the branch that failed.
+ * - A `compacted` error may come from an unknown compaction at a revision that no client saw.
+ *
+ * A `future-revision` error needs no such case, because no write can turn an existing revision into a future one.
  */
 function lastRelevantRevision(calls: readonly StoreCall[], newest: number): number {
   const unknownWrites = calls.filter(({ operation, outcome }) => outcome === 'unknown' && isWriter(operation))
-  const reachable = newest + unknownWrites.length
+  const highestPossible = newest + unknownWrites.length
 
   const refused = calls.filter(({ outcome, result }) => outcome === 'ok' && result?.type === 'error')
-  if (refused.some(({ operation }) => operation.type === 'txn')) return reachable
+  if (refused.some(({ operation }) => operation.type === 'txn')) return highestPossible
   if (!refused.some(({ result }) => result?.type === 'error' && result.error === 'compacted')) return newest
 
   return calls.reduce((last, { operation, outcome }) => {
-    const isCompaction = outcome === 'unknown' && operation.type === 'compact' && operation.revision <= reachable
+    const isCompaction = outcome === 'unknown' && operation.type === 'compact' && operation.revision <= highestPossible
     return isCompaction ? Math.max(last, operation.revision) : last
   }, newest)
 }

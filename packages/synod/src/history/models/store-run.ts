@@ -37,7 +37,7 @@ export function run(state: StoreState, request: StoreRequest): Execution {
   return { after, response }
 }
 
-/** The store at an earlier revision. */
+/** Returns the store as it was at an earlier revision, or undefined if the history has no such revision. */
 export function at(state: StoreState, revision: number): StoreState | undefined {
   let found: StoreState | undefined = state
   while (found !== undefined && found.revision > revision) found = found.before
@@ -65,6 +65,7 @@ function findRefusal(state: StoreState, path: Path): StoreRefusal | undefined {
     }
   }
 
+  // As in etcd, revision 0 means the current one.
   if (path.type !== 'get' || path.revision === undefined || path.revision === 0) return undefined
   if (path.revision > state.revision) return { type: 'error', error: 'future-revision' }
   return path.revision < state.compacted ? { type: 'error', error: 'compacted' } : undefined
@@ -77,6 +78,9 @@ interface Draft {
   readonly changes: Change[]
 }
 
+/**
+ * Applies a request to the draft, and returns its response. As in etcd, 0 means no `limit`, or the current `revision`.
+ */
 function perform(draft: Draft, path: Path): StoreResponse {
   switch (path.type) {
     case 'get': {
@@ -113,6 +117,7 @@ function put(draft: Draft, key: string, value: string): void {
   draft.changes.push({ type: 'put', key, value })
 }
 
+/** Whether a transaction's comparison holds in this state. */
 function holds({ kvs }: StoreState, compare: StoreCompare): boolean {
   const place = firstNotBelow(kvs, compare.key)
   const found = kvs[place]?.key === compare.key ? kvs[place] : undefined
@@ -138,7 +143,7 @@ function isOrdered(difference: number, is: StoreCompare['is']): boolean {
   }
 }
 
-/** Whether the range of `key` and `end` contains a key. */
+/** Whether a range contains `candidate`. Without an `end`, the range is just `key`, and `'\0'` means no upper bound. */
 export function contains(key: string, end: string | undefined, candidate: string): boolean {
   if (end === undefined || end === '') return candidate === key
   return compareText(candidate, key) >= 0 && (end === '\0' || compareText(candidate, end) < 0)

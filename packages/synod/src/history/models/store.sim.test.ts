@@ -19,6 +19,8 @@ import type {
 // Goal: the model agrees with Synod's store, with which it shares no code, and detects wrong responses. Method:
 // concurrent clients use the real store. Each operation takes effect at a random time between its invocation and its
 // response. Some requests and responses are lost. Further tests then tamper with the history.
+// The recorder's methods take the client, the time, and the operation or its result. `observed(time, revision,
+// changes)` records what a watch saw.
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
@@ -104,6 +106,7 @@ function execute(real: Store, operation: StoreOperation): StoreResult {
 /** The last two keys sort differently in UTF-8 and in UTF-16. */
 const keys = ['a', 'b', 'c', 'd', 'e', '\u{1F600}', '\uFFFD']
 
+/** Draws a request for a store that is at this revision. A write stores `value`. */
 function randomRequest(random: RandomState, revision: number, value: string): StoreRequest {
   const key = keys[choose(random, keys.length)] ?? 'a'
   const isRange = choose(random, 3) === 0
@@ -151,6 +154,7 @@ interface Workload {
   readonly clients: number
   /** One in this many operations gets no response. Half of those never take effect. */
   readonly lost?: number
+  /** When the history records the changes of each revision. Default: never. */
   readonly observe?: 'at once' | 'at the end'
 }
 
@@ -182,6 +186,7 @@ function record({ seed, operations, clients, lost = 0, observe }: Workload): His
   let time = 0
   real.observer = {
     changed(revision, kvs) {
+      // Version 0 marks a deleted key.
       const changes = kvs.map(({ key, value, version }): Change =>
         version === 0
           ? { type: 'delete', key: decoder.decode(key) }
@@ -241,6 +246,7 @@ describe("the real store's histories are linearizable", () => {
     const verdict = check(record({ seed, operations: 300, clients: 6 }), store())
 
     expect(verdict.outcome).toBe('linearizable')
+    // At most twelve steps of the search for each operation.
     expect(verdict.steps).toBeLessThan(300 * 12)
   })
 
@@ -354,7 +360,7 @@ describe('wrong responses are not linearizable', () => {
 })
 
 describe('a serializable read', () => {
-  const stale = (isSerializable: boolean): History<StoreOperation, StoreResult> => {
+  const stale = ({ isSerializable }: { isSerializable: boolean }): History<StoreOperation, StoreResult> => {
     const recorder = new Recorder<StoreOperation, StoreResult>('store')
     recorder.invoke('a', 0, { type: 'put', key: 'k', value: '1' })
     recorder.ok('a', 1, { type: 'put', revision: 2 })
@@ -364,8 +370,8 @@ describe('a serializable read', () => {
   }
 
   test('may return stale data, unlike a linearizable read', () => {
-    expect(check(stale(true), store()).outcome).toBe('linearizable')
-    expect(check(stale(false), store()).outcome).toBe('not-linearizable')
+    expect(check(stale({ isSerializable: true }), store()).outcome).toBe('linearizable')
+    expect(check(stale({ isSerializable: false }), store()).outcome).toBe('not-linearizable')
   })
 })
 
@@ -393,7 +399,8 @@ describe('observations', () => {
     // No client wrote this one.
     recorder.observed(1, 4, [{ type: 'put', key: 'a', value: 'x' }])
 
-    const checker = new IncrementalChecker(store(), 3)
+    const configurationsMax = 3
+    const checker = new IncrementalChecker(store(), configurationsMax)
     for (const event of recorder.history().events) checker.feed(event)
 
     expect(checker.verdict).toBe('unknown')

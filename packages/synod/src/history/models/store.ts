@@ -32,17 +32,21 @@ export function store(
     name: 'store',
     initial: { revision, compacted: 0, kvs: sorted, changes: [], before: undefined },
     step,
-    // Different orders of writes give the keys different revisions, so they never lead to the same state.
+    // Different orders of writes give the keys different revisions, so they never lead to the same state. `lineage`
+    // therefore identifies a state by how it was reached, without encoding it.
     encode: 'lineage',
     isPure({ type }, result) {
       if (type === 'observe' || type === 'get') return true
       return result !== undefined && type !== 'compact' && !hasWritten(result)
     },
+    // Revisions only grow, so no later state can give a result whose revision has passed. Placing a write later would
+    // give it a higher revision, and placing an observation later gains nothing.
     isPast(state, result) {
       if (result.type === 'error') return false
       if (result.revision < state.revision) return true
       return result.revision === state.revision && (result.type === 'observe' || hasWritten(result))
     },
+    // An estimate in bytes: the state's own fields, and a reference to each key, whose contents are shared.
     sizeOf: (state) => 200 + 8 * state.kvs.length,
     describe,
     describeState,
@@ -54,11 +58,16 @@ export function store(
   }
 }
 
+/**
+ * Returns the state after an operation, or undefined if it cannot have this result in this state. A `result` of
+ * undefined is an unknown outcome, which allows any result.
+ */
 function step(state: StoreState, operation: StoreOperation, result: StoreResult | undefined): StoreState | undefined {
   switch (operation.type) {
     case 'observe':
       return hasRevisions(state, operation.seen) ? state : undefined
     case 'within': {
+      // A write of unknown outcome, which must either change nothing or create one of the listed revisions.
       const { after } = run(state, operation.request)
       return after === state || operation.revisions.includes(after.revision) ? after : undefined
     }
@@ -95,6 +104,7 @@ function applyRequest(
   return isStale ? state : after
 }
 
+/** Like `applyRequest`, for a compaction. It creates no revision. */
 function compact(state: StoreState, revision: number, result: StoreResult | undefined): StoreState | undefined {
   const error = compactionError(state, revision)
   if (error !== undefined) {
@@ -122,7 +132,7 @@ function hasRevisions(state: StoreState, seen: readonly Revision[]): boolean {
   return true
 }
 
-/** The order of changes is ignored, because a revision changes each key at most once. */
+/** Returns a text for comparing changes. It ignores their order, because a revision changes each key at most once. */
 function textOf(changes: readonly Change[]): string {
   const texts = changes.map((change) => JSON.stringify([change.key, change.type === 'put' ? change.value : null]))
   return texts.length < 2 ? texts.join() : texts.toSorted().join()

@@ -10,7 +10,7 @@ export interface AddedNode {
   readonly from: Milliseconds
 }
 
-/** Returns the nodes that a plan adds and starts, in the order in which they start. */
+/** Returns the nodes that a plan's admin operations (`errands`) add and start, in the order in which they start. */
 export function addedNodesOf(errands: readonly AdminOperation[]): AddedNode[] {
   const started: AddedNode[] = []
   for (const { at, newcomers } of errands) {
@@ -37,18 +37,19 @@ export function drawAdminOperations<Simulated extends SimulatedNode, Node>(
   if (administration === undefined || !chance(mix, 0.5)) return []
 
   const lasting = drawPermanentNodes(draws, nodes, lossy)
-  const every = pace * between(mix, 2, 15)
+  // The subject's `pace` is its time scale, which is close to its timeouts.
+  const meanInterval = pace * between(mix, 2, 15)
   const stream = draws.for('swarm: times of errands')
   const times: Milliseconds[] = []
   // A third of the operations follow the previous one almost immediately.
   const pause = (): Milliseconds => {
     const isImmediate = chance(stream, 1 / 3)
-    if (!isImmediate) return exponential(stream) * every
+    if (!isImmediate) return exponential(stream) * meanInterval
 
     const pacesMax = chance(stream, 0.5) ? 0.03 : 0.5
     return pace * between(stream, 0.001, pacesMax)
   }
-  for (let at = exponential(stream) * every; at < duration; at += pause()) times.push(Math.round(at))
+  for (let at = exponential(stream) * meanInterval; at < duration; at += pause()) times.push(Math.round(at))
 
   return administration.draw(draws.for('swarm: errands'), times, { nodes, lasting, pace })
 }
@@ -66,8 +67,8 @@ export function drawAdminOperationsAt<Simulated extends SimulatedNode, Node>(
 }
 
 /**
- * Chooses the nodes that are never removed. In every membership, nodes with reliable disks must outnumber those whose
- * disks lose data, so at least one more than the latter must stay. If no disk loses data, any node may be removed.
+ * Chooses the nodes that are never removed. In every membership, nodes with reliable disks must outnumber the `lossy`
+ * ones, whose disks lose data. So at least `lossy.length + 1` reliable nodes stay. If none is lossy, none has to stay.
  */
 function drawPermanentNodes(draws: Draws, nodes: readonly NodeId[], lossy: readonly NodeId[]): NodeId[] {
   if (lossy.length === 0) return []
@@ -83,17 +84,21 @@ function drawPermanentNodes(draws: Draws, nodes: readonly NodeId[], lossy: reado
 export function drawClientOfAddedNodes<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
   draws: Draws,
-  newcomers: readonly AddedNode[],
+  addedNodes: readonly AddedNode[],
   duration: Milliseconds,
 ): ClientOperation[] {
-  const [first] = newcomers
+  const [first] = addedNodes
   if (first === undefined) return []
 
   const stream = draws.for('swarm: guest')
-  const every = subject.pace * between(stream, 0.3, 3)
+  const meanInterval = subject.pace * between(stream, 0.3, 3)
   const operations: ClientOperation[] = []
-  for (let at = first.from + exponential(stream) * every; at < duration; at += exponential(stream) * every) {
-    const started = newcomers.filter(({ from }) => from < at)
+  for (
+    let at = first.from + exponential(stream) * meanInterval;
+    at < duration;
+    at += exponential(stream) * meanInterval
+  ) {
+    const started = addedNodes.filter(({ from }) => from < at)
     const node = started[within(stream, 0, started.length - 1)]?.id ?? first.id
     operations.push({ at: Math.round(at), client: 'guest', node, operation: subject.operation(stream) })
   }

@@ -35,8 +35,8 @@ interface BottleneckOptions {
 const defaultLimits: Record<'apply' | 'sync' | 'roundTrip', Milliseconds> = { apply: 80, sync: 30, roundTrip: 300 }
 
 /**
- * Generates the bottlenecks of a simulated run. Applying always takes time, and in one run in three it is slow at one
- * member. Half of the runs have uneven disks, and half span zones or regions.
+ * Generates the bottlenecks of a simulated run. Applying a command always takes time, and in one run in three it is
+ * slow at one member. Half of the runs have uneven disks, and half have slow links, as between zones or regions.
  */
 export function drawBottlenecks(
   draws: Draws,
@@ -46,7 +46,8 @@ export function drawBottlenecks(
   const stream = draws.for('swarm: bottlenecks')
   const { apply, sync, roundTrip } = { ...defaultLimits, ...limits }
 
-  // First the limits of this run, and then a time up to each limit for every node and link.
+  // First choose the limits of this run, of which 0 means no bottleneck. Every node and link then gets a random time up
+  // to its limit, in hundredths of a millisecond.
   const slowMember = chance(stream, 1 / 3) ? pick(stream, initial) : undefined
   const applyMax = apply / pick(stream, [400, 40, 10])
   const syncMax = pick(stream, [0, 0, sync / 6, sync])

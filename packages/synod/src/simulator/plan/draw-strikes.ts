@@ -32,20 +32,28 @@ export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptio
   // As with the types of faults, each run has only some of the patterns. Some need membership changes or disk damage.
   const hasChanges = chance(stream, 0.6)
   const hasDamage = frail.length > 0 && chance(stream, 0.7)
-  const possible = patterns.filter(({ damages, changes }) => (hasDamage || !damages) && (hasChanges || !changes))
-  const chosen = [pick(stream, possible), ...possible.filter(({ changes }) => changes || chance(stream, 0.5))]
+  const possiblePatterns = patterns.filter(
+    ({ damages, changes }) => (hasDamage || !damages) && (hasChanges || !changes),
+  )
+  // The run uses one pattern for certain, all possible ones with a membership change, and half of the rest.
+  const chosenPatterns = [
+    pick(stream, possiblePatterns),
+    ...possiblePatterns.filter(({ changes }) => changes || chance(stream, 0.5)),
+  ]
 
   const strikes: Strike[] = []
   const adminTimes: Milliseconds[] = []
+  // `generator.time(min, max)` is a random time between these multiples of the pace.
   for (let at = generator.time(1, 2); at < duration; at += generator.time(1.5, 4)) {
     if (hasChanges && chance(stream, 0.3)) {
       adminTimes.push(at)
       at += generator.time(0.3, 1.5)
     }
 
-    const { pattern, damages, changes } = pick(stream, chosen)
+    const { pattern, damages, changes } = pick(stream, chosenPatterns)
     if (changes) adminTimes.push(at + 1)
 
+    // Most strikes also send reads to all members while they last.
     const reads: Step[] = chance(stream, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
     const steps = [...reads, ...pattern(generator)]
     strikes.push({ at, for: 4 * pace, ...(damages && { frail: pick(stream, frail) }), steps })

@@ -13,6 +13,7 @@ export class Draws {
 
   /** The same seed and purpose give the same stream. */
   for(purpose: string): RandomState {
+    // Hashes the purpose into the seed, with a variant of FNV-1a.
     let hash = this.seed | 0
     for (let i = 0; i < purpose.length; i++) {
       hash = Math.imul(hash ^ purpose.charCodeAt(i), 0x01000193)

@@ -53,8 +53,11 @@ export type Fault =
       /** Nodes that are only killed, and so keep their unsynced writes. */
       readonly except: readonly NodeId[]
     })
+  /** The disk is replaced with an empty one. */
   | (OnNode & { readonly type: 'wipe' })
+  /** `flips` bytes of durable data are corrupted. */
   | (OnNode & { readonly type: 'bitFlip'; readonly flips: number })
+  /** The next write reports success, but lands on the wrong sector. */
   | (OnNode & { readonly type: 'misdirectedWrite' })
   | (OnNode & { readonly type: 'failingSync' })
   /** Only `spare` bytes are free. */
@@ -81,9 +84,11 @@ export type Fault =
 export type FaultType = Fault['type']
 
 /**
- * `deaf` and `mute` cut one direction. The next three are from OmniPaxos (EuroSys 2023): in `quorumLoss`, only one
- * server is connected to a quorum; in `constrained`, that server's log is also behind; in `chained`, each server
- * reaches only its neighbors.
+ * The ways to divide the nodes. `halves` makes two groups, `isolated` cuts off one node, and `random` cuts any links. A
+ * `deaf` node receives nothing, and a `mute` one sends nothing.
+ *
+ * Three shapes are from OmniPaxos (EuroSys 2023): in `quorumLoss`, only one server is connected to a quorum; in
+ * `constrained`, that server's log is also behind; in `chained`, each server reaches only its neighbors.
  */
 export const partitionShapes = [
   'halves',
@@ -105,7 +110,10 @@ export type PartitionShape = (typeof partitionShapes)[number]
  */
 export const lastingFaultTypes = ['fullDisk', 'stalledDisk', 'noDescriptors', 'deaf', 'mute', 'partial'] as const
 
-/** A fault that the cluster has to work around. It hits a node that has this role when the outage begins. */
+/**
+ * A fault of an outage, the final phase of some runs, in which the majority must work around a faulty minority. It hits
+ * a node that has this role when the outage begins.
+ */
 export interface LastingFault {
   readonly type: (typeof lastingFaultTypes)[number]
   readonly role: 'leader' | 'follower'

@@ -2,6 +2,9 @@ import { describe, expect, test } from 'vitest'
 import type { Fault } from './faults.ts'
 import { adminOperationText, deviationText, durationText, faultText } from './plan-text.ts'
 
+// Checks the words in which timelines describe the parts of a simulator's plan. A link `a>b` carries messages from a to
+// b.
+
 const nodes = ['a', 'b', 'c']
 const period = { at: 1, for: 2500 }
 

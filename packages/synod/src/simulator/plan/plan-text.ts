@@ -3,7 +3,7 @@ import type { Duration } from './draws.ts'
 import type { Fault, LastingFault, Slowdown } from './faults.ts'
 import type { AdminOperation, Plan } from './plan.ts'
 
-// The wording of a plan's parts, for timelines and for the messages of violations.
+// The wording of the parts of a simulator's plan, for timelines and for the messages of violations.
 
 /** Describes a fault, without its time: `power cut at b, for 300 ms, after 4 disk operations`. */
 export function faultText(fault: Fault, nodes: Plan['nodes']): string {
@@ -111,7 +111,7 @@ export function adminOperationText(
   return `asks ${receiver}: ${describe(operation)}${machines.join('')}`
 }
 
-/** Describes what happened to a single frame. */
+/** Describes the loss, duplication or corruption of a single message. */
 export function deviationText({ link, frame, fate }: Plan['deviations'][number]): string {
   const words = { lost: 'lost', doubled: 'duplicated', damaged: 'corrupted' }
   return `message ${frame} on ${linksText([link], [])} is ${words[fate]}`
@@ -129,7 +129,7 @@ export function durationText(duration: Duration): string {
   }
 }
 
-/** Describes links: `a – b` for both directions, `a → b` for one, or `all links`. */
+/** Describes links, which are named `a>b`: `a – b` for both directions, `a → b` for one, or `all links`. */
 function linksText(links: readonly string[], nodes: Plan['nodes']): string {
   const all = new Set(links)
   if (all.size > 2 && all.size === nodes.length * (nodes.length - 1)) return 'all links'

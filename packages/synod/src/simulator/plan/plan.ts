@@ -86,7 +86,10 @@ export interface Plan {
 /** The replay file format's version. Increase it whenever an older reader would misread a file. */
 export const artefactVersion = 5
 
-/** The contents of a replay file: the plan of a failed run, and the result that a replay should reproduce. */
+/**
+ * The contents of a replay file, which the API calls an artefact: the plan of a failed run, and the result that a
+ * replay should reproduce.
+ */
 export interface Artefact {
   readonly synod: 'artefact'
   /** Version 2 has no `outage` in its plan, version 3 has no `bottlenecks`, and version 4 has no `strikes` or `slowdown`. */
@@ -108,10 +111,10 @@ export function writeArtefact(artefact: Omit<Artefact, 'synod' | 'version'>): st
   const { plan, violation, trace } = artefact
   const { operations, faults, errands, deviations, bottlenecks, strikes, ...settings } = plan
 
-  const head = fieldsJson({ synod: 'artefact', version: artefactVersion, violation, trace })
+  const headerFields = fieldsJson({ synod: 'artefact', version: artefactVersion, violation, trace })
   const bottlenecksField = bottlenecks === undefined ? '' : `\n  "bottlenecks":${listJson(bottlenecks)},`
   const strikesField = strikes === undefined ? '' : `\n  "strikes":${listJson(strikes)},`
-  return `{${head},"plan":{${fieldsJson(settings)},${bottlenecksField}${strikesField}
+  return `{${headerFields},"plan":{${fieldsJson(settings)},${bottlenecksField}${strikesField}
   "faults":${listJson(faults)},
   "errands":${listJson(errands)},
   "operations":${listJson(operations)},
@@ -167,8 +170,9 @@ export function readArtefact(text: string): Artefact {
   }
 
   const read = artefact as Artefact
-  const hasOldBehavior = version === 2 || version === 3
-  return hasOldBehavior ? { ...read, plan: { ...read.plan, fromVersion: version } } : read
+  // Plans of these versions rely on the default settings of the release that wrote them. See `Plan.fromVersion`.
+  const needsOldDefaults = version === 2 || version === 3
+  return needsOldDefaults ? { ...read, plan: { ...read.plan, fromVersion: version } } : read
 }
 
 /** The type of each field that every plan has. */

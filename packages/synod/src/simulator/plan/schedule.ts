@@ -8,6 +8,7 @@ export abstract class ScheduledEvent {
   abstract happen(): void
 }
 
+/** An event that calls a function. */
 class Call extends ScheduledEvent {
   private readonly run: () => void
 
@@ -42,12 +43,12 @@ export class EndlessInstant extends Error {
 export class Schedule {
   now: Milliseconds = 0
   private readonly heap: ScheduledEvent[] = []
-  /** The time of each event. Kept in an array of its own, because a number inside an object is slower to compare. */
+  /** The time of each event in `heap`, at the same index. A number inside an object would be slower to compare. */
   private readonly times: Milliseconds[] = []
   /** How many events were ever scheduled. */
   private count = 0
   /** How many events have happened at this instant. */
-  private atOnce = 0
+  private eventsAtThisInstant = 0
 
   after(delay: Milliseconds, run: () => void): void {
     this.at(this.now + delay, run)
@@ -71,7 +72,7 @@ export class Schedule {
       const parentIndex = (i - 1) >> 1
       const parent = heap[parentIndex]
       const parentAt = times[parentIndex] ?? 0
-      // The new event is the last one at its time.
+      // On equal times the parent stays, because the new event was scheduled after it.
       if (parent === undefined || at >= parentAt) break
       heap[i] = parent
       times[i] = parentAt
@@ -81,7 +82,9 @@ export class Schedule {
     times[i] = at
   }
 
-  /** Runs the next event. If there is none by `until`, advances the time to `until` and returns false. */
+  /**
+   * Runs the next event and returns true. If there is none by `until`, advances the time to `until` and returns false.
+   */
   step(until: Milliseconds): boolean {
     const next = this.heap[0]
     const at = this.times[0] ?? 0
@@ -91,16 +94,19 @@ export class Schedule {
     }
 
     this.pop()
-    if (at > this.now) this.atOnce = 0
+    if (at > this.now) this.eventsAtThisInstant = 0
     this.now = at
     this.goOn()
     next.happen()
     return true
   }
 
-  /** Called for each event, and within one for each step that could repeat without end. Throws `EndlessInstant`. */
+  /**
+   * Counts one step at the current instant, and throws `EndlessInstant` after too many. It is called for each event,
+   * and within an event for each round of a loop that might never end.
+   */
   goOn(): void {
-    if (++this.atOnce > eventsPerInstantMax) throw new EndlessInstant(this.now)
+    if (++this.eventsAtThisInstant > eventsPerInstantMax) throw new EndlessInstant(this.now)
   }
 
   /** Removes the first event: the last one takes its place, and is sifted down. */
@@ -130,6 +136,7 @@ export class Schedule {
     times[i] = lastAt
   }
 
+  /** Whether the event at heap index `a` happens before the one at index `b`. */
   private isBefore(a: number, b: number): boolean {
     const timeA = this.times[a] ?? 0
     const timeB = this.times[b] ?? 0

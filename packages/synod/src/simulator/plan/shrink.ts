@@ -42,7 +42,8 @@ export function sizeOf(plan: Plan): number {
  * - single events and bottlenecks, by delta debugging (Zeller and Hildebrandt 2002). The schedule is derived again for
  *   each attempt, as in DEMi (NSDI 2016).
  *
- * It also replaces random message faults with a short list of deviations, and rounds times.
+ * It also replaces random message faults with a short list of deviations (the loss, duplication or corruption of single
+ * messages), and rounds times. In a plan, `errands` are the admin operations, and `strikes` are scripted faults.
  */
 export function shrink<Simulated extends SimulatedNode, Node>(
   subject: Subject<Simulated, Node>,
@@ -56,8 +57,8 @@ export function shrink<Simulated extends SimulatedNode, Node>(
 /** The lists of a plan from which single events may be removed. */
 const lists = ['operations', 'faults', 'strikes', 'errands', 'deviations', 'bottlenecks'] as const
 /** The lists whose events have a time. */
-const timed = ['operations', 'faults', 'strikes', 'errands'] as const
-type Timed = Pick<Plan, (typeof timed)[number]>
+const timedLists = ['operations', 'faults', 'strikes', 'errands'] as const
+type Timed = Pick<Plan, (typeof timedLists)[number]>
 
 /** The distance between the seeds with which one plan is tried. */
 const seedStride = 1_000_003
@@ -105,6 +106,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       for (let parts = 2; parts / 2 < this.size && !this.shouldStop(); parts *= 2) {
         this.removeTimeRanges(parts)
         for (const name of lists) this.removeListParts(name, parts)
+        // Pinning random faults early, once the coarse removals are done, lets the finer ones remove single deviations.
         if (parts === 8) this.pinDeviations()
       }
 
@@ -173,7 +175,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     return this.tryPlan({ ...this.plan, ...change })
   }
 
-  /** Removes everything after the failure. A safety violation needs no liveness check. */
+  /**
+   * Removes everything after the failure. A safety violation needs no liveness check, which `patience: 0` turns off.
+   * `judged` means that the run reached its final checks.
+   */
   private truncate(): void {
     const { plan } = this
     const end = this.best?.outcome.violation.at ?? plan.duration
@@ -188,6 +193,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     }
   }
 
+  /** Tries to end the plan at this time, without a liveness check. Returns whether it still fails. */
   private endAt(end: Milliseconds): boolean {
     return this.tryChange({ duration: Math.ceil(end), patience: 0, ...selectEvents(this.plan, ({ at }) => at <= end) })
   }
@@ -217,21 +223,21 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   private removeNodes(): void {
     const { nodes } = this.plan
-    for (const gone of addedNodeIds(this.plan).toReversed()) this.tryPlan(withoutNode(this.plan, gone))
-    for (const gone of nodes.toReversed()) {
+    for (const removed of addedNodeIds(this.plan).toReversed()) this.tryPlan(withoutNode(this.plan, removed))
+    for (const removed of nodes.toReversed()) {
       if (this.plan.nodes.length === 1) return
-      this.tryPlan(withoutNode(this.plan, gone))
+      this.tryPlan(withoutNode(this.plan, removed))
     }
   }
 
-  /** Removes all planned events in whole time ranges. */
+  /** Divides the run into `parts` time ranges, and tries to remove all planned events of each. */
   private removeTimeRanges(parts: number): void {
     const length = this.plan.duration / parts
     for (let part = 0; part < parts && !this.shouldStop(); part++) {
       const from = part * length
       const to = (part + 1) * length
       const kept = selectEvents(this.plan, ({ at }) => at < from || at >= to)
-      const isSmaller = timed.some((name) => (kept[name]?.length ?? 0) < (this.plan[name]?.length ?? 0))
+      const isSmaller = timedLists.some((name) => (kept[name]?.length ?? 0) < (this.plan[name]?.length ?? 0))
       if (isSmaller) this.tryChange(kept)
     }
   }
@@ -257,7 +263,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
     }
   }
 
-  /** Shortens long gaps between planned events, the longest first. */
+  /** Shortens the gaps between planned events that last for at least four paces (the time scale), the longest first. */
   private closeGaps(): void {
     const { pace } = this.subject
     for (let tries = 0; tries < 20 && !this.shouldStop(); tries++) {
@@ -269,10 +275,10 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
       if (longest === undefined || longest.length < 4 * pace) return
 
       // Everything after the gap moves forward, so that the gap becomes two paces long.
-      const by = Math.floor(longest.length - 2 * pace)
+      const shift = Math.floor(longest.length - 2 * pace)
       const earlier = <E extends { at: Milliseconds }>(event: E): E =>
-        event.at > longest.from ? { ...event, at: event.at - by } : event
-      const duration = this.plan.duration - by
+        event.at > longest.from ? { ...event, at: event.at - shift } : event
+      const duration = this.plan.duration - shift
       const all = { operations: operations.map(earlier), faults: faults.map(earlier), errands: errands.map(earlier) }
       this.tryChange({ ...all, ...(strikes && { strikes: strikes.map(earlier) }), duration })
     }
@@ -306,7 +312,7 @@ class Shrinker<Simulated extends SimulatedNode, Node> {
 
   /** Rounds times to tenths of a second if the run still fails. */
   private roundEventTimes(): void {
-    for (const name of timed) {
+    for (const name of timedLists) {
       for (let i = 0; i < (this.plan[name]?.length ?? 0) && !this.shouldStop(); i++) {
         const events: readonly { at: Milliseconds }[] = this.plan[name] ?? []
         const event = present(events[i], 'rounding removes no event')
@@ -333,6 +339,7 @@ function selectEvents(plan: Plan, wanted: (event: { readonly at: Milliseconds })
   }
 }
 
+/** Rounds an event's time and duration to 100 ms. A duration never becomes 0. */
 function roundTimes(event: { at: Milliseconds; for?: Milliseconds }): { at: Milliseconds; for?: Milliseconds } {
   const coarse = (time: Milliseconds): Milliseconds => Math.round(time / 100) * 100
   return event.for === undefined
@@ -355,13 +362,13 @@ function withoutOrphanedNodes(plan: Plan, before: Plan): Plan {
 }
 
 /** Returns the plan without this node, and without everything that involves it. */
-function withoutNode(plan: Plan, gone: NodeId): Plan {
-  const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== gone)
-  const touches = (link: string): boolean => link.split('>').includes(gone)
+function withoutNode(plan: Plan, removed: NodeId): Plan {
+  const others = [...plan.nodes, ...addedNodeIds(plan)].filter((id) => id !== removed)
+  const touches = (link: string): boolean => link.split('>').includes(removed)
 
   const faults = plan.faults.flatMap((fault): Fault[] => {
-    if ('node' in fault) return fault.node === gone ? [] : [fault]
-    if ('except' in fault) return [{ ...fault, except: fault.except.filter((id) => id !== gone) }]
+    if ('node' in fault) return fault.node === removed ? [] : [fault]
+    if ('except' in fault) return [{ ...fault, except: fault.except.filter((id) => id !== removed) }]
     if (!('links' in fault)) return [fault]
     const links = fault.links.filter((link) => !touches(link))
     return links.length === 0 ? [] : [{ ...fault, links }]
@@ -369,14 +376,14 @@ function withoutNode(plan: Plan, gone: NodeId): Plan {
 
   return {
     ...plan,
-    nodes: plan.nodes.filter((id) => id !== gone),
-    skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== gone)),
+    nodes: plan.nodes.filter((id) => id !== removed),
+    skew: Object.fromEntries(Object.entries(plan.skew).filter(([id]) => id !== removed)),
     faults,
-    ...(plan.strikes && { strikes: plan.strikes.filter(({ frail }) => frail !== gone) }),
-    operations: plan.operations.filter(({ node }) => node !== gone),
+    ...(plan.strikes && { strikes: plan.strikes.filter(({ frail }) => frail !== removed) }),
+    operations: plan.operations.filter(({ node }) => node !== removed),
     errands: plan.errands.flatMap((operation) => {
-      const nodes = operation.nodes.filter((id) => id !== gone)
-      const addsNode = operation.newcomers.some(({ id }) => id === gone)
+      const nodes = operation.nodes.filter((id) => id !== removed)
+      const addsNode = operation.newcomers.some(({ id }) => id === removed)
       return nodes.length === 0 || addsNode ? [] : [{ ...operation, nodes }]
     }),
     deviations: plan.deviations.filter(({ link }) => !touches(link)),

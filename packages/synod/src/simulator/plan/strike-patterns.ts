@@ -9,11 +9,15 @@ import type { Moment, Role, Step } from './strikes.ts'
  * A step first waits for the cluster event `on`, if it has one, and then for `after` milliseconds. So
  * `{ on: 'elected', after: 5, type: 'crash', target: 'actor' }` crashes the next leader 5 ms after its election. Steps
  * name members by role: `actor` is the member at which the awaited event happened, and `frail` is the one whose disk
- * may be damaged. strikes.ts defines all events (moments), roles and actions.
+ * may be damaged. A `hold` step delays messages until a `release` step, and `heal` ends the strike's partitions.
+ * strikes.ts defines all events (moments), roles and actions.
+ *
+ * The generator's times are random: `instant()` is within a round trip, `brief()` is too short for a timeout, `long()`
+ * suffices for an election, and `time(min, max)` is between these multiples of the election timeout (`pace`).
  */
 export type Pattern = (generator: StepGenerator) => Step[]
 
-/** Faults at one or two of these moments, each aimed at the member concerned or at the leader. */
+/** Faults at one or two of these moments, each aimed at the member concerned, the leader or a follower. */
 function faultsAt(generator: StepGenerator, moments: readonly Moment[]): Step[] {
   const { stream } = generator
   const fault = (): Step => {
@@ -77,7 +81,9 @@ const laggingState: Pattern = (generator) => {
   ]
 }
 
-/** The leader keeps a companion, and both get requests while the others elect a new leader. */
+/**
+ * The leader and one other member are cut off together, and one of them gets requests while the rest elect a leader.
+ */
 const leaderInMinority: Pattern = (generator) => [
   generator.partition({ group: ['leader', 'learner'], direction: 'both' }),
   generator.requests(pick<Role>(generator.stream, ['firstLeader', 'learner'])),
@@ -86,7 +92,7 @@ const leaderInMinority: Pattern = (generator) => [
 
 /** Successive leaders each get their entries to one follower at most, so the logs diverge (Raft's Figure 8). */
 const divergingLogs: Pattern = (generator) => {
-  const reign = (): Step[] => [
+  const isolateAndCrashLeader = (): Step[] => [
     generator.partition({
       group: ['leader'],
       direction: 'out',
@@ -97,15 +103,15 @@ const divergingLogs: Pattern = (generator) => {
   ]
 
   return [
-    ...reign(),
+    ...isolateAndCrashLeader(),
     { on: 'elected', type: 'heal' },
-    ...reign(),
+    ...isolateAndCrashLeader(),
     { on: 'elected', type: 'heal' },
     ...faultsAt(generator, ['stored', 'decided']),
   ]
 }
 
-/** Messages from or to the leader arrive after it has restarted or been replaced, and often leads again. */
+/** Messages from or to the leader arrive after it has restarted or been replaced. By then, it often leads again. */
 const messagesFromThePast: Pattern = (generator) => {
   const { stream, pace } = generator
   const direction = pick(stream, ['both', 'both', 'in', 'out'] as const)
@@ -131,17 +137,20 @@ const followerFromThePast: Pattern = (generator) => [
   { after: generator.brief(), type: 'release' },
 ]
 
-/** A member restarts twice, so the counters of both processes agree. The second gets the responses to the first. */
+/**
+ * A member restarts twice, so both new processes number their requests alike. The second process then gets the
+ * responses that were meant for the first.
+ */
 const repeatedLife: Pattern = (generator) => {
   const { pace } = generator
-  const life = generator.time(0.4, 0.9)
+  const uptime = generator.time(0.4, 0.9)
 
   return [
     { type: 'reads', for: 3 * pace },
     generator.restart('follower', 1),
-    { type: 'hold', group: ['follower'], direction: 'both', window: life, copies: true, for: 3 * pace },
+    { type: 'hold', group: ['follower'], direction: 'both', window: uptime, copies: true, for: 3 * pace },
     { on: 'started', of: 'follower', ...generator.requests('follower') },
-    { after: life, ...generator.restart('follower', 1) },
+    { after: uptime, ...generator.restart('follower', 1) },
     { on: 'started', of: 'follower', after: generator.time(0.1, 0.5), ...generator.requests('follower') },
     { type: 'partition', group: ['follower'], direction: 'in', resets: false, for: generator.time(0.3, 0.6) },
     { after: generator.time(0.05, 0.3), type: 'release' },
@@ -195,7 +204,10 @@ const duringRepair: Pattern = (generator) => {
   return [...damage, ...faultsAt(generator, ['repairBegan', 'repaired']), ...again]
 }
 
-/** Only one peer sees the run that the revert undoes. The frail member then writes a lot before it meets that witness. */
+/**
+ * The frail member runs for a while in contact with only one peer, the witness, and its disk then goes back to a copy
+ * from before that time. It writes a lot with the other members before it meets the witness again.
+ */
 const lateWitness: Pattern = (generator) => {
   const lostRun = generator.time(0.6, 1.2)
 
@@ -266,7 +278,7 @@ const forgottenVoteDuringChange: Pattern = (generator) => {
   return [...election, ...forgetVote(generator)]
 }
 
-/** The patterns, by whether they need a frail member and whether they accompany an admin operation. */
+/** All patterns. `damages` means that one needs a frail member, and `changes` that it needs a membership change. */
 export const patterns: readonly { readonly pattern: Pattern; readonly damages: boolean; readonly changes: boolean }[] =
   [
     { pattern: duringElection, damages: false, changes: false },

@@ -15,7 +15,7 @@ export class StepGenerator {
     this.pace = pace
   }
 
-  /** A time within a round trip or a sync. Half of them are 0. */
+  /** A time that is no longer than a round trip or a disk sync. Half of the time it is 0. */
   instant(): Milliseconds {
     return chance(this.stream, 0.5) ? 0 : this.time(0, pick(this.stream, [0.003, 0.03]))
   }
@@ -39,7 +39,7 @@ export class StepGenerator {
     return Math.round(this.pace * between(this.stream, min, max))
   }
 
-  /** Any fault that destroys no durable data. */
+  /** A random fault at this member, of any kind that destroys no durable data. */
   fault(target: Role): Action {
     const direction = pick<AimedLinks['direction']>(this.stream, ['both', 'in', 'out'])
     const spared = chance(this.stream, 0.3) && { except: 'follower' as const }
@@ -63,11 +63,15 @@ export class StepGenerator {
     return { type: pick(this.stream, ['crash', 'powerCut'] as const), target, for: downTime }
   }
 
+  /** Cuts the links for long enough to cause an election. With `resets`, both sides notice at once. */
   partition(links: AimedLinks): Action {
     return { type: 'partition', ...links, resets: chance(this.stream, 0.7), for: this.long() }
   }
 
-  /** Holds messages in order, as TCP would, or lets later ones overtake them. */
+  /**
+   * Delays the messages on these links. Either it holds all of them, which keeps their order as TCP would, or it holds
+   * only those of a short `window`, so that later ones overtake them. With `copies`, they also arrive on time.
+   */
   hold(links: AimedLinks): Action {
     const period = this.long()
     if (chance(this.stream, 0.5)) return { type: 'hold', ...links, window: period, copies: false, for: period }

@@ -1,7 +1,7 @@
 import { counted, grouped } from './plan-text.ts'
 import type { Action, AimedLinks, Moment, Role, Step, Strike } from './strikes.ts'
 
-/** What a member does at each moment. */
+/** The words for each moment, which is a cluster event that a step can wait for. Each follows a member's name. */
 export const momentTexts: Readonly<Record<Moment, string>> = {
   campaign: 'starts an election',
   vote: 'has voted',
@@ -51,6 +51,7 @@ function stepText(step: Step, nameOf: NameOf): string {
   return moment + delay + actionText(step, nameOf)
 }
 
+/** Describes what one step of a strike does: `crash of the leader, for 9 ms`. */
 export function actionText(action: Action, nameOf: NameOf): string {
   const period = 'for' in action ? `, for ${grouped(action.for)} ms` : ''
 

@@ -26,6 +26,7 @@ export class Cast {
     this.follower = followers.length === 0 ? undefined : pick(stream, followers)
   }
 
+  /** Returns the member that has this role now, or undefined if none has. */
   memberOf(role: Role): NodeId | undefined {
     switch (role) {
       case 'actor':
@@ -43,7 +44,10 @@ export class Cast {
     }
   }
 
-  /** Returns the selected links among these nodes, each as its sender and receiver. */
+  /**
+   * Returns the links between the members of `group` and the other nodes, each as its sender and receiver. The
+   * direction `out` selects only the links from the group, and `in` only those to it.
+   */
   linksOf({ group, direction, only, except }: AimedLinks, nodes: readonly NodeId[]): [NodeId, NodeId][] {
     const members = nodes.filter((id) => group.some((role) => this.memberOf(role) === id))
     const others = nodes

@@ -13,6 +13,7 @@ interface HeldFrame {
   readonly life: number
 }
 
+/** One order to hold frames, and the frames that it has caught. */
 interface Hold {
   /** The links, written `from>to`. */
   readonly links: ReadonlySet<string>
@@ -33,6 +34,7 @@ export class HeldFrames<Simulated extends SimulatedNode> {
 
   constructor(world: World<Simulated>) {
     this.world = world
+    // The world asks this about every frame, and sends it over its link only if the answer is true.
     world.onFrame = (from, to, bytes) => this.holds.size === 0 || this.passes(from, to, bytes)
   }
 
@@ -63,8 +65,9 @@ export class HeldFrames<Simulated extends SimulatedNode> {
   }
 
   /**
-   * A frame may reach a later incarnation of its receiver, as it would if it had waited for the sender's disk. That
-   * requires a new connection, so the receiver must have accepted the sender's handshake.
+   * Delivers a held frame now. It may reach a later incarnation of its receiver, as a real message would that had
+   * waited for the sender's disk. That requires a new connection, so the frame is dropped unless the restarted receiver
+   * has accepted the sender's handshake (`welcomedBy`).
    */
   private deliver({ from, to, bytes, sent, life }: HeldFrame): void {
     const { world } = this

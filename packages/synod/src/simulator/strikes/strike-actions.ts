@@ -16,7 +16,7 @@ export interface StrikeContext<Simulated extends SimulatedNode> {
   readonly faultInjector: FaultInjector<Simulated>
   /** When all faults end. */
   readonly end: Milliseconds
-  /** The nodes on which the plan may destroy durable data. */
+  /** The frail nodes: those on which the plan may destroy durable data. */
   readonly frail: readonly NodeId[]
   /** Has a client send a random operation to a node, unless it is still waiting for its previous one. */
   request(client: string, id: NodeId, stream: RandomState): void
@@ -25,7 +25,7 @@ export interface StrikeContext<Simulated extends SimulatedNode> {
 /** What the strikes of a run share. */
 interface Shared<Simulated extends SimulatedNode> {
   readonly heldFrames: HeldFrames<Simulated>
-  /** Until this time, every member gets a read after each moment. */
+  /** Until this time, every member gets a read after each moment (a cluster event, such as a vote or an election). */
   readUntil(time: Milliseconds): void
 }
 
@@ -46,7 +46,10 @@ export class StrikeActions<Simulated extends SimulatedNode> {
   /** The functions that end the strike's partitions and holds. Each may be called more than once. */
   private readonly heals: (() => void)[] = []
   private readonly releases: (() => void)[] = []
-  /** The frail member's disk, as the last `copy` action found it. */
+  /**
+   * The frail member's disk, as the last `copy` action found it. `isTolerated` tells whether the system under test can
+   * tolerate the disk's return to that copy now.
+   */
   private copy: { readonly files: ReadonlyMap<string, Uint8Array>; readonly isTolerated: () => boolean } | undefined
 
   constructor(context: StrikeContext<Simulated>, strike: Strike, shared: Shared<Simulated>) {
@@ -129,6 +132,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     this.afterPeriod(action.for, heal)
   }
 
+  /** Delays the messages on some links, until the action's period is over or a `release` step comes. */
   private hold(action: ActionOf<'hold'>): void {
     const links = this.linksOf(action)
     const names = links.map(([from, to]) => `${from}>${to}`)
@@ -159,6 +163,7 @@ export class StrikeActions<Simulated extends SimulatedNode> {
     }
   }
 
+  /** Calls `then` after the period, or when all faults end if that is earlier. */
   private afterPeriod(period: Milliseconds, then: () => void): void {
     const { world, end } = this.context
     world.schedule.at(Math.min(end, world.now + period), then)

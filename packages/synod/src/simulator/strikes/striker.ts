@@ -65,6 +65,7 @@ export class Striker<Simulated extends SimulatedNode> {
     this.proceed(progress)
   }
 
+  /** Whether the strike's time is up, or all faults have ended. Its remaining steps are then dropped. */
   private isOver(strike: Strike): boolean {
     const { world, end } = this.context
     return world.now >= Math.min(end, strike.at + strike.for)
@@ -75,6 +76,7 @@ export class Striker<Simulated extends SimulatedNode> {
    * as an event of its own.
    */
   private onMoment(moment: Moment, id: NodeId): void {
+    // A `reads` step has asked for reads after every moment, other than a follower's storing of entries.
     const { world } = this.context
     if (world.now < this.readsUntil && moment !== 'stored') world.schedule.after(0, () => this.readEverywhere())
 

@@ -9,7 +9,10 @@ interface Wire {
   readonly bytesPerMs: number
   /** When the last queued message will have been transmitted. */
   busyUntil: Milliseconds
-  /** When each bulk message was sent, and when its sender learns that it has arrived. */
+  /**
+   * When each bulk message (one that carries log entries) was sent, and when its sender learns that it has arrived. The
+   * oldest outstanding one gives the link's backlog.
+   */
   receipts: { readonly sent: Milliseconds; readonly due: Milliseconds }[]
 }
 
@@ -22,7 +25,7 @@ const bytesPerMsPerMegabit = 125
 export class VirtualBottlenecks {
   private readonly wires = new Map<string, Wire>()
   private readonly syncTimes = new Map<NodeId, Milliseconds>()
-  private readonly machines = new Map<NodeId, { readonly time: Milliseconds; readonly stream: RandomState }>()
+  private readonly stateMachines = new Map<NodeId, { readonly time: Milliseconds; readonly stream: RandomState }>()
 
   constructor(bottlenecks: readonly Bottleneck[], draws: Draws) {
     for (const bottleneck of bottlenecks) {
@@ -32,7 +35,7 @@ export class VirtualBottlenecks {
         this.syncTimes.set(bottleneck.node, bottleneck.time)
       } else {
         const stream = draws.for(`apply time of ${bottleneck.node}`)
-        this.machines.set(bottleneck.node, { time: bottleneck.time, stream })
+        this.stateMachines.set(bottleneck.node, { time: bottleneck.time, stream })
       }
     }
   }
@@ -104,11 +107,12 @@ export class VirtualBottlenecks {
 
   /** The mean time of one step of the node's state machine. */
   applyTime(node: NodeId): Milliseconds {
-    return this.machines.get(node)?.time ?? 0
+    return this.stateMachines.get(node)?.time ?? 0
   }
 
+  /** Returns a random time for one step of the node's state machine, within half of the mean. */
   drawApplyTime(node: NodeId): Milliseconds {
-    const machine = this.machines.get(node)
+    const machine = this.stateMachines.get(node)
     return machine === undefined ? 0 : machine.time * between(machine.stream, 0.5, 1.5)
   }
 }

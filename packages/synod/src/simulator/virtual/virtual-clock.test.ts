@@ -2,13 +2,17 @@ import { describe, expect, test } from 'vitest'
 import { Schedule } from '../plan/schedule.ts'
 import { VirtualClock } from './virtual-clock.ts'
 
-/** A clock, and the world times at which its alarm rang. */
+/**
+ * A clock that initially reads `skew`, and the world times at which its alarm rang. World time is the true time of the
+ * simulation, which the schedule keeps.
+ */
 function createClock(skew = 0): { readonly schedule: Schedule; readonly clock: VirtualClock; readonly rang: number[] } {
   const schedule = new Schedule()
   const rang: number[] = []
   return { schedule, clock: new VirtualClock(schedule, skew, () => rang.push(schedule.now)), rang }
 }
 
+/** Runs all events up to this world time. */
 function run(schedule: Schedule, until: number): void {
   while (schedule.step(until));
 }
@@ -69,6 +73,7 @@ describe('a machine’s clock', () => {
   })
 
   test('never fires early because of rounding', () => {
+    // The skew, the rate and the interval are all inexact as floats. Each alarm sets the next, for 1000 ms.
     const schedule = new Schedule()
     const early: number[] = []
     let due = 0

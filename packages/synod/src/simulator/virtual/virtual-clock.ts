@@ -11,9 +11,9 @@ export class VirtualClock implements Clock {
   private readonly schedule: Schedule
   private readonly onAlarm: () => void
   private rate = 1
-  /** At world time `since`, this clock showed `shown`. */
-  private since: Milliseconds = 0
-  private shown: Milliseconds
+  /** At `baseWorldTime`, this clock showed `baseReading`. It has run at `rate` since. */
+  private baseWorldTime: Milliseconds = 0
+  private baseReading: Milliseconds
   /** The alarm, in this clock's time. */
   private alarmAt: Milliseconds | undefined
   /** The world time of the next wake-up. `wakeUps` numbers the wake-ups, so that superseded ones are ignored. */
@@ -25,7 +25,7 @@ export class VirtualClock implements Clock {
   /** `skew` is the clock's initial reading. `onAlarm` is called when the alarm is due. */
   constructor(schedule: Schedule, skew: Milliseconds, onAlarm: () => void) {
     this.schedule = schedule
-    this.shown = skew
+    this.baseReading = skew
     this.onAlarm = onAlarm
   }
 
@@ -40,9 +40,10 @@ export class VirtualClock implements Clock {
   }
 
   now(): Milliseconds {
-    return this.shown + (this.worldTime - this.since) * this.rate
+    return this.baseReading + (this.worldTime - this.baseWorldTime) * this.rate
   }
 
+  /** Sets the alarm for a reading of this clock, or cancels it if `at` is undefined. */
   alarm(at: Milliseconds | undefined): void {
     this.alarmAt = at
     if (at === undefined) return
@@ -76,9 +77,9 @@ export class VirtualClock implements Clock {
     this.alarmAt = undefined
   }
 
-  private rebase(shown: Milliseconds): void {
-    this.since = this.worldTime
-    this.shown = shown
+  private rebase(baseReading: Milliseconds): void {
+    this.baseWorldTime = this.worldTime
+    this.baseReading = baseReading
   }
 
   private rescheduleAlarm(): void {
@@ -86,6 +87,7 @@ export class VirtualClock implements Clock {
     this.alarm(this.alarmAt)
   }
 
+  /** Handles a wake-up. The alarm may have been cancelled or postponed since the wake-up was scheduled. */
   private wake(): void {
     this.nextWakeUp = Infinity
     const { alarmAt } = this

@@ -3,7 +3,8 @@ import type { FaultName } from '../plan/faults.ts'
 import { VirtualDisk } from './virtual-disk.ts'
 
 // Goal: a disk keeps synced data, and may lose the rest. Method: one disk without a world, whose pending operations the
-// test completes by hand.
+// test completes by hand: `pending.shift()?.()` completes the oldest. `write` takes a file's name, an offset and bytes,
+// and returns an error or undefined. A misdirected write reports success, but lands on another sector of 512 bytes.
 
 /**
  * A disk with one byte in `file`, which is not synced. `pending` holds its unfinished operations, each of which completes
@@ -49,21 +50,21 @@ describe('a sync', () => {
 
 test('a failed sync marks its pages clean, so no later sync writes them, as on Linux', () => {
   const { disk, pending } = createDisk()
-  const sync = (fails: boolean): void => {
+  const sync = ({ fails }: { fails: boolean }): void => {
     disk.faults.failsSync = () => fails
     disk.sync('file', () => undefined)
     pending.shift()?.()
   }
 
   disk.write('file', 1, Uint8Array.of(2))
-  sync(true)
-  sync(false)
+  sync({ fails: true })
+  sync({ fails: false })
 
   expect(disk.files.get('file')?.bytes).toEqual(Uint8Array.of(1, 2))
   expect(synced(disk)).toEqual(new Uint8Array(0))
 
   disk.write('file', 0, Uint8Array.of(1, 2))
-  sync(false)
+  sync({ fails: false })
   expect(synced(disk)).toEqual(Uint8Array.of(1, 2))
 })
 
@@ -71,9 +72,11 @@ describe('an unreadable block', () => {
   const block = 4096
 
   /** A file of three blocks whose second is unreadable. If `wasRead` is true, a read has already hit that block. */
-  function withBadBlock(
-    wasRead: boolean,
-  ): ReturnType<typeof createDisk> & { read: (offset: number, length: number) => unknown } {
+  function withBadBlock({
+    wasRead,
+  }: {
+    wasRead: boolean
+  }): ReturnType<typeof createDisk> & { read: (offset: number, length: number) => unknown } {
     const made = createDisk()
     const { disk, pending } = made
     disk.write('journal-1', 0, new Uint8Array(3 * block).fill(1))
@@ -93,7 +96,7 @@ describe('an unreadable block', () => {
   }
 
   test('fails every read that touches it, counts as one fault, and does not affect other blocks', () => {
-    const { read, fired, disk } = withBadBlock(false)
+    const { read, fired, disk } = withBadBlock({ wasRead: false })
 
     expect(disk.isDamaged).toBe(true)
     expect(fired).toEqual([])
@@ -106,7 +109,7 @@ describe('an unreadable block', () => {
   })
 
   test('becomes readable after a full overwrite, but not after a partial one', () => {
-    const { read, disk } = withBadBlock(true)
+    const { read, disk } = withBadBlock({ wasRead: true })
 
     expect(disk.write('journal-1', block + 1, new Uint8Array(block))).toMatchObject({ code: 'io' })
     expect(read(block, 1)).toMatchObject({ code: 'unreadable' })
@@ -116,16 +119,17 @@ describe('an unreadable block', () => {
   })
 
   test('loses its old contents even if a power failure loses the overwrite', () => {
-    const { read, disk } = withBadBlock(true)
+    const { read, disk } = withBadBlock({ wasRead: true })
 
     disk.write('journal-1', block, new Uint8Array(block).fill(2))
     disk.loseData()
 
+    // The byte is either zero or the new 2, but never the old 1.
     expect([0, 2]).toContain((read(block, 1) as Uint8Array)[0])
   })
 
   test('is unchanged by a misdirected partial write, which does not fail', () => {
-    const { read, disk } = withBadBlock(true)
+    const { read, disk } = withBadBlock({ wasRead: true })
     // Keep the recent writes in the first sector, so that a misdirected write can land in any other.
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
 
@@ -137,12 +141,13 @@ describe('an unreadable block', () => {
   })
 
   test('fails the next partial write if the full overwrite was misdirected, and records that', () => {
-    const { read, disk } = withBadBlock(true)
+    const { read, disk } = withBadBlock({ wasRead: true })
     const writePart = (): unknown => disk.write('journal-1', block + 1, Uint8Array.of(1))
     expect(writePart()).toMatchObject({ code: 'io' })
-    // The process has not tried a full overwrite yet, so this failure is its own fault.
+    // `hasRefusedMissed` excuses a failed write, but only after the process has tried a full overwrite.
     expect(disk.hasRefusedMissed).toBe(false)
 
+    // A misdirected write spares the recent ones, so those are moved to the first sector.
     for (let i = 0; i < 5; i++) disk.write('journal-1', 0, Uint8Array.of(1))
     disk.faults.misdirects = [{ writes: 1, of: () => true }]
     expect(disk.write('journal-1', block, new Uint8Array(block))).toBeUndefined()
@@ -157,7 +162,7 @@ describe('an unreadable block', () => {
   })
 
   test('is repaired from the page cache by a partial write, if no read has hit it', () => {
-    const { read, disk } = withBadBlock(false)
+    const { read, disk } = withBadBlock({ wasRead: false })
 
     expect(disk.write('journal-1', block + 1, Uint8Array.of(2))).toBeUndefined()
     expect(read(block, 3)).toEqual(Uint8Array.of(1, 2, 1))
@@ -176,6 +181,7 @@ describe('a misdirected write', () => {
       disk.allocate(name, 512 * sectors, () => undefined)
       pending.shift()?.()
       disk.faults.misdirects = [{ writes: 1, of: (written) => written === name }]
+      // The write begins 5 bytes into its sector, and keeps that offset wherever it lands.
       disk.write(name, 512 * sector + 5, new Uint8Array(length).fill(1))
 
       const bytes = disk.files.get(name)?.bytes ?? new Uint8Array(0)
@@ -203,6 +209,7 @@ describe('a misdirected write', () => {
       disk.faults.misdirects = []
       for (const sector of [0, 1]) disk.write(name, 512 * sector, Uint8Array.of(1))
 
+      // Of the four sectors, 0 and 1 hold recent writes and 2 is the intended one, so only 3 is left.
       disk.faults.misdirects = [{ writes: 1, of: () => true }]
       disk.write(name, 512 * 2, Uint8Array.of(7))
 
@@ -216,16 +223,17 @@ describe('a misdirected write', () => {
       disk.sync('journal-1', () => undefined)
       pending.shift()?.()
     }
-    const write = (name = 'journal-1', misdirected = 0): void => {
-      disk.faults.misdirects = [{ writes: misdirected, of: () => true }]
+    const write = (name: string, { isMisdirected = false } = {}): void => {
+      disk.faults.misdirects = [{ writes: isMisdirected ? 1 : 0, of: () => true }]
       disk.write(name, 0, Uint8Array.of(1))
     }
 
     disk.allocate('journal-1', 1024, () => undefined)
     pending.shift()?.()
 
-    write('journal-1', 1)
-    write()
+    // `unwitnessed` is set for as long as the write is undetectable, and `saved` tells whether it has been synced.
+    write('journal-1', { isMisdirected: true })
+    write('journal-1')
     expect(disk.unwitnessed).toEqual({ name: 'journal-1', saved: false })
 
     syncJournal()

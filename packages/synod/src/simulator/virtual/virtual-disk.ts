@@ -6,8 +6,8 @@ const sectorBytes = 512
 /** The unit that becomes unreadable: a page of the page cache, which is read as a whole before a part of it is written. */
 const blockBytes = 4096
 /**
- * How many of a file's last writes are protected from damage, which would look like a torn write there. The first four
- * writes after startup (a flush, a mark and two heads) reveal nothing about earlier writes.
+ * How many of a file's last writes are protected from damage, which would look like a torn write there. It is four
+ * because a journal's first four writes after a start prove nothing about the writes before them.
  */
 const recentWrites = 4
 
@@ -102,8 +102,8 @@ export class VirtualDisk implements Disk {
   /** The types of faults that have affected this disk so far. */
   readonly suffered: Set<FaultName> = new Set()
   /**
-   * The file of a misdirected write, and whether it has been synced since. Until something is written after that sync,
-   * the disk has no evidence that the write ever happened.
+   * Set while a misdirected write is _unwitnessed_: the disk holds no evidence that it ever happened. That lasts until
+   * its file (`name`) has been synced (`saved`), and something else has been written after that sync.
    */
   unwitnessed: { readonly name: string; saved: boolean } | undefined
   /** Whether a write failed on a bad block that the process had rewritten, because that rewrite was misdirected. */
@@ -116,7 +116,7 @@ export class VirtualDisk implements Disk {
   private changes: NameChange[] = []
   private readonly copies = new Copies()
   private readonly notFoundErrors = new Map<string, DiskError>()
-  /** The open files of the process that runs in this world. */
+  /** The files that a process has opened. Each process has its own `world`, so `by` identifies it. */
   private open: { readonly by: DiskWorld; readonly files: Set<Inode> } | undefined
 
   constructor(world: DiskWorld, faults: DiskFaults = {}) {
@@ -170,6 +170,7 @@ export class VirtualDisk implements Disk {
   }
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
+    // The power has failed during this event, so the write has no effect and nobody reads its result.
     if (!this.world.alive()) return undefined
 
     let inode = this.names.get(name)
@@ -189,13 +190,14 @@ export class VirtualDisk implements Disk {
     const written = { offset: actualOffset, bytes: copy }
 
     if (actualOffset === offset) {
-      const healed = heal(inode, offset, bytes.length)
-      if (healed === 'noticed' || healed === 'missed') {
-        if (healed === 'missed') this.hasRefusedMissed = true
+      // A block's state as the result means that the write has failed on that block. See `repairBlocks`.
+      const repairResult = repairBlocks(inode, offset, bytes.length)
+      if (repairResult === 'noticed' || repairResult === 'missed') {
+        if (repairResult === 'missed') this.hasRefusedMissed = true
         return new DiskError('io', `write ${name}: input/output error`)
       }
-      // A write over a bad block reveals nothing about earlier ones.
-      if (!healed) this.witnessEarlierWrites(name, inode, written)
+      // A write that has repaired a known bad block is no evidence of earlier writes.
+      if (!repairResult) this.witnessEarlierWrites(name, inode, written)
     } else {
       // A misdirected write never fails.
       markMissed(inode, offset, bytes.length)
@@ -224,6 +226,7 @@ export class VirtualDisk implements Disk {
 
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     const inode = this.names.get(name)
+    // The sync covers only the writes up to `last`, and not those that are made while it runs.
     const last = inode?.writes.at(-1)
     const misdirected = this.unwitnessed?.name === name ? this.unwitnessed : undefined
 
@@ -366,7 +369,7 @@ export class VirtualDisk implements Disk {
   isWitnessed(name: string, offset: number): boolean {
     const inode = this.names.get(name)
     if (inode === undefined) return false
-    return isClear(inode, offset, 1)
+    return sparesRecentWrites(inode, offset, 1)
   }
 
   /** Whether a fault has damaged durable data. Power failures do not count, because they lose only unsynced data. */
@@ -395,7 +398,7 @@ export class VirtualDisk implements Disk {
     const offsetInSector = offset % sectorBytes
     const places: number[] = []
     for (let at = offsetInSector; at + length <= inode.bytes.length; at += sectorBytes)
-      if (at !== offset && isClear(inode, at, length)) places.push(at)
+      if (at !== offset && sparesRecentWrites(inode, at, length)) places.push(at)
 
     if (places.length === 0) return offset
     misdirects.writes--
@@ -481,21 +484,29 @@ function applyChange(names: Map<string, Inode>, change: NameChange): void {
   }
 }
 
+/** Whether a range of bytes touches the block with this number. */
 function overlaps(block: number, offset: number, length: number): boolean {
   return block * blockBytes < offset + length && offset < (block + 1) * blockBytes
 }
 
+/** Whether a range of bytes contains the whole block. The last block of a file may be short. */
 function covers(block: number, offset: number, length: number, fileBytes: number): boolean {
   return offset <= block * blockBytes && offset + length >= Math.min((block + 1) * blockBytes, fileBytes)
 }
 
 /**
- * A write makes the blocks that it fully covers readable again. A partly covered block must be read first: if it is
- * still in the page cache, the whole block is written. Otherwise the write fails, and the block's state is returned.
+ * Applies a write to the unreadable blocks that it touches. A fully covered block becomes readable again. A partly
+ * covered one must be read first, which works only while it is `unnoticed`, and so still in the page cache.
  *
- * If the write succeeds, this returns whether it repaired a block that the process knew to be bad.
+ * - Returns `noticed` or `missed`, the state of the bad block, if the write fails on it.
+ * - Returns true if the write succeeds, and has repaired a block that the process knew to be bad.
+ * - Returns false if the write succeeds otherwise.
  */
-function heal({ unreadable, bytes, synced }: Inode, offset: number, length: number): boolean | 'noticed' | 'missed' {
+function repairBlocks(
+  { unreadable, bytes, synced }: Inode,
+  offset: number,
+  length: number,
+): boolean | 'noticed' | 'missed' {
   if (unreadable.size === 0) return false
 
   let healed = false
@@ -519,13 +530,13 @@ function markMissed({ unreadable, bytes }: Inode, offset: number, length: number
     if (state === 'noticed' && covers(block, offset, length, bytes.length)) unreadable.set(block, 'missed')
 }
 
-/** The kind of a file: a write to one file reveals earlier writes to others of its kind. */
+/** Returns the part of a file's name before the dash, such as `journal`. A write witnesses earlier ones of its kind. */
 function kindOf(name: string): string {
   return name.split('-', 1).join()
 }
 
 /** Whether the range overlaps none of the last few writes. */
-function isClear({ recent }: Inode, offset: number, length: number): boolean {
+function sparesRecentWrites({ recent }: Inode, offset: number, length: number): boolean {
   return recent.every((last) => offset + length <= last.offset || offset >= last.offset + last.bytes.length)
 }
 
@@ -544,17 +555,17 @@ function patch(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array 
   if (!fits) longer.set(bytes)
 
   // Copying the zeros of a new file would make the system commit all of its pages.
-  const onlyAppendsZeros = data.buffer === blank.buffer && offset >= bytes.length
+  const onlyAppendsZeros = data.buffer === sharedZeros.buffer && offset >= bytes.length
   if (!onlyAppendsZeros) longer.set(data, offset)
   return longer
 }
 
-let blank = new Uint8Array(0)
+let sharedZeros = new Uint8Array(0)
 
 /** Returns a read-only array of zeros, which all allocated files share. */
 function zeros(length: number): Uint8Array {
-  if (length > blank.length) blank = new Uint8Array(length)
-  return blank.subarray(0, length)
+  if (length > sharedZeros.length) sharedZeros = new Uint8Array(length)
+  return sharedZeros.subarray(0, length)
 }
 
 function touches({ offset, bytes }: { readonly offset: number; readonly bytes: Uint8Array }, sector: number): boolean {

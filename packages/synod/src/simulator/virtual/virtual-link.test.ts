@@ -4,21 +4,24 @@ import { Draws } from '../plan/draws.ts'
 import type { FaultName } from '../plan/faults.ts'
 import { VirtualLink, type Deviation, type LinkImpairment } from './virtual-link.ts'
 
+// Checks what one direction of the simulated network does to frames (encoded messages), with and without faults.
+
 const frame = Uint8Array.from({ length: 40 }, (_, i) => i)
 const latency = { kind: 'uniform', min: 1, max: 9 } as const
 
-interface Sent {
+interface Arrival {
   readonly number: number
   readonly at: number
   readonly damaged: boolean
 }
 
 /**
- * Sends `count` frames over a new link, one per millisecond. Returns those that arrived, how often each fault took effect
- * (`fired`), and the frames that were lost, duplicated or corrupted (`deviations`).
+ * Sends `count` frames over a new link with the fault `impairment`, one per millisecond. `planned` fixes the fates of
+ * single frames. Returns the frames that arrived, how often each fault took effect (`fired`), and the frames that were
+ * lost, duplicated or corrupted (`deviations`).
  */
 function send(count: number, impairment: LinkImpairment | undefined, planned: readonly Deviation[] = []) {
-  const arrived: Sent[] = []
+  const arrived: Arrival[] = []
   const fired = new Map<FaultName, number>()
   const deviations: Deviation[] = []
   let number = 0
@@ -36,7 +39,7 @@ function send(count: number, impairment: LinkImpairment | undefined, planned: re
   return { arrived, fired, deviations, link }
 }
 
-function inOrder(arrived: readonly Sent[]): boolean {
+function inOrder(arrived: readonly Arrival[]): boolean {
   return arrived.every(({ at }, i) => at >= (arrived[i - 1]?.at ?? 0))
 }
 
@@ -59,6 +62,7 @@ describe('a link', () => {
   test('loses, duplicates and corrupts about the given fraction of frames, and corruption always breaks the checksum', () => {
     const { arrived, fired } = send(2000, { loss: 0.2, duplication: 0.1, corruption: 0.1 })
 
+    // About a fifth of 2000.
     expect(fired.get('loss')).toBeGreaterThan(300)
     expect(fired.get('loss')).toBeLessThan(500)
     expect(arrived).toHaveLength(2000 - (fired.get('loss') ?? 0) + (fired.get('duplication') ?? 0))

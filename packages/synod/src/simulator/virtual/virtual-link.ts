@@ -43,12 +43,17 @@ export class VirtualLink {
   readonly name: string
   /** How many frames were sent over it. */
   sent = 0
-  /** How many handshakes with a watermark were accepted over it. Older replay files have none. */
+  /**
+   * How many handshakes were accepted over it, which tells a new connection from an old one. Only those count in which
+   * the sender reports what it last saw of the receiver (`Hello.lastSeen`). Runs from older replay files report
+   * nothing.
+   */
   handshakes = 0
   /** @internal How often its connections were reset. */
   resets = 0
   private readonly usualLatency: Duration
   private readonly end: LinkEnd
+  /** The random streams for the frames' latencies, and for their fates. */
   private readonly times: RandomState
   private readonly fates: RandomState
   /** The active faults, and their combined effect. */
@@ -126,6 +131,7 @@ export class VirtualLink {
     return this.arrival(Math.max(now + this.latency(), bulk, snapshot), 'urgent')
   }
 
+  /** Draws what the active faults do to one frame. Undefined means that it arrives once and intact. */
   private drawFate(): Deviation['fate'] | undefined {
     if (this.impairment === healthy) return undefined
     const { loss = 0, duplication = 0, corruption = 0 } = this.impairment
@@ -137,7 +143,10 @@ export class VirtualLink {
     return drawn < loss + duplication + corruption ? 'damaged' : undefined
   }
 
-  /** Frames arrive in order, as on a TCP connection, unless the link has a reordering fault. */
+  /**
+   * Returns when a frame arrives that would arrive `at` if it were alone. It waits for the earlier frames of its
+   * channel, as on a TCP connection, unless the link has a reordering fault.
+   */
   private arrival(at: Milliseconds, channel: Channel): Milliseconds {
     if (this.impairment.reordering === true) {
       if (at < this.lastArrivals[channel]) this.end.faultOccurred('reordering')
@@ -178,7 +187,9 @@ function combined(impairments: ReadonlySet<LinkImpairment>): LinkImpairment {
   return all
 }
 
-/** Flips one bit, which depends on the frame's number alone. */
+/**
+ * Returns a copy with one bit flipped. The frame's number and length choose the bit, so a replay flips the same one.
+ */
 function damaged(frame: Uint8Array, number: number): Uint8Array {
   const copy = frame.slice()
   const stream: RandomState = { x: number, y: 1, z: 2, w: frame.length | 1 }

@@ -28,9 +28,9 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   syncs = 0
   /** The number of frames that the machine has handled from each peer, in all incarnations. */
   readonly received: Map<NodeId, number> = new Map()
-  /** @internal The number of the event in which the frame that the machine handled last was sent. */
+  /** @internal For the last frame that the machine has handled: the number of the event in which it was sent. */
   lastFrameSent = 0
-  /** The peers that have accepted this incarnation's handshake. */
+  /** The peers that have accepted this incarnation's handshake. It can send only to these. */
   readonly welcomedBy: Set<NodeId> = new Set()
   /** The peers to connect to, with their metadata. Undefined while the process is reading its disk. */
   contacts: Readonly<Record<NodeId, string>> | undefined
@@ -56,8 +56,9 @@ export class VirtualNode<Simulated extends SimulatedNode> {
   }
 
   /**
-   * Whether a disk fault justifies a halt. A lack of space or file descriptors justifies only a failed start: a running
-   * member must continue.
+   * Whether a disk fault justifies a halt of the process. A failed sync does, and so does a write that failed on a bad
+   * block after a misdirected repair (`hasRefusedMissed`). A lack of space or file descriptors justifies only a failed
+   * start: a running member must continue.
    */
   get mayFailByDisk(): boolean {
     const { suffered, hasRefusedMissed } = this.disk

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { crc32 } from '../../core/index.ts'
 import { VirtualSignatures } from './virtual-signatures.ts'
 
-// Goal: only a statement that a node has signed counts as signed by it. Method: two ports of one table; and two
-// statements with the same checksum.
+// Goal: only a statement that a node has signed counts as signed by it. Each node has a port, with which it signs as
+// itself, and checks signatures with `verify(signer, statement, signature)`.
 
 const statement = Uint8Array.of(1, 2, 3)
 
@@ -15,10 +15,10 @@ test('a statement that a node has not signed never verifies', () => {
   const signature = a.sign(statement)
 
   expect(b.verify('a', statement, signature)).toBe(true)
-  expect(b.verify('b', statement, signature)).toBe(false)
-  expect(b.verify('a', Uint8Array.of(1, 2, 4), signature)).toBe(false)
-  expect(b.verify('a', statement, Uint8Array.of(1))).toBe(false)
-  expect(new VirtualSignatures().port('b').verify('a', statement, signature)).toBe(false)
+  expect(b.verify('b', statement, signature), 'another signer').toBe(false)
+  expect(b.verify('a', Uint8Array.of(1, 2, 4), signature), 'another statement').toBe(false)
+  expect(b.verify('a', statement, Uint8Array.of(1)), 'another signature').toBe(false)
+  expect(new VirtualSignatures().port('b').verify('a', statement, signature), 'another world').toBe(false)
 })
 
 test('two statements with the same checksum are distinguished', () => {

@@ -20,6 +20,7 @@ export class VirtualSignatures {
     }
   }
 
+  /** Records that `signer` has signed the statement. The signature is just the statement's checksum, in four bytes. */
   private sign(signer: NodeId, statement: Uint8Array): Signature {
     const checksum = crc32(statement) | 0
     const byChecksum = this.signed.get(signer) ?? new Map<number, Uint8Array[]>()
@@ -44,6 +45,7 @@ function includes(statements: readonly Uint8Array[], statement: Uint8Array): boo
   return statements.some((other) => isSameBytes(other, statement))
 }
 
+/** Returns the checksum's four bytes, the highest first. */
 function bytesOf(checksum: number): Signature {
   const bytes = new Uint8Array(4)
   for (let i = 0; i < 4; i++) bytes[i] = checksum >>> (24 - 8 * i)

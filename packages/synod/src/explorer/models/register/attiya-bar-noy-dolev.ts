@@ -13,6 +13,7 @@ interface Versioned {
   readonly value: string
 }
 
+/** The messages between servers: `query` and its response in phase 1, and `record` and its response in phase 2. */
 type Internal =
   | { readonly type: 'query'; readonly request: number }
   | ({ readonly type: 'queried'; readonly request: number } & Versioned)
@@ -43,6 +44,7 @@ type Phase =
 interface State extends Versioned {
   sequence: Sequence
   value: string
+  /** Undefined while the server has no operation in progress. */
   phase: Phase | undefined
 }
 
@@ -141,6 +143,7 @@ export class AttiyaBarNoyDolev implements Protocol<State, Message, never> {
     env.send(client, read === undefined ? { type: 'putOk', request } : { type: 'getOk', request, value: read })
   }
 
+  /** Takes over a version if it is newer than the server's own. */
   private adopt({ sequence, value }: Versioned): void {
     const { state } = this
     if (!isLater(sequence, state.sequence)) return

@@ -2,7 +2,7 @@ import type { NodeId, Protocol } from '../../../core/index.ts'
 import { nameOf, type ClientMessage, type RegisterEnvironment } from './messages.ts'
 
 export interface ClientState {
-  /** The request in flight. */
+  /** The ID of the request in flight, or undefined if there is none. */
   awaiting: number | undefined
   /** How many operations the client has begun. */
   operations: number
@@ -37,6 +37,7 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
   start(): void {
     // The first client writes A, the second B, and so on.
     const value = String.fromCharCode('A'.charCodeAt(0) + this.number - this.servers)
+    // `invoked` and `answered` record the operation in the history that is checked for linearizability.
     this.env.invoked({ put: value })
     this.sendRequest((request) => ({ type: 'put', request, value }))
   }
@@ -52,13 +53,14 @@ export class RegisterClient implements Protocol<ClientState, ClientMessage, neve
     this.state.awaiting = undefined
     if (message.type === 'getOk') return
 
-    // The put has finished, so the get begins.
+    // The put has finished, so the get begins. The history records a get as an operation without `put`.
     this.env.invoked({})
     this.sendRequest((request) => ({ type: 'get', request }))
   }
 
   timeout(): void {}
 
+  /** Sends the client's next request to the next server in turn. Its ID needs to be unique only for this client. */
   private sendRequest(message: (request: number) => ClientMessage): void {
     const { state } = this
     const server = nameOf((this.number + state.operations) % this.servers)

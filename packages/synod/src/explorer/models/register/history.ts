@@ -28,7 +28,10 @@ interface ClientHistory {
   readonly inFlight?: InFlight
 }
 
-/** Part of each state: a state that is reached with two histories must be checked with both. */
+/**
+ * Builds the history from the clients' calls of `invoked` and `answered`. It is part of each state, because a state
+ * that is reached with two histories must be checked with both.
+ */
 export const registerHistory: HistoryFold<RegisterHistory> = {
   initial: { clients: {} },
   record: (history, { node, call, arguments: [argument] }: Output) =>
@@ -74,15 +77,21 @@ export function isLinearizable({ clients, invalid }: RegisterHistory): boolean {
   return canPlace(calls, placed, nothing)
 }
 
+/** An operation, prepared for the search. */
 interface Call {
+  /** The value that a put writes, and the value that a finished get has returned. Each is undefined otherwise. */
   readonly put: string | undefined
   readonly seen: string | undefined
+  /** True for an operation in flight, which may never take effect. */
   readonly mayBeLeftOut: boolean
   /** For each client, the number of its operations that precede this one. */
   readonly after: readonly number[]
 }
 
-/** Whether the remaining operations can be linearized from `value`. `placed` counts each client's placed operations. */
+/**
+ * Whether the remaining operations can be put in an order that starts with the register holding `value`. `calls` lists
+ * each client's operations, and `placed` counts those of each client that are already in the order.
+ */
 function canPlace(calls: readonly (readonly Call[])[], placed: number[], value: string): boolean {
   let isComplete = true
   for (const [client, ofClient] of calls.entries()) {

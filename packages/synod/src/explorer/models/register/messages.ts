@@ -1,6 +1,6 @@
 import type { Environment, NodeId } from '../../../core/index.ts'
 
-/** The messages between clients and servers. `Internal` adds those between servers. */
+/** The messages between the clients and servers of the register models. `Internal` adds those between servers. */
 export type RegisterMessage<Internal> =
   | { readonly type: 'put'; readonly request: number; readonly value: string }
   | { readonly type: 'get'; readonly request: number }
@@ -15,6 +15,8 @@ export interface Operation {
   /** Undefined for a get. */
   readonly put?: string
 }
+
+/** The response to an operation, as the history records it. */
 export interface Answer {
   /** Undefined for a put. */
   readonly value?: string
@@ -31,7 +33,7 @@ export type RegisterEnvironment<Internal> = Environment<RegisterMessage<Internal
 /** The content of a register before the first put. */
 export const nothing = '-'
 
-/** Returns a node's name. Names sort in the order of their numbers. */
+/** Returns the name of the node with this index: `a` for 0, `b` for 1, and so on. */
 export function nameOf(number: number): NodeId {
   return String.fromCharCode('a'.charCodeAt(0) + number)
 }

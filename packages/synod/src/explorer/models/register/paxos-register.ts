@@ -29,15 +29,15 @@ type Internal =
 type Message = RegisterMessage<Internal>
 
 interface State {
-  // On all servers.
+  /** The highest ballot that this server has begun or promised. */
   ballot: Ballot
-  // On leaders.
+  /** As a leader: what it proposes. Undefined until a client has sent it a put. */
   proposal: Proposal | undefined
-  /** The accepted proposal that each server reported with its promise, or null if it had none. */
+  /** As a leader: the accepted proposal that each server reported with its promise, or null if it had none. */
   prepares: Record<NodeId, Accepted | null>
-  /** Sorted. */
+  /** As a leader: the servers that have accepted its proposal, sorted. */
   accepts: NodeId[]
-  // On acceptors.
+  /** As an acceptor: the last proposal that it has accepted. */
   accepted: Accepted | undefined
   decided: boolean
 }
@@ -54,6 +54,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     this.peers = peers
     this.majority = Math.floor((peers.length + 1) / 2) + 1
     this.state = {
+      // All servers begin with the same ballot.
       ballot: { round: 0, server: [env.self, ...peers].toSorted()[0] ?? env.self },
       proposal: undefined,
       prepares: {},
@@ -69,6 +70,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
 
   receive(message: Message, from: NodeId): void {
     const { state, env } = this
+    // A server answers gets only once it has decided, and from then on it ignores everything else.
     if (state.decided) {
       if (message.type !== 'get') return
       const { value } = present(state.accepted, 'a decided server must have an accepted proposal').proposal
@@ -152,6 +154,7 @@ export class PaxosRegister implements Protocol<State, Message, never> {
     env.send(from, { type: 'accepted', ballot })
   }
 
+  /** Counts an acceptance. With a majority, the value is decided, and the other servers and the client are told. */
   private onAccepted(ballot: Ballot, from: NodeId): void {
     const { state, env } = this
     if (compare(ballot, state.ballot) !== 0) return

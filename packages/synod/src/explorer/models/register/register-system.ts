@@ -7,7 +7,9 @@ import { nameOf, nothing, type RegisterEnvironment, type RegisterMessage } from 
 export interface RegisterBounds {
   readonly clients: number
   readonly servers: number
+  /** Default: `multiset`, in which messages arrive once and in any order. */
   readonly network?: NetworkKind
+  /** Whether a response enters the history only if its client awaits it (`accepted`, the default), or always. */
   readonly answerCounts?: AnswerCounts
 }
 
@@ -56,7 +58,7 @@ export function registerSystem<State, Internal extends { readonly type: string }
   }
 }
 
-const variants = ['put', 'get', 'putOk', 'getOk']
+const messageTypeOrder = ['put', 'get', 'putOk', 'getOk']
 
 /** Orders deliveries by source, destination, type and contents, to reproduce a count that depends on the order. */
 export function bySourceAndDestination(
@@ -64,6 +66,6 @@ export function bySourceAndDestination(
   b: Envelope<RegisterMessage<never>>,
 ): number {
   const key = ({ from, to, message }: Envelope<RegisterMessage<never>>): string =>
-    `${from}${to}${variants.indexOf(message.type)} ${message.request} ${'value' in message ? message.value : ''}`
+    `${from}${to}${messageTypeOrder.indexOf(message.type)} ${message.request} ${'value' in message ? message.value : ''}`
   return key(a) < key(b) ? -1 : 1
 }
