@@ -26,6 +26,7 @@ export function lessonFiles(): Plugin {
       const highlighter = await createHighlighter({ themes: [theme], langs: ['ts'] })
       for (const module of new Set(links.map(([path = '']) => path))) {
         const code = readModule(module).trimEnd()
+        // Each declaration that a link names becomes an anchor on its line.
         const names = links.flatMap(([path, name]) => (path === module ? (name ?? []) : []))
         const anchors = new Map(names.map((name) => [declarationLine(module, code, name), name]))
 
@@ -60,6 +61,7 @@ function declarationLine(module: string, code: string, name: string): number {
 /** One highlighted line of source. It uses classes, because the content security policy forbids inline styles. */
 function lineHtml(tokens: readonly ThemedToken[], number: number, anchor: string | undefined): string {
   const parts = tokens.map(({ content, color = '' }) => {
+    // In this theme, a token's color is a CSS variable whose name contains the kind of token.
     const [kind] = /comment|keyword|string|function/.exec(color) ?? []
     return kind === undefined ? escaped(content) : `<span class="${kind}">${escaped(content)}</span>`
   })

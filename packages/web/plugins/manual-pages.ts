@@ -10,8 +10,8 @@ const root = join(web, '../..')
 const chapter = 'docs/learn'
 
 /**
- * Emits the manual's chapter for learners, because `synod play` has no site to link to. The site replaces this copy
- * with a link to the whole manual (scripts/site/build.ts).
+ * Builds the manual's chapter for learners into the playground, because `synod play` has no website to link to. The
+ * website replaces this copy with a link to the whole manual (scripts/site/build.ts).
  */
 export function manualPages(): Plugin {
   return {
@@ -55,7 +55,8 @@ export function manualPages(): Plugin {
  * to be copied beside the page. A link to any other file of the repository becomes a tooltip with its path.
  */
 function rewriteLinks(text: string, images: Set<string>): string {
-  // Code blocks and inline code are matched too, so that links inside them stay as they are.
+  // The alternatives are a fenced code block, inline code, and a link that starts with `../`. Code is matched only so
+  // that links inside it stay as they are.
   const codeOrLink = /^ *(`{3,})[^]*?^ *\1|`[^`\n]*`|\[([^\]\n]*)\]\((\.\.\/[^)\s#]+)[^)\s]*\)/gm
   return text.replaceAll(codeOrLink, (whole, _, label: string, link?: string) => {
     if (link === undefined) return whole

@@ -30,7 +30,8 @@ export function ruleSwitches(): Plugin {
         const count = code.split(on).length - 1
         if (count !== 1) throw new Error(`rules/${name}.json: "${on}" occurs ${count} times in ${module}, not once`)
 
-        // Without a leading parenthesis, the expression can also start a statement in code that has no semicolons.
+        // The call must not begin with a parenthesis: in code without semicolons, it would continue the previous line.
+        // The replacement is a function, so that a `$` in the expression has no special meaning.
         code = code.replace(on, () => `switched('${name}', () => (${on}), () => (${off}))`)
       }
 

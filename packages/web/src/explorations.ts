@@ -23,6 +23,7 @@ export async function recordExploration(text: string): Promise<Recorded> {
     if (tape !== undefined) return new TapedRecording(text, name, tape)
   }
 
+  // A lens module may supply the model, and how to show it. Otherwise the registry and the generic lens are used.
   const { explored, model, title = name } = await loadLens(name)
   const explorable = model ?? (await import('./registered.ts')).modelNamed(name)
   const space = explorable.space(bounds)
@@ -40,6 +41,7 @@ function parseExploration(text: string): Exploration {
   }
 }
 
+/** Whether a model can describe its states as members and messages, which the page needs to draw them. */
 function isShown(space: Space): space is Space & Shows {
   return 'scene' in space
 }

@@ -14,9 +14,13 @@ async function fetchServedRun(): Promise<string> {
 // Adds each picture's style sheet to the page's.
 import.meta.glob('./pictures/**/*.css', { eager: true })
 
+// The student's moves (`work`) are kept in the browser's history entry, so that they survive a reload and Back.
 const session = new Session((work) => history.replaceState(work, ''))
 const holder = document.querySelector('#page')
 
+/**
+ * `isStarting` is true for the first URL. Until that has opened, the page stays empty instead of listing the lessons.
+ */
 async function openCurrentUrl(isStarting: boolean): Promise<void> {
   const opening = session.open(location.hash, fetchServedRun, (history.state as Work | null) ?? undefined)
   draw(isStarting)

@@ -5,7 +5,7 @@ import type { Plan } from 'synod/internal/simulator'
 import type { ExploredLens } from './recording/explored-lens.ts'
 import type { Record } from './recording/recorder.ts'
 
-/** The exports of `lenses/<name>.ts`, where the name is that of a subject or a model. */
+/** The exports of `lenses/<name>.ts`, where the name is that of a simulated protocol or of a model checker's model. */
 interface LensModule {
   /** Shows a simulated run. */
   readonly record?: Record
@@ -13,7 +13,7 @@ interface LensModule {
   readonly explored?: ExploredLens
   /** The heading of a model checker path, if there is no `explored`. Default: the name. */
   readonly title?: string
-  /** Lets a lesson avoid loading the registry, which contains every protocol. */
+  /** The model itself. Without it, the page finds the model in registered.ts, which loads every protocol. */
   readonly model?: Explorable
 }
 
@@ -30,6 +30,7 @@ export async function recordOf(plan: Plan): Promise<Record> {
   const lens = await loadLens(protocol)
   const record = lens.record ?? (await import('./registered.ts')).genericRecord(protocol)
 
+  // Some plans have clients that watch and lock, whose code must be loaded before the run starts.
   const { loadClientsOf } = await import('./recording/recorder.ts')
   await loadClientsOf(plan)
   return record

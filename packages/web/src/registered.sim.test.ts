@@ -10,19 +10,23 @@ import { genericRecord } from './registered.ts'
 // A lens tells the playground how to show a protocol. A protocol without one gets the generic lens.
 
 test('the generic lens shows the states and decisions of a run, and does not change it', async () => {
-  const plan = drawPlan(paxosSubject, 1, { duration: 2000 })
+  const seed = 1
+  const plan = drawPlan(paxosSubject, seed, { duration: 2000 })
 
   const record = genericRecord('paxos')(plan)
   await record.finish()
 
   expect(record.lens.title).toBe('paxos')
+  // The trace is a hash of all events, so the recorded run is the same as one without the page.
   expect(record.trace).toBe(simulate(paxosSubject, plan).trace.hash)
 
+  // The page says that a member has decided, and shows the fields of its Paxos state (its look).
   const id = plan.nodes.find((node) => storyText(record).includes(`${node} has decided`)) ?? 'nobody'
   expect(lastLookAt(record, id, record.now)?.fields).toHaveProperty('promised')
 })
 
 test('each lens has the name of a subject or a model, by which the page finds it', () => {
+  // A subject is a protocol that the simulator runs, and a model is one that the model checker explores.
   const named = [...ownSubjects.map(({ subject }) => subject), ...ownModels, explorableFlp]
   const files = globSync('lenses/*.ts', { cwd: import.meta.dirname })
 

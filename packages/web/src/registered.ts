@@ -4,7 +4,8 @@ import { ArtefactUnreadable } from 'synod/internal/simulator'
 import { genericRunLens } from './lenses/parts/generic.ts'
 import { recorder, type Record } from './recording/recorder.ts'
 
-// This module contains every protocol, so the page loads it only on demand.
+// Finds the built-in protocols and models by name, for those that have no lens (a description for the page) in
+// `lenses/`. This module imports every protocol, so the page loads it only on demand.
 
 /** Records runs of a protocol that has no lens of its own. Throws `ArtefactUnreadable`. */
 export function genericRecord(name: string): Record {
@@ -15,7 +16,7 @@ export function genericRecord(name: string): Record {
   throw new ArtefactUnreadable(`the playground does not support the protocol ${name}. It supports ${names}`)
 }
 
-/** Throws `ArtefactUnreadable`. */
+/** Returns a built-in model of the model checker. Throws `ArtefactUnreadable` if there is none with this name. */
 export function modelNamed(name: string): Explorable {
   const found = [...ownModels, ...catalogue].find((model) => model.name === name)
   if (found === undefined) throw new ArtefactUnreadable(`there is no model ${name}`)

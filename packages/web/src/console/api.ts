@@ -25,6 +25,7 @@ export interface Moment {
   readonly ago: number
   /** When it began, by the member's wall clock, which its log also uses. */
   readonly time: number
+  /** Undefined while this member knows no leader. */
   readonly leader?: string
   readonly term: number
   readonly members: readonly string[]
@@ -71,7 +72,7 @@ export interface Cluster {
   readonly rates: readonly { readonly ago: number; readonly perSecond: number; readonly latencyMs?: number }[]
 }
 
-/** Changes whenever keys should be read again. */
+/** A token that changes whenever the keys on the page should be read again. */
 export function storeVersion({ revision, readsLocally }: Cluster): string {
   return `${revision} ${readsLocally}`
 }
@@ -102,7 +103,7 @@ export class Failed extends Error {
   override readonly name = 'Failed'
   /** The HTTP status, or 0 if there was no response. */
   readonly status: number
-  /** A write may have been applied. */
+  /** True if the outcome is unknown, so that a write may have been applied. */
   readonly isUnknown: boolean
 
   constructor(message: string, status: number, isUnknown: boolean) {
@@ -143,7 +144,8 @@ export class Api {
   }
 
   async logIn(name: string, password: string): Promise<void> {
-    // The kind of login depends on whether there is a quorum. Even a 401 response reports that.
+    // Without a quorum, a login must use the member's local copy. This request updates `readsLocally`, even if its
+    // response is 401.
     await this.cluster().catch((error: unknown) => {
       if (!(error instanceof Failed && error.status === 401)) throw error
     })
@@ -160,6 +162,7 @@ export class Api {
   async ask<Answer>(name: string, request: object, cancel?: AbortSignal): Promise<Answer> {
     const headers: Record<string, string> = {}
     if (this.token !== undefined) headers['authorization'] = this.token
+    // A write always needs a quorum. Any other request may use the local copy.
     if (this.readsLocally && name !== 'kv/txn') headers['grpc-metadata-synod-serializable'] = 'true'
 
     const timeout = AbortSignal.timeout(timeoutMs)
@@ -171,7 +174,7 @@ export class Api {
       response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(request), signal })
       text = await response.text()
     } catch {
-      throw new Failed('the member does not respond', 0, true)
+      throw new Failed('the member does not respond', 0, /* isUnknown */ true)
     }
 
     const isJson = response.headers.get('content-type')?.includes('json') === true
@@ -179,6 +182,7 @@ export class Api {
     this.readsLocally = body.readsLocally ?? this.readsLocally
     if (response.ok) return body as Answer
 
+    // Remove etcd's prefixes from the message, as in `etcdserver: mvcc: …`.
     const message = (body.message ?? response.statusText).replace(/^(etcdserver|auth): (mvcc: )?/, '')
     // A proxy's error page says nothing about the outcome.
     const isUnknown = response.headers.get('synod-outcome') === 'unknown' || (!isJson && response.status >= 500)

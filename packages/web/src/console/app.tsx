@@ -30,6 +30,7 @@ const components = {
 
 /** The web console's root component: the tabs, the health banner, and the view that the URL selects. */
 export function App({ api }: { readonly api: Api }): JSX.Element {
+  // `cluster` is the member's last report. It stays when a later request fails, and `problem` then says why.
   const [{ cluster, needsLogIn = false, problem }, refresh] = useCluster(api)
   const route = useRoute()
   const drafts = useDrafts(cluster?.user)

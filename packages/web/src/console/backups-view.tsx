@@ -11,16 +11,18 @@ interface BackupFile {
   readonly isPending?: true
 }
 
-/** Times are in milliseconds since the epoch, by the member's clock. */
+/** A member's report of its scheduled backups. Times are in milliseconds since the epoch, by the member's clock. */
 interface Schedule {
   readonly directory: string
   readonly intervalMs: number
+  /** How many backups are kept. */
   readonly keep: number
   readonly now: number
   /** 0 if there is no backup. */
   readonly lastSuccess: number
   readonly lastError?: string
   readonly failures: number
+  /** When the next backup is due. A time in the past means that it is running. */
   readonly dueAt?: number
   readonly files: readonly BackupFile[]
   readonly listError?: string

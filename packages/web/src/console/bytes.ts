@@ -5,7 +5,7 @@ export function bytesOf(text: Base64): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0))
 }
 
-/** Stays below the engine's limit on the number of call arguments. */
+/** Bytes are converted in chunks of this size, because JavaScript limits the number of arguments in a call. */
 const argumentsMax = 8192
 
 export function base64Of(bytes: Uint8Array): Base64 {
@@ -51,7 +51,9 @@ export function shownName(name: string): string {
   return shownKey(new TextEncoder().encode(name))
 }
 
-/** Returns the first key after all keys with this prefix, or `\0` if there is none. */
+/**
+ * Returns the first key after all keys with this prefix. If there is none, returns `\0`, the API's "no upper bound".
+ */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff)
   if (last < 0) return Uint8Array.of(0)

@@ -11,6 +11,7 @@ import { stateIn, Timeline } from './timeline.tsx'
 /** The console's Cluster tab: the members, this member's request rate and latency, and the events of the last hour. */
 export function ClusterView({ cluster }: ViewProps): JSX.Element {
   const { rates, self, members, revision, level } = cluster
+  // The current state is the last entry of the member's history. In it, `silent` lists the unreachable members.
   const now = presentOf(cluster)
   const viewpoint = members.length > 1 ? `As seen from ${self}, at revision` : 'At revision'
 
@@ -49,6 +50,7 @@ export function ClusterView({ cluster }: ViewProps): JSX.Element {
 function columnsOf(cluster: Cluster): Column<SeenMember>[] {
   const { self, engine } = cluster
   const { leader, silent, unhealthy } = presentOf(cluster)
+  // The engine's own words for the roles, such as "primary" and "backup" in PBFT.
   const { terms } = reportedFaultModel(engine)
 
   const role = ({ name, isLearner }: SeenMember): string => {

@@ -16,6 +16,7 @@ function commonLength(a: readonly string[], b: readonly string[]): number {
 }
 
 test('a diff contains both texts, and has the fewest changes', () => {
+  // A text is a list of lines. With only three different lines, two texts usually share some.
   const text = fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 8 })
 
   fc.assert(
@@ -24,6 +25,7 @@ test('a diff contains both texts, and has the fewest changes', () => {
 
       expect(linesWithout(runs, 'added')).toEqual(before)
       expect(linesWithout(runs, 'removed')).toEqual(after)
+      // A diff has the fewest changes if it keeps as many lines as possible.
       expect(linesWithout(runs, 'added', 'removed')).toHaveLength(commonLength(before, after))
     }),
     { numRuns: 500 },
@@ -31,6 +33,7 @@ test('a diff contains both texts, and has the fewest changes', () => {
 })
 
 test('two long texts that share nothing are shown as replaced', () => {
+  // 5,000 lines need more changes than the search tries, which is 1,000.
   const linesOf = (prefix: string): string[] => Array.from({ length: 5000 }, (_, i) => `${prefix}${i}`)
 
   const runs = diffLines(linesOf('a'), linesOf('b'))

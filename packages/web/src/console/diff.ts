@@ -51,6 +51,7 @@ function stepTo(frontier: Frontier, k: number): { readonly from: number; readonl
 /** Returns undefined if more than `editsMax` edits are needed. */
 function shortestEdit(old: readonly string[], now: readonly string[]): Run[] | undefined {
   const frontiers: Frontier[] = []
+  // An imaginary start just above the origin, from which the first step leads to x = 0 on diagonal 0.
   let previous: Frontier = new Map([[1, 0]])
 
   for (let edits = 0; edits <= editsMax; edits++) {

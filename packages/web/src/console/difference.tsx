@@ -8,6 +8,7 @@ import { hexRows, readable, valueText } from './value-text.ts'
 const contextLines = 2
 const signs = { same: '  ', removed: '− ', added: '+ ' } as const
 
+/** A value's lines as the console shows them: a hex dump if it is binary, and otherwise formatted text. */
 function linesOf(value: Base64): string[] {
   if (value === '') return []
 
@@ -42,6 +43,7 @@ interface LinesProps {
   readonly trail: number
 }
 
+/** Consecutive lines of one kind. The middle of an unchanged part is collapsed, if that hides at least two lines. */
 function Lines({ run: { kind, lines }, lead, trail }: LinesProps): JSX.Element {
   const renderLines = (part: readonly string[]): JSX.Element => (
     <span class={kind}>{part.map((line) => `${signs[kind]}${line}\n`).join('')}</span>

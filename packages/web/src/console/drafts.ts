@@ -6,8 +6,9 @@ import type { EditableText } from './value-text.ts'
 
 /** An edit in progress. */
 export interface Draft {
-  /** The value when the edit began. */
+  /** The value when the edit began, as text, and the function that converts edited text back. */
   readonly form: EditableText
+  /** The current content of the text area. */
   readonly text: string
   /** The revision that saving will overwrite. */
   readonly base: string
@@ -24,6 +25,7 @@ export interface Drafts {
   /** The keys whose drafts differ from the value that was opened. */
   readonly unsaved: readonly Base64[]
   readonly newKey: NewKeyDraft | undefined
+  /** Whether anything would be lost by leaving the page. */
   readonly hasInput: boolean
   readonly setEdit: (key: Base64, draft: Draft | undefined) => void
   readonly setNewKey: (draft: NewKeyDraft | undefined) => void
@@ -54,7 +56,8 @@ export function useDrafts(user: string | undefined): Drafts {
     setNewKey(undefined)
   }
 
-  // The drafts contain values that the next user may not be allowed to read.
+  // Drafts survive an expired login, but are discarded when a different user logs in: they contain values that this
+  // user may not be allowed to read.
   const owner = useRef(user)
   useLayoutEffect(() => {
     if (user !== undefined && owner.current !== undefined && user !== owner.current) clear()

@@ -9,6 +9,7 @@ import { attempt, revisionOf, save, type Outcome } from './writes.ts'
 
 interface EditorProps {
   readonly api: Api
+  /** The key. */
   readonly name: Base64
   /** What is stored now. Undefined if the key was deleted. */
   readonly kv: KeyValue | undefined
@@ -23,6 +24,7 @@ interface EditorProps {
  * draft is based on. If another client changes it meanwhile, the user must choose whose value to keep.
  */
 export function Editor({ api, name, kv, draft, change, finish }: EditorProps): JSX.Element {
+  // `form.text` is the value as it was opened, `text` is the edited one, and `base` is the revision that was opened.
   const { form, text, base } = draft
   const [problem, setProblem] = useState('')
   const [isBusy, setBusy] = useState(false)
@@ -30,10 +32,11 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
   useLayoutEffect(() => field.current?.focus(), [])
 
   const value = base64OfText(form.restore(text))
+  // If the store already has this very value, a newer revision is no conflict. It may be the user's own earlier save.
   const isStoredAlready = kv !== undefined && (kv.value ?? '') === value
   const hasConflict = revisionOf(kv) !== base && !isStoredAlready
   const wasJson = /^\s*[[{]/.test(form.text) && isJson(form.text)
-  const isBroken = wasJson && !isJson(text)
+  const hasBrokenJson = wasJson && !isJson(text)
 
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault()
@@ -64,10 +67,10 @@ export function Editor({ api, name, kv, draft, change, finish }: EditorProps): J
         onInput={(event) => change({ ...draft, text: event.currentTarget.value })}
       />
       {hasConflict && <Conflict kv={kv} discard={() => void finish(undefined)} keep={keepMine} />}
-      <p role="alert">{problem || (isBroken ? 'This is no longer valid JSON.' : '')}</p>
+      <p role="alert">{problem || (hasBrokenJson ? 'This is no longer valid JSON.' : '')}</p>
       <div class="actions">
         <button type="submit" class="plain main" disabled={isBusy || hasConflict || text === form.text}>
-          {isBroken ? 'Save anyway' : 'Save'}
+          {hasBrokenJson ? 'Save anyway' : 'Save'}
         </button>
         <button type="button" class="plain" onClick={() => void finish(undefined)}>
           Cancel

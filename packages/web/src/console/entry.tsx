@@ -18,6 +18,7 @@ interface EntryProps {
   readonly api: Api
   readonly cluster: Cluster
   readonly drafts: Drafts
+  /** The key. */
   readonly name: Base64
 }
 
@@ -25,6 +26,8 @@ interface EntryProps {
  * The detail pane of the Keys tab. It shows one key's value, which the user may be allowed to change, and its history.
  */
 export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
+  // The key is read again whenever the store changes. `data` is undefined until the first response, and `kv` is also
+  // undefined if the key does not exist.
   const version = storeVersion(cluster)
   const { data, error, refresh } = useQuery(async () => api.range({ key: name }), { name, version })
   const kv = data?.kvs?.[0]
@@ -52,7 +55,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
     setOutcome(undefined)
     drafts.setEdit(name, { form, text: form.text, base: revisionOf(kv) })
   }
-  const editableValue = useMemo(() => formOf(kv?.value ?? ''), [kv?.value])
+  const editableValue = useMemo(() => editableTextOf(kv?.value ?? ''), [kv?.value])
 
   const restore = async ({ value = '' }: KeyValue): Promise<void> =>
     finish(await attempt('restored', async () => save(api, name, value, revisionOf(kv))))
@@ -103,7 +106,7 @@ export function Entry({ api, cluster, drafts, name }: EntryProps): JSX.Element {
 }
 
 /** Undefined if the value cannot be edited as text. */
-function formOf(value: Base64): EditableText | undefined {
+function editableTextOf(value: Base64): EditableText | undefined {
   const text = valueText(bytesOf(value))
   return text === undefined ? undefined : editable(text)
 }
@@ -124,6 +127,7 @@ function Facts({ api, kv }: { readonly api: Api; readonly kv: KeyValue }): JSX.E
   const { lease } = kv
   const read = async (): Promise<number | undefined> => (lease === undefined ? undefined : api.timeLeft(lease))
   const { data: secondsLeft, error } = useQuery(read, { name: lease ?? '', intervalMs: 5000 })
+  // The API gives a lease ID as a signed decimal number. The command line shows it unsigned, in hexadecimal.
   const id = BigInt.asUintN(64, BigInt(lease ?? 0)).toString(16)
 
   return (

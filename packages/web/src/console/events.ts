@@ -1,6 +1,7 @@
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Cluster, Moment } from './api.ts'
 
+/** A line in the console's list of events. A problem is shown in red, and an alarm is also listed in the Alarms tab. */
 export interface ClusterEvent extends Pick<Moment, 'ago' | 'time'> {
   readonly text: string
   readonly isProblem: boolean
@@ -43,10 +44,11 @@ function changesBetween(before: Moment, now: Moment, engine: string): Change[] {
 
   const leadership =
     now.leader === undefined
-      ? change(`No ${terms.leader}`, true)
+      ? change(`No ${terms.leader}`, /* isProblem */ true)
       : change(`${now.leader} became the ${terms.leader} in ${terms.term} ${now.term}`)
   const quorum = now.hasQuorum ? change('The quorum was restored') : change('The quorum was lost', true)
   const unhealthy = Object.entries(now.unhealthy).filter(([name, reason]) => before.unhealthy[name] !== reason)
+  // `silent` lists the unreachable members. One that has left `unhealthy` for that list has not recovered.
   const recovered = without(Object.keys(before.unhealthy), [...Object.keys(now.unhealthy), ...now.silent, ...removed])
 
   return [
@@ -58,7 +60,11 @@ function changesBetween(before: Moment, now: Moment, engine: string): Change[] {
     ...recovered.map((name) => change(`${name} is healthy again`)),
     ...(now.hasQuorum === before.hasQuorum ? [] : [quorum]),
     ...(now.leader === before.leader && now.term === before.term ? [] : [leadership]),
-    ...without(now.alarms, before.alarms).map((name) => change(`The ${name} alarm was raised`, true, true)),
-    ...without(before.alarms, now.alarms).map((name) => change(`The ${name} alarm was cleared`, false, true)),
+    ...without(now.alarms, before.alarms).map((name) =>
+      change(`The ${name} alarm was raised`, /* isProblem */ true, /* isAlarm */ true),
+    ),
+    ...without(before.alarms, now.alarms).map((name) =>
+      change(`The ${name} alarm was cleared`, /* isProblem */ false, /* isAlarm */ true),
+    ),
   ]
 }

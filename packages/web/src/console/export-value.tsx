@@ -19,6 +19,7 @@ export function ExportValue({ kv: { key, value = '' } }: { readonly kv: KeyValue
   const download = (): void => {
     const link = document.createElement('a')
     link.href = URL.createObjectURL(new Blob([bytesOf(value).slice()], { type: 'application/octet-stream' }))
+    // The file is named after the key's last non-empty segment, cut to its last 100 characters.
     const lastSegment = shownKey(bytesOf(key)).split('/').findLast(Boolean)
     link.download = lastSegment?.slice(-100) ?? 'value'
     link.click()
@@ -42,6 +43,7 @@ export function ExportValue({ kv: { key, value = '' } }: { readonly kv: KeyValue
   )
 }
 
+/** Copies with the older `copy` command, whose event supplies the text. If that fails, tries the Clipboard API. */
 async function copy(text: string): Promise<void> {
   const fill = (event: ClipboardEvent): void => {
     event.clipboardData?.setData('text/plain', text)

@@ -33,11 +33,12 @@ export function timeOfDay(time: number): string {
 
 /** `512 bytes`, `1.5 KiB`, `2 GiB`. */
 export function size(bytes: number): string {
-  const step = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
-  if (step === 0) return counted(Math.round(bytes), 'byte')
+  // The power of 1024 that gives the unit: 0 for bytes, up to 3 for GiB.
+  const power = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
+  if (power === 0) return counted(Math.round(bytes), 'byte')
 
-  const amount = (bytes / 1024 ** step).toLocaleString('en', { maximumFractionDigits: 1 })
-  return `${amount} ${['KiB', 'MiB', 'GiB'][step - 1]}`
+  const amount = (bytes / 1024 ** power).toLocaleString('en', { maximumFractionDigits: 1 })
+  return `${amount} ${['KiB', 'MiB', 'GiB'][power - 1]}`
 }
 
 export function capitalized(text: string): string {

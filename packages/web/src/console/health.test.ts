@@ -6,6 +6,10 @@ import { healthOf } from './health.ts'
 
 // The console's banner and event list must tell an operator what works, what is broken, and what to do. These tests
 // build the report of a three-member cluster, as m2 would send it, and check the text for each state.
+//
+// A `Moment` is one state of the cluster, in which `silent` lists the members that m2 cannot reach. In the report,
+// `spare` is how many more voters may fail, and is negative without a quorum. `readsLocally` is true if m2 cannot serve
+// linearizable reads.
 
 const leaderless: Moment = {
   ago: 0,
@@ -51,8 +55,10 @@ test('a problem that does not stop writes is a warning', () => {
   expect(bannerText({ ...healthy, silent: ['m3'] })).toBe(
     'warning: m3 is unreachable. Writes stop if another voter fails. Restart or replace m3.',
   )
+  // A larger cluster would still have a voter to spare.
   expect(bannerText({ ...healthy, silent: ['m3'] }, { spare: 1 })).toContain('tolerates 1 more failure.')
   expect(bannerText(healthy, { backups: 'failing' })).toMatch(/^warning: m2's backups are failing/)
+  // 900 bytes are 90% of the quota.
   expect(bannerText(healthy, { sizeBytes: 900 })).toMatch(/^warning: The store is nearly full/)
 })
 
@@ -106,6 +112,7 @@ test('PBFT is described in its own terms, and a primary without a quorum is an o
 
   expect(bannerText(healthy, { engine })).toContain('m1 is the primary. The cluster tolerates 1 faulty member.')
   expect(bannerText(leaderless, { engine })).toMatch(/^outage: No primary.* A view change/)
+  // The other replicas may still serve one that waits alone for a new view.
   expect(bannerText(leaderless, { engine, readsLocally: false })).toMatch(/^warning: m2 is waiting for a new view/)
   expect(bannerText({ ...healthy, leader: 'm2', silent: ['m1', 'm3'] }, { engine })).toMatch(/^outage: No quorum/)
   expect(eventsOf({ history: [leaderless, healthy], self: 'm2', engine })[0]?.text).toBe(

@@ -1,4 +1,8 @@
 // Turns a member's report of the cluster into the headline and the advice of the console's banner.
+//
+// In the report, `self` is the member that serves the page, and `silent` lists the members that it cannot reach.
+// `spare` is how many more voters may fail. If it is negative, that many are missing from a quorum. `readsLocally` is
+// true if the member cannot serve linearizable reads.
 
 import { reportedFaultModel } from 'synod/internal/assembly/names'
 import type { Alarm, Cluster, Moment } from './api.ts'
@@ -64,6 +68,7 @@ export function healthOf(cluster: Cluster): Health {
   }
 }
 
+/** Describes what stops writes. Undefined if nothing does. */
 function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, spare, problem, engine, alarms, readsLocally } = cluster
   const { leader, silent } = presentOf(cluster)
@@ -71,7 +76,8 @@ function outageOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
 
   if (spare < 0) return missingQuorum(cluster)
 
-  // A PBFT replica may be served by the others while it waits alone for a new view.
+  // Knowing no leader is an outage only if reads fail too. A PBFT replica that waits alone for a new view knows no
+  // primary, but the others may still serve it.
   const isLeaderMissing = leader === undefined ? readsLocally : silent.includes(leader)
   if (isLeaderMissing) {
     const change = isByzantine ? 'A view change' : 'An election'
@@ -108,6 +114,7 @@ function missingQuorum(cluster: Cluster): Omit<Health, 'level'> {
 /** The share of the quota from which the console warns. */
 const nearlyFull = 0.9
 
+/** Describes the most serious problem that does not stop writes. Undefined if there is none. */
 function warningOf(cluster: Cluster): Omit<Health, 'level'> | undefined {
   const { self, backups, sizeBytes, quotaBytes, engine } = cluster
   const { leader } = presentOf(cluster)
@@ -140,7 +147,7 @@ function remedyText(cluster: Cluster): string {
   const { silent } = presentOf(cluster)
   if (silent.length === 0) return 'Keep the other members running.'
 
-  // A member publishes its client URLs when it first joins.
+  // A member publishes its client URLs when it first joins, so a learner without any has never been started.
   const areNew = cluster.members.every(
     ({ name, isLearner, clientUrls }) => !silent.includes(name) || (isLearner && clientUrls.length === 0),
   )

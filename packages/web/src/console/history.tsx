@@ -7,6 +7,7 @@ import { number } from './format.ts'
 import { useQuery } from './use-query.ts'
 import { versionsOf } from './versions.ts'
 
+/** How many versions are shown at first, and added by each "Show older versions". */
 const pageVersions = 5
 
 interface HistoryProps {
@@ -26,6 +27,7 @@ export function History({ api, newest, current, restore }: HistoryProps): JSX.El
     name: newest.create_revision,
     version: `${newest.mod_revision} ${count}`,
   })
+  // A key that has been written only once has no history to show.
   if (current?.version === '1') return null
 
   const { versions = [], isCompacted = false } = data ?? {}

@@ -24,6 +24,7 @@ interface Found extends Listing {
 function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, showMore: () => void] {
   const { prefix = '', search = '' } = route
   const name = `${prefix} ${search}`
+  // The number of pages belongs to one prefix and search (`name`), and returns to 1 when those change.
   const [paging, setPaging] = useState({ name, pages: 1 })
   const pages = paging.name === name ? paging.pages : 1
 
@@ -38,6 +39,7 @@ function useKeys({ api, cluster, route }: ViewProps): readonly [Query<Found>, sh
   }
 
   const query = useQuery(read, { name, version: storeVersion(cluster), delayMs: search === '' ? 0 : 200 })
+  // "Show more" reads at once, instead of waiting for the store to change.
   // oxlint-disable-next-line react-hooks/exhaustive-deps -- only a request for more must not wait
   useEffect(() => void (paging.pages > 1 && query.refresh()), [paging])
   return [query, () => setPaging({ name, pages: pages + 1 })]
@@ -53,7 +55,7 @@ export function KeysView(props: ViewProps & { readonly drafts: Drafts }): JSX.El
   const isOpen = key !== undefined || isNew
 
   useEffect(() => {
-    // On a small screen the key takes the place of the list, which had the focus.
+    // On a small screen the key takes the place of the list, which had the focus. A hidden list has no `offsetParent`.
     if (!isOpen || listPane.current?.offsetParent !== null) return
     if (entryPane.current?.contains(document.activeElement) === false) entryPane.current.focus({ preventScroll: true })
     scrollTo(0, 0)

@@ -19,6 +19,7 @@ interface Lease {
   readonly keys: readonly Base64[]
 }
 
+/** A lock or an election: the keys under `name/` that have leases. The oldest holds it, and the others wait. */
 interface Lock {
   readonly name: Base64
   readonly holder: { readonly key: Base64; readonly lease: string; readonly value: Base64; readonly revision: number }
@@ -80,6 +81,7 @@ export function LeasesView({ api, cluster, route: { search = '' } }: ViewProps):
   const query = useQuery(read, { name: search, intervalMs: 2000, delayMs: search === '' ? 0 : 200 })
 
   const leader = cluster.members.find(({ name }) => name === presentOf(cluster).leader)
+  // Both notes are false if there is nothing to say, which renders nothing.
   const truncationNote = (shown: number, all: number): string | false =>
     shown < all && `Showing ${number(shown)} of ${number(all)}. Search to find others. `
   const leaderNote = (leases: readonly Lease[]): JSX.Element | false =>

@@ -17,9 +17,12 @@ export interface Listing {
   readonly count: number
 }
 
+/** The smallest possible key. The API does not accept an empty one, so an empty prefix starts here. */
 const firstKey = btoa('\0')
 const slash = 0x2f
+/** The limit of keys in one request. */
 const pageKeys = 200
+/** A page of the list ends once it has this many rows. */
 const rowsWanted = 100
 /** Maximum number of requests per page. Each advances by at least one row. */
 const requestsMax = 25
@@ -107,6 +110,7 @@ export async function searchKeys(
   return { rows, next, count, searched }
 }
 
+/** The row that a key belongs to: its folder if a slash follows the prefix, and otherwise the key itself. */
 function rowOf(key: Uint8Array, prefixLength: number): Row {
   const at = key.indexOf(slash, prefixLength)
   return at < 0 ? { key: base64Of(key), isFolder: false } : { key: base64Of(key.subarray(0, at + 1)), isFolder: true }

@@ -22,12 +22,14 @@ interface Row {
   readonly errors?: string
 }
 
+/** How much the store holds under one prefix. */
 interface Stored {
   readonly prefix?: Base64
   readonly keys?: string
   readonly bytes?: string
 }
 
+/** The choices of "Group by". Each key names a list in the load report, and `labels` are that list's first columns. */
 const groups = {
   sources: { title: 'All', labels: ['client', 'user', 'method', 'prefix'] },
   clients: { title: 'Client', labels: ['client'] },
@@ -36,6 +38,7 @@ const groups = {
   prefixes: { title: 'Prefix', labels: ['prefix'] },
 } as const
 
+/** The choices of "Sort by". Each key is a field of `Row`. */
 const orders = {
   microseconds: { title: 'Time' },
   requests: { title: 'Requests' },
@@ -73,6 +76,7 @@ const storedColumns: readonly Column<Stored>[] = [
   { title: 'Size', isNumber: true, cell: ({ bytes = '0' }) => size(Number(bytes)) },
 ]
 
+/** The rows with the highest values in a field, highest first. */
 function heaviest<Field extends string, Item extends { readonly [Name in Field]?: string }>(
   rows: readonly Item[] | undefined,
   field: Field,

@@ -8,6 +8,7 @@ import type { Query } from './use-query.ts'
 
 // Small components that several views of the console use.
 
+/** What each tab receives: the client for this member, its latest report of the cluster, and the URL's state. */
 export interface ViewProps {
   readonly api: Api
   readonly cluster: Cluster
@@ -80,7 +81,7 @@ interface ReportProps<Data> {
   readonly children: (data: Data) => ComponentChildren
 }
 
-/** The result of a query that requires the root role. */
+/** Shows a query that requires the root role: its error, a loading text, or what `children` makes of its data. */
 export function Report<Data>({ query: { data, error }, children }: ReportProps<Data>): JSX.Element {
   if (error?.status === 403) return <p class="nothing">This view requires the root role.</p>
   return (

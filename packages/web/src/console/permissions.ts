@@ -38,7 +38,7 @@ export async function readableRows(api: Api, user: string | undefined): Promise<
     .map((permission) => ({ key: permission.key ?? '', isFolder: scopeOf(permission) === 'prefix' }))
 }
 
-/** Which keys a permission covers. */
+/** Which keys a permission covers: one `key`, a `prefix`, `all` keys, all `from` a key on, or some other `range`. */
 export function scopeOf({ key = '', range_end: end = '' }: Permission): 'key' | 'prefix' | 'all' | 'from' | 'range' {
   if (end === '') return 'key'
   if (atob(end) === '\0') return key === '' || key === end ? 'all' : 'from'
@@ -53,6 +53,7 @@ export async function mayChange(api: Api, user: string | undefined, key: Base64)
   return roles.includes('root') || permissions.some((permission) => allowsWrite(permission, key))
 }
 
+/** Whether one permission allows writing a key. An empty `range_end` means that it covers only its own key. */
 export function allowsWrite({ permType, key: first = '', range_end: end = '' }: Permission, key: Base64): boolean {
   if (permType !== 'WRITE' && permType !== 'READWRITE') return false
   if (end === '') return key === first

@@ -3,11 +3,15 @@ import { expect, test } from 'vitest'
 import { base64Of } from './bytes.ts'
 import { hrefOf, parentOf, routeOf } from './route.ts'
 
+// The console keeps what it shows (a route) in the URL's fragment. `hrefOf` writes it, and `routeOf` reads it. A route
+// holds keys and prefixes in base64, because they can be any bytes.
+
 test('any key, prefix and search survive the address bar', () => {
   const bytes = (minLength: number): fc.Arbitrary<string> => fc.uint8Array({ minLength }).map(base64Of)
   const text = fc.array(fc.constantFrom('a', ' ', '%41', '&', '=', '#', '+', 'é', '🎉')).map((all) => all.join(''))
 
   fc.assert(
+    // A prefix may be empty, but a key may not.
     fc.property(bytes(0), bytes(1), text, fc.boolean(), (prefix, key, search, isNew) => {
       const route = { view: 'keys', prefix, key, search, isNew } as const
 

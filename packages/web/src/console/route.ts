@@ -16,6 +16,7 @@ export interface Route {
 /** For example `#/keys?key=/config/app.yaml`. */
 export function hrefOf({ view, prefix, key, search = '', isNew = false }: Route): string {
   const fields: string[] = []
+  // The prefix is left out if it is the default, which is the key's folder.
   if (prefix !== undefined && prefix !== folderOf(key ?? '')) fields.push(`prefix=${escaped(atob(prefix))}`)
   if (search !== '') fields.push(`search=${escaped(binaryOf(search))}`)
   if (key !== undefined) fields.push(`key=${escaped(atob(key))}`)
@@ -65,6 +66,7 @@ function escaped(binary: string): string {
   return binary.replaceAll(/[^\w/.:@~-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
 }
 
+/** The inverse of `escaped`. A `%` without two hexadecimal digits stays as it is. */
 function unescaped(text: string): string {
   return binaryOf(text).replaceAll(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }

@@ -19,15 +19,18 @@ test.each([
 
 test('the start of a long JSON value is colored, with a limited number of tokens', () => {
   const text = JSON.stringify(Array.from({ length: 30_000 }, () => 1))
+  const shownLength = 50_000
 
-  const tokens = tokensOf(text, 50_000)
+  const tokens = tokensOf(text, shownLength)
 
+  // Token 0 is the bracket. Each character would be a token, but coloring stops after about 10,000.
   expect(tokens[1]).toEqual({ text: '1', kind: 'literal' })
   expect(tokens.length).toBeLessThan(11_000)
-  expect(tokens.map((token) => token.text).join('')).toBe(text.slice(0, 50_000))
+  expect(tokens.map((token) => token.text).join('')).toBe(text.slice(0, shownLength))
 })
 
 test('coloring never changes the text, even of invalid YAML', () => {
+  // Random text made of the characters and markers that have a meaning in YAML.
   const rest = fc.string({
     unit: fc.constantFrom(...Array.from('a1 :-#|>"\'[]{},&*!%?\\\t\r\n\ufeff'), '\n---', '\n...'),
   })

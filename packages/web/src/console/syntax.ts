@@ -34,7 +34,8 @@ export function tokensOf(whole: string, length = whole.length): Token[] {
   let offset = 0
 
   for (const source of new Lexer().lex(text)) {
-    // The lexer inserts control characters as markers. A value that contains any is shown as binary.
+    // The lexer inserts control characters as markers, which are not part of the text. They cannot be confused with
+    // the value's own, because a value with control characters is shown as binary and never gets here.
     if (source === CST.DOCUMENT || source === CST.FLOW_END) continue
     // This marker announces that the next token is an unquoted scalar.
     if (source === CST.SCALAR) {
@@ -45,7 +46,7 @@ export function tokensOf(whole: string, length = whole.length): Token[] {
     const type = isUnquoted ? 'scalar' : CST.tokenType(source)
     const token: Token = { text: source, kind: type === 'comment' ? type : undefined }
 
-    // A scalar turns out to be a key when a colon follows it.
+    // A scalar turns out to be a key when a colon (`map-value-ind`) follows it.
     if (type === 'map-value-ind' && lastScalar !== undefined) lastScalar.kind = 'key'
     if (type?.endsWith('scalar') === true) {
       token.kind = literal.test(source) ? 'literal' : 'string'

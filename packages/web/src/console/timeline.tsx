@@ -21,6 +21,7 @@ export function stateIn(moment: Moment, name: string): State {
 export function Timeline({ cluster: { history, members, engine } }: { readonly cluster: Cluster }): JSX.Element {
   const { terms } = reportedFaultModel(engine)
   const span = Math.min(spanMaxMs, Math.max(spanMinMs, history[0]?.ago ?? 0))
+  // Converts an age in milliseconds to a horizontal position. The present is at the right edge.
   const place = (ago: number): string => `${100 * (1 - Math.min(1, ago / span))}%`
   return (
     <div class="timeline">

@@ -22,6 +22,7 @@ export function useCluster(api: Api): readonly [Connection, refresh: () => Promi
       setConnection({ cluster: await api.cluster() })
     } catch (error) {
       const { status, message } = error instanceof Failed ? error : new Failed(String(error), 0, false)
+      // Status 401 asks for a login, and drops the last report. Any other failure keeps it on the screen.
       setConnection((before) => (status === 401 ? { needsLogIn: true } : { ...before, problem: message }))
     }
   }, [api])
@@ -31,6 +32,7 @@ export function useCluster(api: Api): readonly [Connection, refresh: () => Promi
     let isStopped = false
     const poll = async (): Promise<void> => {
       await refresh()
+      // `onVisible` may have started a second poll. Only one timer must remain.
       clearTimeout(timer)
       const ms = document.hidden || needsLogIn ? intervalMs.hidden : intervalMs.visible
       if (!isStopped) timer = setTimeout(() => void poll(), ms)

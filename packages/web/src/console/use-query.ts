@@ -44,15 +44,16 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
 
   useEffect(() => {
     const closed = new AbortController()
-    // Reads are numbered from 1, in the order in which they start.
-    let started = 0
-    let shown = 0
+    // Reads are numbered from 1, in the order in which they start. These are the latest to start and to be shown.
+    let lastStarted = 0
+    let lastShown = 0
     let inFlight = 0
     let notBefore = performance.now() + delayMs
+    // The version of the result that is shown. Undefined after a failure or without versions, so that reads repeat.
     let readVersion: string | undefined
 
     const run = async (): Promise<void> => {
-      const number = ++started
+      const readNumber = ++lastStarted
       const began = performance.now()
       const { version } = latest.current
 
@@ -64,8 +65,8 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
       inFlight--
 
       // A response that was overtaken is older than the one shown.
-      if (closed.signal.aborted || number < shown) return
-      shown = number
+      if (closed.signal.aborted || readNumber < lastShown) return
+      lastShown = readNumber
 
       const now = performance.now()
       const restMs = 'error' in outcome ? retryMs : Math.min(restMaxMs, restFactor * (now - began))
@@ -76,7 +77,7 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
 
     const check = (): void => {
       const isCurrent = readVersion !== undefined && readVersion === latest.current.version
-      const isWanted = started === 0 || (!isCurrent && !document.hidden)
+      const isWanted = lastStarted === 0 || (!isCurrent && !document.hidden)
       if (isWanted && inFlight === 0 && performance.now() >= notBefore) void run()
     }
 
@@ -90,6 +91,7 @@ export function useQuery<Data>(read: (signal: AbortSignal) => Promise<Data>, opt
     }
   }, [name, intervalMs, delayMs])
 
+  // Just after `name` has changed, the state still holds the result for the old one.
   const { data, error } = state.name === name ? state : { data: undefined, error: undefined }
   return { data, error, refresh: async () => refresh.current() }
 }

@@ -49,6 +49,7 @@ function roleColumns(users: readonly User[]): Column<Role>[] {
   ]
 }
 
+/** One permission in words, such as "read and write prefix /app/". The API leaves out the default type, READ. */
 function Grant({ permission }: { readonly permission: Permission }): JSX.Element {
   const { permType = 'READ', key = '', range_end: end = '' } = permission
   const scope = scopeOf(permission)

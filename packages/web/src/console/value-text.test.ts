@@ -5,7 +5,8 @@ import { prettyJson, compactJson } from './json-text.ts'
 import { editable, hexRows, readable, valueText } from './value-text.ts'
 
 // Editing must preserve every byte that the user did not change. These values are ones that a text area or a JSON
-// library would alter.
+// library would alter. `editable(value)` returns a form: `text` is what the text area shows, and `restore` converts
+// edited text back to a value. It returns undefined for a value that cannot be edited safely.
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -40,6 +41,7 @@ test('compact JSON is pretty-printed for editing and saved compact, with its num
     '{\n  "id": 12345678901234567890,\n  "a": [\n    1.0,\n    {\n      "b": "x, {y}"\n    }\n  ],\n  "c": [],\n  "a": {}\n}',
   )
   expect(form?.restore(form.text.replace('1.0', '2.50'))).toBe(text.replace('1.0', '2.50'))
+  // Invalid JSON is saved as it was typed.
   expect(form?.restore('{ "broken": ')).toBe('{ "broken": ')
 })
 
@@ -68,6 +70,7 @@ test('a hex dump has eight bytes in each row', () => {
 })
 
 test('invisible characters and invalid bytes are escaped', () => {
+  // U+202E would reverse the direction of the text that follows it.
   expect(shownKey(bytes('a\nb\u202ec'))).toBe('a\\u{a}b\\u{202e}c')
   expect(shownKey(Uint8Array.of(0x6b, 0xff))).toBe('k\\xff')
   expect(readable('a\u202eb')).toBe('a\\u202eb')

@@ -18,7 +18,10 @@ export function valueText(value: Uint8Array): string | undefined {
   return /[^\P{Cc}\t\n\r]/u.test(text) ? undefined : text
 }
 
-/** Trailing white space is allowed, because many encoders end their output with a line break. */
+/**
+ * Whether the text is a JSON object or array without white space between its tokens. Trailing white space is allowed,
+ * because many encoders end their output with a line break.
+ */
 function isCompactJson(text: string): boolean {
   return /^[[{]/.test(text) && isJson(text) && compactJson(text) === text.trimEnd()
 }

@@ -5,8 +5,9 @@ import { number } from './format.ts'
 import { tokensOf } from './syntax.ts'
 import { hexRows, readable, valueText } from './value-text.ts'
 
-/** A longer text would block the page for a while. */
+/** At most this many characters of a text are shown. More would block the page for a while. */
 const shownMax = 100_000
+/** At most this many bytes of a binary value are shown. */
 const hexMax = 1024
 
 function colored(shown: string): (JSX.Element | string)[] {

@@ -3,6 +3,7 @@ import { Failed, type Api, type KeyValue } from './api.ts'
 interface Versions {
   /** Newest first. */
   readonly versions: readonly KeyValue[]
+  /** True if the search stopped because the store has discarded the older versions. */
   readonly isCompacted: boolean
 }
 
@@ -12,6 +13,7 @@ interface Versions {
  */
 export async function versionsOf(api: Pick<Api, 'range'>, newest: KeyValue, count: number): Promise<Versions> {
   const versions = [newest]
+  // A key's `version` counts its writes, so version 1 is its creation.
   for (let last = newest; last.version !== '1' && versions.length < count;) {
     try {
       const { kvs: [older] = [] } = await api.range({ key: last.key, revision: Number(last.mod_revision) - 1 })

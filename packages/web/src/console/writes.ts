@@ -15,7 +15,8 @@ function unchangedSince(key: Base64, revision: string): object[] {
 }
 
 /**
- * Writes the value if the key is still at this revision. Returns false if another client has written a different one.
+ * Writes the value if the key is still at this revision. Returns true if the key has that value afterwards, and false
+ * if another client has changed or deleted it.
  */
 export async function save(
   api: Pick<Api, 'txn' | 'range'>,
@@ -31,11 +32,15 @@ export async function save(
 }
 
 export interface Outcome {
+  /** True if the write was applied. False if it was not, or if that is unknown. `message` tells these apart. */
   readonly isDone: boolean
   readonly message: string
 }
 
-/** Runs a conditional write, and says whether it was applied, was rejected, or has an unknown outcome. */
+/**
+ * Runs a conditional write, and says whether it was applied, was rejected, or has an unknown outcome. `write` returns
+ * false if its condition failed. `done` and `conflict` are the words for the message.
+ */
 export async function attempt(
   done: 'saved' | 'deleted' | 'restored',
   write: () => Promise<boolean>,
@@ -60,7 +65,7 @@ async function saveOnce(api: Pick<Api, 'txn'>, key: Base64, value: Base64, revis
   return succeeded
 }
 
-/** Deletes the key if it is still at this revision. */
+/** Deletes the key if it is still at this revision. Returns false if it is not. */
 export async function remove(api: Pick<Api, 'txn'>, key: Base64, revision: string): Promise<boolean> {
   const success = [{ request_delete_range: { key } }]
   const { succeeded = false } = await api.txn({ compare: unchangedSince(key, revision), success })

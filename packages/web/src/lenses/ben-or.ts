@@ -12,14 +12,17 @@ import { phrase } from '../recording/phrase.ts'
 import { recorder, type Record } from '../recording/recorder.ts'
 import { decision } from './parts/single-decision.ts'
 
+/** A member's visible state. In each round it votes twice: a report of its value, and then a proposal. */
 export interface BenOrLook extends Look {
   readonly round: number
   /** The member's own votes, by round. */
   readonly said: BenOrState['said']
+  /** `0` or `1`, or empty until the member has decided. */
   readonly decided: string
 }
 
 export interface BenOrMeaning extends Meaning {
+  /** `?` is the proposal of a member that has seen no majority for either value. */
   readonly vote?: { readonly type: string; readonly round: number; readonly value: number | '?' }
 }
 
@@ -47,6 +50,7 @@ const benOrLens: Lens<ParticipantNode<BenOrState>, BenOrLook> = {
     const activity = isVoting ? 'votes' : 'waits'
 
     return {
+      // The roles only choose a style. There is no leader, so `leads` marks a member that has decided.
       role: decided === undefined ? activeRole : 'leads',
       words: decided === undefined ? activity : `decided ${decided.value}`,
       number: isVoting ? `round ${round}` : '',

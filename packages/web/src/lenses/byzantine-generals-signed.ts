@@ -1,5 +1,6 @@
 // Shows the Byzantine generals with signed messages, SM(m), in the playground. parts/lock-step.ts does the general
-// work.
+// work, and asks for what is specific: `heard` lists the orders that a general has accepted, `relayed` reads an order
+// and its signers from a message, and `rule` explains a decision to the student.
 
 import { orders, signedMessagesCodec } from 'synod/internal/protocols/byzantine-generals'
 import { signedMessagesSubject } from 'synod/internal/lab/byzantine-generals'

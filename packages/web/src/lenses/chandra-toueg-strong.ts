@@ -14,6 +14,7 @@ import { askColor, cell, decision } from './parts/single-decision.ts'
 import { suspicions, type SuspectingLook } from './parts/suspicions.ts'
 
 interface StrongLook extends SuspectingLook {
+  /** The decided value, or empty until the member has decided. */
   readonly decided: string
 }
 
@@ -42,6 +43,7 @@ const strongLens: Lens<ParticipantNode<StrongState>, StrongLook> = {
       role: isActive ? 'asks' : 'follows',
       words: decided === undefined ? activity : `decided ${valueText(decided)}`,
       number: isActive ? `round ${round}` : '',
+      // A cell is an entry in the picture's table. Its second argument says whether to draw it as final.
       cells: members.map((id) => cell(valueText(known[id]), true)),
       firstCell: 0,
       consensus: {
@@ -70,6 +72,7 @@ function knownText(values: Values): string {
     .join(', ')
 }
 
+/** Labels a message. `beat` is drawn as a heartbeat, and `gives` as data. `isOnce` plays down retransmissions. */
 function meaningOf(message: StrongMessage): Meaning {
   if (message.type === 'detector') return { kind: 'beat', text: message.message.type }
   return { kind: 'gives', text: knownText(message.values) || 'nothing new', isOnce: true }

@@ -14,6 +14,7 @@ import { inputText, valueText } from './parts/json-text.ts'
 import { askColor, cell, decision } from './parts/single-decision.ts'
 import { meaningOfDetector, suspicions, type SuspectingLook } from './parts/suspicions.ts'
 
+/** A member's visible state. `proposal` and `decided` are empty while it has none. */
 interface ChandraTouegLook extends SuspectingLook {
   readonly round: number
   readonly proposal: string
@@ -39,6 +40,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
   },
   look: ({ state, durable }, members) => {
     const { round, estimate, timestamp, decided, detection } = state
+    // `timestamp` is the round in which the member adopted its estimate, or 0 if the estimate is its own input.
     const proposal = valueText(state.proposal)
     const { suspected } = detection.output
     const isActive = round > 0 && decided === undefined
@@ -47,6 +49,7 @@ const chandraTouegLens: Lens<ParticipantNode<ChandraTouegState>, ChandraTouegLoo
     return {
       ...statusOf(state, proposal),
       number: isActive && proposal === '' ? `round ${round}` : '',
+      // `cell(text, isFirm, note)` is an entry in a table. A firm one is drawn as final.
       cells: [
         cell(valueText(estimate), isEstimateStored, timestamp === 0 ? '' : String(timestamp)),
         cell(suspected.join(', '), false),
@@ -91,7 +94,7 @@ function statusOf({ round, decided }: ChandraTouegState, proposal: string): Pick
   return { role: 'leads', words: `proposes ${proposal}` }
 }
 
-/** A coordinator collects estimates, and then acknowledgments. */
+/** A coordinator collects estimates, and then acknowledgments. Undefined for a member that collects neither. */
 function tallyOf({ estimates, proposal, answers }: ChandraTouegState, members: readonly NodeId[]): Tally | undefined {
   const needed = majority(members.length)
   if (proposal !== undefined) return { of: 'acks', from: members.filter((id) => answers[id] === true), needed }

@@ -36,6 +36,7 @@ interface ProducerLook extends ChainLook {
   readonly barred: readonly NodeId[]
 }
 
+/** A block in the tree, with the state of the chain that ends in it, such as its schedule and confirmations. */
 type Branch = DelegatedProofOfStakeState['tree']['entries'][string]
 
 export const title = 'Delegated proof of stake'
@@ -74,7 +75,10 @@ const producerLens: Lens<ParticipantNode<DelegatedProofOfStakeState>, ProducerLo
 
 export const record: Record = recorder(delegatedProofOfStakeSubject, producerLens)
 
-/** How far a block is on its way to becoming irreversible. */
+/**
+ * How far a block is on its way to becoming irreversible: `3 of 5` producers have confirmed it, or it is `proposed`,
+ * which means that more than two thirds have. The branch's `proposed` is the height of the latest such block.
+ */
 function markOf({ height }: ShownBlock, { proposed, confirmations, confirmedHeights = [], schedule }: Branch): string {
   if (height <= proposed) return 'proposed'
 
@@ -83,6 +87,7 @@ function markOf({ height }: ShownBlock, { proposed, confirmations, confirmedHeig
   return `${confirmed.length} of ${schedule.length}`
 }
 
+/** Whether a member is a producer. `soon` means that it is only in the schedule that has not started yet. */
 function seatOf(id: NodeId, { schedule, next }: Branch): string {
   if (schedule.includes(id)) return 'yes'
   return next?.schedule.includes(id) === true ? 'soon' : 'no'

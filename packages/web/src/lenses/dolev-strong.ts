@@ -36,6 +36,7 @@ export const explored: ExploredLens = {
   // The model's states have neither rounds nor messages. Both are read from the text of each step, such as
   // `round 2: c hears 1 (signed a b)`.
   interpreter: ({ bounds }) => {
+    // Unless the model's bounds set the number of rounds, it is f + 1.
     const rounds = Number(bounds['rounds']) || Number(bounds['faults']) + 1
     const reached = new Map<NodeId, number>()
 
@@ -59,6 +60,7 @@ function messagesIn(heard: string, to: NodeId, round: number): Interpreted['arri
   })
 }
 
+/** The visible state of a member of the model. `knows` lists the values that it has accepted. */
 function modelLook({ state, round = 0, isDone = false }: ModelNode): LockStepLook {
   const knows = (state as DolevStrongState | null)?.extracted ?? []
   const value = knows.length === 1 ? knows[0] : 'the default'

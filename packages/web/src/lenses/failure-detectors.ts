@@ -28,6 +28,7 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
     why: phrase`The members exchange signs of life. Crash one, or cut it off, and see how long the others trust it.`,
     tone: 'calm',
   },
+  // A look is a member's visible state. `asks` is the style that draws attention, and a firm cell is drawn filled.
   look: ({ id, state: { detection } }, members) => {
     const { suspected, heard, timeouts = {} } = detection.output as DetectorState & Partial<HeartbeatState>
     return {
@@ -43,6 +44,7 @@ export const detectorLens: Lens<ParticipantNode<DetectorProcessState>, Suspectin
       fields: { suspected: suspected.join(', ') },
       suspected,
       timeouts,
+      // No consensus protocol runs on top of this detector.
       consensus: {},
     }
   },

@@ -18,6 +18,7 @@ import { explored as paxos } from './paxos.ts'
 
 /** A configuration on the path, and the ways out of it. */
 interface Junction {
+  /** The values that can still be decided, each with members that could decide it. */
   readonly futures: readonly Future[]
   /** The event that happens next. Undefined at the end of the path. */
   readonly taken: Phrase | undefined
@@ -69,7 +70,10 @@ function runToCompletion<Result>(work: Generator<void, Result>): Result {
   }
 }
 
-/** `valence` is `bivalent`, `0-valent` or `1-valent`. */
+/**
+ * The only value that can still be decided, or undefined if both can. `valence` is `bivalent`, `0-valent` or
+ * `1-valent`.
+ */
 function onlyValue(valence: string): string | undefined {
   return valence === 'bivalent' ? undefined : valence.charAt(0)
 }
@@ -89,6 +93,7 @@ function junctionOf(space: FlpSpace, { next, oldest, valence, futures }: Schedul
   }
 }
 
+/** `oldest` is the event that has `waited` longest, and `next` is the one that the scheduler takes. */
 function explainChoice(space: FlpSpace, { next, oldest, waited, valence }: SchedulerChoice): readonly Phrase[] {
   const wait = phrase`for ${waited} ${waited === 1 ? 'step' : 'steps'}`
   if (next === undefined) return [phrase`The path ends here. The scheduler could go on like this forever.`]

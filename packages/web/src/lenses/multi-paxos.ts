@@ -14,11 +14,13 @@ import type { LogLook } from './parts/log-look.ts'
 import { accessOf, contentText, frameMeaning, isMembershipText, operationText, writeOf } from './parts/store-text.ts'
 
 interface MultiPaxosLook extends LogLook {
+  /** The protocol's own role. A canvasser asks whether it could win before it prepares a ballot, as in Pre-Vote. */
   readonly state: MultiPaxosNode['state']['role']
 }
 
 type Proposal = Extract<Message, { readonly type: 'accept' }>['proposals'][number]
 
+// For each role of the protocol: its name on the page, and the style in which it is drawn.
 const words = { leader: 'leader', candidate: 'phase 1', canvasser: 'pre-vote', follower: 'follower' } as const
 const roles = { leader: 'leads', candidate: 'asks', canvasser: 'asks', follower: 'follows' } as const
 const noOp = 'no-op'
@@ -44,6 +46,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
   look: ({ state }) => {
     const { role, promised, log, compacted, decided } = state
 
+    // A cell is one slot of the log. `firstCell` counts the slots before the first cell, and a firm cell is chosen.
     const firstCell = compacted + Math.max(0, log.length - cellsMax)
     const cells = log.slice(-cellsMax).map((accepted, i) => {
       if (accepted === undefined) return undefined
@@ -59,6 +62,7 @@ const multiPaxosLens: Lens<MultiPaxosNode, MultiPaxosLook> = {
     const number = ballot === '' ? '' : `ballot ${ballot}`
     const marks = { commitIndex: decided, compacted, nextIndex: {}, detail: ballot && `promised ${ballot}` }
     const fields = { 'promised ballot': ballot, 'chosen up to slot': decided }
+    // A lesson outlines a quorum by a fact that its members share, such as `stores SLOT ROUND`.
     const stored = cells.flatMap((cell, i) => (cell === undefined ? [] : `stores ${firstCell + i + 1} ${cell.note}`))
     const quorums = { facts: [`promised ${ballot}`, ...stored], tally: tallyOf(state) }
 
@@ -194,6 +198,7 @@ function roleEvents(id: NodeId, now: MultiPaxosLook, before: MultiPaxosLook, { w
         },
       ]
     case 'follower':
+      // A leader that has crashed and restarted did not step down.
       if (before.state !== 'leader' || wasDown) return []
       return [
         {

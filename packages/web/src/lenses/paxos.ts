@@ -22,7 +22,9 @@ export interface PaxosLook extends Look {
   readonly ballot: string
   /** The promises counted for that ballot, each with the value that the acceptor had accepted. */
   readonly reports: Readonly<{ [acceptor: NodeId]: string }>
+  /** The value that it asks the acceptors to accept, once its ballot is in phase 2. */
   readonly proposes: string
+  /** Increases whenever one of its ballots is refused. */
   readonly refusals: number
   /** The acceptor's state on disk. */
   readonly promised: string
@@ -88,6 +90,7 @@ export const record: Record = (plan) => {
 }
 export const explored: ExploredLens = exploredBy(paxosLens, meaningOf)
 
+/** A member's visible state. `attempt` is its ballot in progress, and `wish` is the value that a client asked for. */
 function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readonly NodeId[]): PaxosLook {
   const attempt = state.chosen === undefined ? state.attempt : undefined
   const input = valueText(state.wish)
@@ -112,6 +115,7 @@ function lookOf({ state, durable }: ParticipantNode<PaxosState>, members: readon
     role: isProposer ? proposerRole : 'follows',
     words: isProposer ? proposerWords : idleWords,
     number: '',
+    // `cell(text, isFirm, note)` is a column of the table. Here, firm means on disk.
     cells: [cell(promised, true), cell(accepted, true, acceptedIn), cell(decided, durable.chosen !== undefined)],
     firstCell: 0,
     fields,
@@ -220,7 +224,8 @@ function proposerEvents(id: NodeId, now: PaxosLook, before: PaxosLook | undefine
 }
 
 /**
- * Says where a proposer's value comes from. It ignores a reported value only if the student has switched a rule off.
+ * Says where a proposer's value comes from: an acceptor's promise, or its own input. A proposer uses its own despite a
+ * reported value only if the student has switched that rule off.
  */
 function proposalEvent(id: NodeId, { reports, proposes }: PaxosLook): Event {
   const reporters = Object.keys(reports).filter((acceptor) => reports[acceptor] !== '')

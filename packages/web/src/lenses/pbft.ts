@@ -30,12 +30,15 @@ export interface SlotLook {
   /** The signers of the pre-prepare and of the matching prepares. */
   readonly prepares: readonly NodeId[]
   readonly commits: readonly NodeId[]
+  /** The text of the request, once the replica has executed it. */
   readonly executed: string | undefined
 }
 
 export interface PbftLook extends Look {
   readonly view: number
+  /** Whether it has asked for a view change that has not finished. */
   readonly isChanging: boolean
+  /** The last sequence number that it has executed. */
   readonly executed: number
   readonly slots: readonly SlotLook[]
 }
@@ -54,7 +57,7 @@ export interface PbftMeaning extends Meaning {
   readonly statements?: readonly Statement[]
 }
 
-// The labels of requests that hold no client operation.
+// The labels of requests that hold no client operation: a replica's address, a null request, and unreadable bytes.
 const membersText = 'address'
 const nullText = 'no-op'
 const junkText = 'junk'
@@ -99,7 +102,7 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
       slots,
     }
   },
-  // Replicas keep retransmitting messages that may have been lost.
+  // Replicas keep retransmitting messages that may have been lost. `isOnce` draws the repetitions as heartbeats.
   read: (frame) => {
     const wire = readPeerMessage(openFrame(frame, crc32), pbftCodec)
     const meaning: Meaning = wire.type === 'protocol' ? meaningOf(wire.message) : { kind: 'other', text: wire.type }
@@ -110,6 +113,7 @@ const pbftLens: Lens<PbftNode, PbftLook> = {
       ? []
       : [...viewEvents(id, now, before, past), ...equivocationEvents(past), ...requestEvents(id, now, before, past)],
   describe: operationText,
+  // `quorumOf` needs only the number of replicas, so their names do not matter.
   quorum: (members) => quorumOf({ replicas: Array.from({ length: members }, String) }),
   damage: splitOrder,
   write: writeOf,
@@ -154,6 +158,7 @@ function votersFor(proposal: Vote | undefined, votes: { readonly [id: NodeId]: V
     .map(([id]) => id)
 }
 
+/** The facts by which a lesson can select replicas to outline. */
 function factsOf(state: PbftState, { sequence, accepted }: SlotLook): readonly string[] {
   const facts: string[] = []
   if (accepted !== undefined) facts.push(`accepted ${sequence} ${accepted.text}`)
@@ -278,6 +283,8 @@ function requestEvents(id: NodeId, now: PbftLook, before: PbftLook, past: Past):
   const quorum = quorumOf({ replicas: past.nodes })
   return now.slots.flatMap(({ sequence, accepted, prepares, executed }) => {
     const events: Event[] = []
+    // `past.isNew` is true once for each name. The first signer is the primary, so a new primary's proposal is
+    // reported.
     const isNew = (name: string): boolean => past.isNew(`${name} ${sequence} ${prepares[0]} ${accepted?.digest}`)
 
     if (accepted !== undefined && isNew('number'))

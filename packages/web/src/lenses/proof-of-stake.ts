@@ -29,6 +29,7 @@ interface StakeLook extends ChainLook {
   readonly slashed: readonly NodeId[]
 }
 
+/** A block in the tree, with the state of the chain that ends in it, such as its stakes and checkpoints. */
 type Branch = ProofOfStakeState['tree']['entries'][string]
 
 /** The number of blocks that are searched for evidence. Several blocks may arrive at once. */
@@ -49,6 +50,7 @@ const stakeLens: Lens<ParticipantNode<ProofOfStakeState>, StakeLook> = {
     const blocks = state.applied
       .slice(-searchedBlocks)
       .flatMap((appliedBlock) => state.tree.entries[appliedBlock.id]?.block ?? [])
+    // The evidence is a proof, which is a pair of conflicting votes, or an equivocation: two blocks for one slot.
     const slashed = blocks.flatMap(({ proofs, equivocations }) =>
       proofs.map(([{ validator }]) => validator).concat(equivocations.map(({ producer }) => producer)),
     )
@@ -133,7 +135,10 @@ function stakeEvents(id: NodeId, now: StakeLook, before: StakeLook, past: Past):
   return [...events, ...finalityEvents(id, now, before.decided, past)]
 }
 
-/** Reported by the first member to know, and once more if a member finalizes a different block at the same height. */
+/**
+ * Reports the blocks above the height `from` that a member has just finalized, if it is the first to do so. Also
+ * reports, once in a run, that a member has finalized a different block at a height that was already final.
+ */
 function finalityEvents(id: NodeId, { decided, blocks }: StakeLook, from: number, past: Past): readonly Event[] {
   // `isFirst`: no member has finalized this height before. `isNew`: no member has finalized this block before.
   const newlyFinal = blocks

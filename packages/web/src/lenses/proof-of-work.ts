@@ -22,6 +22,7 @@ import {
 } from './parts/blockchain.ts'
 
 interface MinerLook extends ChainLook {
+  /** The number of blocks at the end of its chain that the miner keeps secret. */
   readonly withheld: number
 }
 
@@ -52,6 +53,7 @@ const chainLens: Lens<ParticipantNode<SelfishState>, MinerLook> = {
   narrate: (id, now, before, past) => (before === undefined ? [] : chainEvents(id, now, before, past)),
   describe: (operation) => (isSelfish(operation) ? 'mine selfishly' : describePayment(operation)),
   write: writePayment,
+  // The page marks a selfish miner as Byzantine. A miner becomes one through an operation in the plan.
   liars: ({ operations }) => operations.filter(({ operation }) => isSelfish(operation)).map(({ node }) => node),
 }
 
@@ -64,6 +66,7 @@ function chainEvents(id: NodeId, now: MinerLook, before: MinerLook, past: Past):
     : phrase`Every miner follows the chain with the most work. Discarded payments that are still valid wait for another block.`
 
   const tip = newTip(id, now, before, past)
+  // Secret blocks also disappear when they are discarded, which is not a publication.
   const published = lost.length === 0 ? before.withheld - now.withheld : 0
 
   const events = [...switched(id, lost, 'a chain with more work', why)]

@@ -33,6 +33,7 @@ interface RaftLook extends LogLook {
   readonly voters: readonly NodeId[]
 }
 
+// For each role of the protocol: its name on the page, and the style in which it is drawn.
 const words = {
   leader: 'leader',
   candidate: 'candidate',
@@ -64,6 +65,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
   look: ({ id, state, durable }, _, host) => {
     const { role, currentTerm: term, votedFor = '', log, compacted, commitIndex, memberships } = state
 
+    // A cell is one log entry. `firstCell` counts the entries before the first cell, and a firm cell is committed.
     const firstCell = compacted.index + Math.max(0, log.length - cellsMax)
     const membershipAt = (at: number): Membership | undefined =>
       memberships.findLast(({ index }) => index <= at)?.membership
@@ -106,6 +108,7 @@ const raftLens: Lens<RaftNode, RaftLook> = {
       machine,
       disk: machine && diskFields(durable),
       tally: tallyOf(id, state as RaftState, newest),
+      // A lesson outlines a quorum by a fact that its members share, such as `stores INDEX TERM`.
       facts: [`voted ${votedFor} ${term}`, ...cells.map(({ note }, i) => `stores ${firstCell + i + 1} ${note}`)],
     }
 
@@ -146,7 +149,10 @@ function diskFields({ currentTerm, votedFor = '', log }: RaftNode['durable']): F
   return { currentTerm, votedFor, log: `${log.length} ${log.length === 1 ? 'entry' : 'entries'}` }
 }
 
-/** A candidate's votes, or the members that have confirmed a leader since its oldest waiting read. */
+/**
+ * The responses that a member is counting toward a majority: a candidate's votes, or the members that have confirmed a
+ * leader since its oldest waiting read. Undefined if it counts nothing.
+ */
 function tallyOf(id: NodeId, { role, votes, reads, progress }: RaftState, membership?: Membership): Tally | undefined {
   // A joint membership needs two majorities, which one number cannot express.
   if (membership === undefined || isJoint(membership) || role === 'follower') return undefined
@@ -181,7 +187,7 @@ function electorateText(membership: Membership | undefined): string {
   return isJoint(membership) ? `${outgoing.join('')} + ${voters.join('')}` : `voters ${voters.join('')}`
 }
 
-/** A long list would not fit in the ring. */
+/** Names a single entry by its content, and several by their indexes, because a list would not fit in the picture. */
 function appendText(entries: readonly string[], prevLogIndex: number): string {
   const indexes = `${prevLogIndex + 1}–${prevLogIndex + entries.length}`
   return `AppendEntries ${entries.length > 1 ? indexes : shortText(entries.join(''))}`
@@ -196,6 +202,7 @@ function meaningOf(message: Message): Meaning {
     }
     case 'vote': {
       const { term, granted, preVote } = message
+      // `votersOf` finds the granted votes by this tag.
       const about = granted && !preVote ? `vote ${term}` : ''
       const text = `${preVote ? 'pre-vote' : 'vote'} ${granted ? 'granted' : 'refused'}`
       return {
@@ -266,6 +273,7 @@ function roleEvents(id: NodeId, now: RaftLook, before: RaftLook, past: Past): re
         },
       ]
     case 'follower':
+      // A member that has crashed and restarted did not give up its role.
       if (past.wasDown) return []
       if (before.state === 'leader') return [steppedDown(id, now, before), ...disruption(id, now, before, past)]
       return before.state === 'candidate' && term === before.term && !now.knowsLeader ? [gaveUp(id, term, past)] : []
@@ -282,7 +290,7 @@ function gaveUp(id: NodeId, term: number, past: Past): Event {
   }
 }
 
-/** Whether a leader of this term or of a later one has sent anything. */
+/** Whether a leader of this term or of a later one has sent an AppendEntries, the only message with `leaderCommit`. */
 function hadLeaderSince(term: number, { messages }: Past): boolean {
   return messages.some(({ fields = {} }) => 'leaderCommit' in fields && Number(fields['term']) >= term)
 }

@@ -20,6 +20,7 @@ export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, part } = props
   const lookOf = (id: NodeId): BenOrLook | undefined => lastLookAt(record, id, at) as BenOrLook | undefined
 
+  // Show the latest two or three rounds. A member's `said` lists its own votes, by round.
   const count = width > 760 ? 3 : 2
   const last = Math.max(count, ...record.members.map((id) => lookOf(id)?.said.length ?? 0))
   const rounds = Array.from({ length: count }, (_, i) => last - count + i + 1)
@@ -71,6 +72,7 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
+/** One cell of the picture: a member, in one exchange of one round. */
 interface Place {
   readonly id: NodeId
   readonly round: number
@@ -104,6 +106,7 @@ function countedVotes(record: Recorded, at: number, { id, round, exchange }: Pla
   const ownVote = (lastLookAt(record, id, at) as BenOrLook | undefined)?.said[round - 1]?.[exchange]
   if (ownVote === undefined) return []
 
+  // The first state in which the member has cast its next vote, or has decided. Later arrivals did not count.
   const movedOn = record.samples(id).find(({ look }) => {
     const { said = [], decided = '' } = (look ?? {}) as Partial<BenOrLook>
     const nextVote = exchange === 'report' ? said[round - 1]?.proposal : said[round]
@@ -119,7 +122,7 @@ function countedVotes(record: Recorded, at: number, { id, round, exchange }: Pla
   }
 
   const { plan, lens, members } = record
-  const enough = plan && lens.quorum?.(members.length, plan.settings)
-  if (votes.size < (enough ?? members.length)) votes.set(id, ownVote)
+  const quorum = plan && lens.quorum?.(members.length, plan.settings)
+  if (votes.size < (quorum ?? members.length)) votes.set(id, ownVote)
   return members.flatMap((member) => votes.get(member) ?? [])
 }

@@ -14,6 +14,8 @@ import type { PictureProps } from './picture.ts'
  */
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, part } = props
+  // A look is a member's visible state. `lookAt` is undefined while it is down, and `lastLookAt` keeps its last one.
+  // In a look, `decided` is empty until the member has decided.
   const lookOf = (id: NodeId): PaxosLook | undefined => lastLookAt(record, id, at) as PaxosLook | undefined
 
   const decisions = new Set(record.members.map((id) => lookOf(id)?.decided ?? '').filter((value) => value !== ''))

@@ -22,8 +22,9 @@ export function Picture(props: PictureProps): JSX.Element {
   const { record, at, scene } = props
   if (scene?.view === 'history') return <History {...props} />
 
+  // A look is a member's visible state. `lookAt` is undefined while it is down, and `lastLookAt` keeps its last one.
   const lookOf = (id: NodeId): SuspectingLook | undefined => lastLookAt(record, id, at) as SuspectingLook | undefined
-  const names = Object.keys(record.members.map(lookOf).find((each) => each !== undefined)?.consensus ?? {})
+  const consensusRows = Object.keys(record.members.map(lookOf).find((each) => each !== undefined)?.consensus ?? {})
 
   const truthCell = (id: NodeId): JSX.Element =>
     lookAt(record, id, at) === undefined ? <b class="chip filled crashed">crashed</b> : <b class="chip">up</b>
@@ -39,7 +40,7 @@ export function Picture(props: PictureProps): JSX.Element {
     return cell && <Value value={cell.text} note={cell.note} isFinal={cell.isFirm} />
   }
 
-  const phoneHeight = names.length > 0 ? 135 + 40 * record.members.length : 115 + 58 * record.members.length
+  const phoneHeight = consensusRows.length > 0 ? 135 + 40 * record.members.length : 115 + 58 * record.members.length
   return (
     <Board {...props} phoneHeight={phoneHeight}>
       <Row {...props} name="truth" label={<b>In reality</b>} cell={truthCell} />
@@ -63,10 +64,10 @@ export function Picture(props: PictureProps): JSX.Element {
         </span>
       </p>
       <div class="below-suspicions">
-        {names.map((name) => (
+        {consensusRows.map((name) => (
           <Row {...props} name={name} label={name} cell={(id) => consensusCell(name, id)} />
         ))}
-        {names.length === 0 && <Heard {...props} />}
+        {consensusRows.length === 0 && <Heard {...props} />}
       </div>
     </Board>
   )
@@ -90,9 +91,11 @@ function suspects(look: Look | undefined, id: NodeId): boolean {
 function Heard({ record, at, part }: PictureProps): JSX.Element {
   const [observer = '', ...others] = record.members
   const span = delaysShown * record.typicalLatency
+  // A time's distance from the left and from the right edge. The present is at the right edge.
   const left = (time: number): string => `${100 * Math.max(0, 1 - (at - time) / span)}%`
   const right = (time: number): string => `${100 * Math.max(0, (at - time) / span)}%`
 
+  // A message that arrived while the observer was down was not heard.
   const arrivals = record.messages.flatMap(({ from, to, arrives = Infinity }) =>
     to === observer && arrives <= at && arrives > at - span && lookAt(record, to, arrives) ? [{ from, arrives }] : [],
   )

@@ -3,7 +3,7 @@ import { Known } from '../view/known.tsx'
 import { Ring } from '../view/ring.tsx'
 import type { PictureProps } from './picture.ts'
 
-/** For protocols without a picture of their own: the members, and a table of their state. */
+/** The playground's picture for a protocol without its own: the members in a ring, beside a table of their state. */
 export function Picture(props: PictureProps): JSX.Element {
   return (
     <div class="beside-ring">

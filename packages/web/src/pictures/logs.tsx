@@ -40,6 +40,7 @@ export function Picture(props: PictureProps): JSX.Element {
   const { record, at } = props
   const looks = record.members.map((id) => lastLookAt(record, id, at) as LogLook | undefined)
 
+  // Show the latest log indexes, up to `end`.
   const last = Math.max(0, ...looks.map((look) => (look ? look.firstCell + look.cells.length : 0)))
   // There is a spare column for the nextIndex marks, unless it alone would push index 1 out of view.
   const end = Math.max(columnsMin, last === columnsMax || !shows(props, 'next') ? last : last + 1)
@@ -54,6 +55,7 @@ export function Picture(props: PictureProps): JSX.Element {
         <Ring
           {...props}
           {...(shows(props, 'timer') && { timerSpan: timerSpan(record) })}
+          // On a phone, the logs below the ring need this many pixels.
           below={looks.length > 3 || shows(props, 'fields') ? 310 : 270}
         />
       )}
@@ -124,6 +126,7 @@ interface LogProps extends PictureProps {
   readonly id: NodeId
   readonly look: LogLook | undefined
   readonly indexes: readonly number[]
+  /** The leader's nextIndex for this member, if it is shown. */
   readonly next: number | undefined
 }
 
@@ -184,7 +187,7 @@ function Log(props: LogProps): JSX.Element {
   )
 }
 
-/** The style sheet shows the form that fits the cell. */
+/** An entry's text in a full and a short form. The style sheet shows the one that fits the cell. */
 function Content({ text }: { readonly text: string }): JSX.Element {
   const isTall = isMembershipText(text)
   return (
@@ -200,7 +203,10 @@ function detailOf({ plan }: Recorded, look: LogLook): string {
   return plan !== undefined && plan.errands.length > 0 ? (look.electorate ?? look.detail) : look.detail
 }
 
-/** A deposed leader may not know it yet. Its log ends with an older term than that of the new leader. */
+/**
+ * The leader whose nextIndex marks are drawn. A deposed leader may still believe that it leads, so this picks the one
+ * whose log ends with the highest term. A cell's `note` is its term.
+ */
 function newestLeader(record: Recorded, at: number): LogLook | undefined {
   const lastTerm = ({ cells }: LogLook): number => Number(cells.at(-1)?.note ?? 0)
   return record.members

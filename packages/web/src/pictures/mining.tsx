@@ -23,6 +23,7 @@ export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ nonces: Nonces, headers: Headers, forgery: Forgery }} />
 }
 
+/** Whether a block's hash (`id`) meets the difficulty target that `bits` encodes. */
 function hasWork({ id, bits }: Block): boolean {
   return isSolved(id, targetOf(bits) ?? 0n)
 }
@@ -86,6 +87,7 @@ function Forgery(props: PictureProps): JSX.Element {
   )
 }
 
+/** The block with each payment reduced to one coin. It keeps its nonce, but gets a new hash. */
 function forged(entry: Entry): Entry {
   const { block } = entry
   const payments = block.payments.map((payment) => ({ ...payment, amount: 1 }))
@@ -98,6 +100,7 @@ interface HeaderProps extends PictureProps {
   readonly parent: Block | undefined
 }
 
+/** One block's header. A hash has the same color here and in the next block's "previous hash". */
 function Header({ entry: { block, height }, parent, part }: HeaderProps): JSX.Element {
   const isLinked = parent === undefined || parent.id === block.parent
   const isValid = height === 0 || hasWork(block)

@@ -8,6 +8,7 @@ import type { PictureProps } from './picture.ts'
 
 const ballotsMax = 3
 
+/** The quorum sizes of phase 1 and phase 2. */
 interface Quorums {
   readonly prepare: number
   readonly accept: number
@@ -74,12 +75,14 @@ function Ballot({ ballot, ...props }: PictureProps & { readonly ballot: BallotHi
   const refusal = (id: NodeId): JSX.Element | undefined =>
     hasPromisedHigher(id) ? <span class="chip bare">✗</span> : undefined
   const promise = (id: NodeId): JSX.Element | undefined => {
+    // `report` is the value that the acceptor had accepted before: empty for none, and undefined without a promise.
     const report = promised.get(id)
     if (report === undefined) return refusal(id)
     return <span class={counted.has(id) ? 'chip' : 'chip pending'}>{report === '' ? '✓' : `had ${report}`}</span>
   }
 
   const isChosen = accepted.size >= quorums.accept
+  // A ballot is lost once too few acceptors have accepted it, or still could.
   const isLost = record.members.filter((id) => accepted.has(id) || !hasPromisedHigher(id)).length < quorums.accept
   const acceptance = (id: NodeId): JSX.Element | undefined =>
     accepted.has(id) ? <Value value={value} isFinal={isChosen} /> : refusal(id)

@@ -28,6 +28,7 @@ const replyShare = 0.75
 export function Picture(props: PictureProps): JSX.Element {
   const { record, at, width, height, scene } = props
   const progress = progressAt(record, at)
+  // The legend explains the label "other" only if a message names a request that no replica has accepted.
   const hasUnacceptedRequest = progress.bands.some(({ sent }) =>
     sent.some(
       ({ message, digest }) => digest !== undefined && !progress.requests.has(digest) && hasArrived(message, at),
@@ -158,6 +159,8 @@ function Messages(props: MessagesProps): JSX.Element {
   const labelWidth = width > 130 ? 58 : mediumLabelWidth
   const margin = width > 90 ? 6 : 3
 
+  // The primary's proposals are labeled at their receivers, at the end of the arrows. All others are labeled at the
+  // start.
   const isAtEnd = band.phase === 'pre-prepare' || band.phase === 'new-view'
   const labels = labelsOf(props, isAtEnd)
   const start = left + margin
@@ -194,7 +197,10 @@ function Messages(props: MessagesProps): JSX.Element {
   )
 }
 
-/** The request that each replica received (`isAtEnd`) or sent. Votes are labeled only if requests compete. */
+/**
+ * The request that each replica received (`isAtEnd`) or sent. Prepares and commits are labeled only if they name
+ * different requests, and never at a faulty sender.
+ */
 function labelsOf({ record, at, band, progress: { requests } }: MessagesProps, isAtEnd: boolean): Map<NodeId, string> {
   const isVote = band.phase === 'prepare' || band.phase === 'commit'
   const labels = new Map<NodeId, string>()

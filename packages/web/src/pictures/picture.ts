@@ -6,10 +6,11 @@ import type { Scene } from '../session/lesson.ts'
 
 /** What the page passes to the picture of a protocol. */
 export interface PictureProps {
-  /** The record may extend beyond `at`. A picture must not show that part. */
+  /** The recorded run. It may extend beyond `at`, but a picture must not show that part. */
   readonly record: Recorded
+  /** The moment to draw. */
   readonly at: number
-  /** In a lesson, the previous step's moment, for zooming to the step. Otherwise 0. */
+  /** In a lesson, the previous step's moment, so that a picture can show what is new. Otherwise 0. */
   readonly since: number
   /** The available space in pixels. */
   readonly width: number
@@ -33,7 +34,7 @@ export interface PictureProps {
  */
 export type Picture = (props: PictureProps) => JSX.Element
 
-/** Whether a part with these names matches an entry of a step's `focus`. */
+/** Whether a part with these names matches an entry of a step's `focus`, such as `a entry-2`. All its words must. */
 export function matches(focus: string, names: readonly string[]): boolean {
   return focus.split(' ').every((name) => names.includes(name))
 }

@@ -32,6 +32,7 @@ export function Picture(props: PictureProps): JSX.Element {
   return <Chain {...props} panels={{ election: Election, turns: Turns, stages: Stages }} />
 }
 
+/** The holders' stakes, and for each candidate the stake that votes for it. The tip is the chain's last block. */
 function Election(props: PictureProps): JSX.Element {
   const { record, part } = props
   const tip = chainAt<Block, Branch>(props).at(-1)
@@ -96,6 +97,7 @@ function Schedule(props: PictureProps): JSX.Element {
   )
 }
 
+/** The latest slots, each with the producer whose turn it was, and whether it made a block. */
 function Turns(props: PictureProps): JSX.Element {
   const { record, part } = props
   const chain = chainAt<Block, Branch>(props)
@@ -125,6 +127,10 @@ function Turns(props: PictureProps): JSX.Element {
   )
 }
 
+/**
+ * The two stages that make the first block irreversible. It is proposed once more than two thirds of the producers have
+ * confirmed it, and irreversible once as many have shown that they know this. A stage's `result` is false until then.
+ */
 function Stages(props: PictureProps): JSX.Element {
   const { record, part } = props
   const chain = chainAt<Block, Branch>(props).filter(({ height }) => height > 0)

@@ -98,6 +98,7 @@ export function Picture(props: PictureProps): JSX.Element {
   )
 }
 
+/** The run's settings. A model checker path has none, and gets the defaults. */
 function settingsOf({ plan, members }: Recorded): Pick<LockStepSettings, 'sender' | 'faults'> {
   return { sender: members[0] ?? '', faults: 0, ...(plan?.settings as Partial<LockStepSettings> | undefined) }
 }
@@ -107,6 +108,7 @@ function roundsShown(record: Recorded, at: number, countMax: number): readonly n
   // A traitor reports no decision, so its round counter says nothing about the end.
   const honest = record.members.filter((id) => !record.liars.includes(id))
   const looks = honest.flatMap((id) => (lastLookAt(record, id, at) as LockStepLook | undefined) ?? [])
+  // A member that has decided has already counted past its last round.
   const current = Math.max(1, ...looks.map(({ round, decision }) => (decision === undefined ? round : round - 1)))
 
   const count = Math.min(countMax, Math.max(current, settingsOf(record).faults + 1))
@@ -135,7 +137,7 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
       {shown.map((relay, i) => {
         const { value, chain, round, isSigned } = relay.said
         const y = yOf(id) + (i - (shown.length - 1) / 2) * (height + 5)
-        const isRest = i === cardsMax - 1 && relays.length > cardsMax
+        const isOverflowCard = i === cardsMax - 1 && relays.length > cardsMax
 
         const separator = width > 60 || chain.length < 3 ? ' ✓' : ' '
         const path = isSigned ? `✓${chain.join(separator)}` : chain.join(' › ')
@@ -155,7 +157,7 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
                   height={height}
                   rx={5}
                 />
-                {(isRest ? [`${relays.length - i} more`] : lines).map((line, row, { length }) => (
+                {(isOverflowCard ? [`${relays.length - i} more`] : lines).map((line, row, { length }) => (
                   <text x={x + width / 2} y={y + (row - (length - 1) / 2) * 0.43 * height}>
                     {fitted(line, width)}
                   </text>
@@ -170,6 +172,7 @@ function Inbox(props: MemberProps & { readonly left: number; readonly relays: re
 }
 
 function Decision({ record, at, part, id, width, cardWidth, cardHeight, yOf }: MemberProps): JSX.Element {
+  // "the default" is shortened to "default", which fits the card and names a CSS class.
   const decision = (lastLookAt(record, id, at) as LockStepLook | undefined)?.decision?.replace('the ', '')
   const isTraitor = record.liars.includes(id)
   const x = width - 6 - cardWidth

@@ -83,6 +83,7 @@ function Lottery(props: PictureProps): JSX.Element {
   )
 }
 
+/** Groups the votes in a chain by their source and target epochs. */
 function linksIn(chain: readonly Entry[]): readonly Link[] {
   const links = new Map<string, Link>()
   for (const { source, target, validator } of chain.flatMap(({ block }) => block.votes)) {
@@ -121,7 +122,10 @@ function statusOf({ epoch }: Checkpoint, tip: Branch | undefined): string {
   return tip?.justified.some((candidate) => candidate.epoch === epoch) === true ? 'justified' : 'checkpoint'
 }
 
-/** The blocks by epoch, with an arrow for each link that has votes, and one for a vote around `surrounded`. */
+/**
+ * The blocks by epoch, with an arrow for each link that has votes. If `surrounded` is given, one more arrow shows a
+ * forbidden vote that begins before that link and ends after it.
+ */
 function Epochs({ chain, part, surrounded }: ChainProps & { readonly surrounded?: Link | undefined }): JSX.Element {
   // The second of an entry's checkpoints is that of its own epoch.
   const byEpoch = new Map(chain.map(({ checkpoints: [, epochCheckpoint] }) => [epochCheckpoint.epoch, epochCheckpoint]))
@@ -197,26 +201,31 @@ function Threshold(): JSX.Element {
   return <small class="stake-threshold">2/3 of the stake</small>
 }
 
-/** Even with all the stake that has not voted, a rival needs some that has. */
+/**
+ * Shows why a conflicting checkpoint cannot get two thirds of the stake honestly. Even with all the stake that has not
+ * voted for the latest link, it needs some that has. Those validators would break a slashing rule.
+ */
 function Rival(props: PictureProps): JSX.Element {
   const chain = chainAt<Block, Branch>(props)
   const link = linksIn(chain).at(-1)
   if (link === undefined) return <p>The chain has no votes yet.</p>
 
-  const unused = 100 - percentOf(chain.at(-1)?.stakes ?? {}, link.voters)
-  const twice = Math.max(0, twoThirds - unused)
+  const notVotedPercent = 100 - percentOf(chain.at(-1)?.stakes ?? {}, link.voters)
+  const overlapPercent = Math.max(0, twoThirds - notVotedPercent)
   const isSurround = props.scene?.view === 'surround'
 
   return (
     <>
       <Epochs {...props} chain={chain} surrounded={isSurround ? link : undefined} />
       <Tally {...props} chain={chain} link={link} />
-      <div class={`stake-tally is-rival ${props.part('overlap', `${Math.round(twice)}%`)}`}>
+      <div class={`stake-tally is-rival ${props.part('overlap', `${Math.round(overlapPercent)}%`)}`}>
         <div class="stake-bar">
-          <span style={{ '--hue': 'var(--broken)', width: `${twice}%` }}>
-            {Math.round(twice)}% must {isSurround ? 'cast a surround vote' : 'vote twice'}
+          <span style={{ '--hue': 'var(--broken)', width: `${overlapPercent}%` }}>
+            {Math.round(overlapPercent)}% must {isSurround ? 'cast a surround vote' : 'vote twice'}
           </span>
-          {unused > 0 && <span style={{ '--hue': 'var(--soft)', width: `${twoThirds - twice}%` }}>the rest</span>}
+          {notVotedPercent > 0 && (
+            <span style={{ '--hue': 'var(--soft)', width: `${twoThirds - overlapPercent}%` }}>the rest</span>
+          )}
         </div>
         <p>The 2/3 that a rival checkpoint needs</p>
       </div>
@@ -224,6 +233,7 @@ function Rival(props: PictureProps): JSX.Element {
   )
 }
 
+/** For each side of a partition, its share of the stake according to its own branch. */
 function Sides(props: PictureProps): JSX.Element {
   const { record, at, part } = props
   const groups = sides(record.members, latest(record.cuts, at)?.links ?? new Set())

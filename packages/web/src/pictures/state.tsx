@@ -37,6 +37,7 @@ function Logs({ record, at, width, isPhone, looks }: TableProps): JSX.Element {
   const entries = logs.flatMap((log) => [...log.entries.values()])
   const hasTerms = entries.some(({ term }) => term !== undefined)
 
+  // The table has the whole width on a phone, and otherwise two thirds. 40 pixels are left for the members' names.
   const space = (isPhone === true ? width : (width * 2) / 3) - 40
   const longestText = entries.reduce((most, { text }) => Math.max(most, text.length), 0)
   const entryWidth = Math.min(entryWidthMax, Math.max(entryWidthMin, (longestText + 2) * letterWidth))
@@ -76,6 +77,7 @@ function Entry({ log, index }: { readonly log: FoundLog | undefined; readonly in
   if (entry === undefined) return <td />
 
   const { term, text, detail } = entry
+  // Term 1 gets hue 1, and so on in a cycle. An entry without a term counts as term 1.
   const hue = (((term ?? 1) + hues - 1) % hues) + 1
   const style = { '--hue': `var(--hue-${hue}, var(--soft))` }
   return (

@@ -72,6 +72,7 @@ function range(from: number, to: number): number[] {
 /** The current configuration, the recent ones in which an event was held back, and the decisions that are possible. */
 function LatestSteps(props: ViewProps): JSX.Element {
   const { scheduler, at, part } = props
+  // Start at the first recent step in which an event was held back. A future is a value that can still be decided.
   const first = range(Math.max(0, at - earlierMax), at).find((step) => scheduler.junction(step)?.held) ?? at
   const { futures = [] } = scheduler.junction(at) ?? {}
 
@@ -173,7 +174,7 @@ function Configuration({ record, scheduler, at, part }: ViewProps): JSX.Element 
   )
 }
 
-/** The event that would leave the bivalent zone. */
+/** The event that the scheduler holds back at this step, because it would leave the bivalent zone. */
 function Held({ scheduler, at, part }: ViewProps): JSX.Element | null {
   const held = scheduler.junction(at)?.held
   if (held === undefined) return null
@@ -320,6 +321,7 @@ function OneMember(props: ViewProps): JSX.Element {
 function WholeRun(props: ViewProps): JSX.Element {
   const { scheduler, at } = props
   const isHeld = (step: number): boolean => step >= 0 && scheduler.junction(step)?.held !== undefined
+  // A detour is a series of steps in which the scheduler holds a message back. These are the first steps of each.
   const starts = range(0, at).filter((step) => isHeld(step) && !isHeld(step - 1))
 
   const renderDetour = (step: number, i: number): JSX.Element => {

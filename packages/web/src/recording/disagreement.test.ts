@@ -3,6 +3,9 @@ import { rivalLeaders } from './disagreement.ts'
 import type { Looks } from './lens.ts'
 import { plain } from './phrase.ts'
 
+// The playground tells the student when several members believe that they lead. The event that it makes has a headline
+// (`phrase`) and an explanation (`why`), which `plain` converts to text.
+
 /** The visible states of members that all believe that they lead, in terms 1, 2 and so on. */
 function leaders(...ids: readonly string[]): Looks {
   return ids.map((id, i) => ({

@@ -9,6 +9,7 @@ export function disagreementOf(looks: Looks): Event | undefined {
   return rivalLeaders(looks) ?? rivalEntries(looks)
 }
 
+/** Reports that several members believe that they lead. Undefined if at most one does. */
 export function rivalLeaders(looks: Looks): Event | undefined {
   const leaders = looks.filter(({ look }) => look.role === 'leads')
   const [one, other] = leaders
@@ -26,7 +27,10 @@ export function rivalLeaders(looks: Looks): Event | undefined {
   }
 }
 
-/** The first index at which two logs have different entries. */
+/**
+ * Reports the first index at which two logs have different entries. Undefined if there is none. A look's `cells` are
+ * the end of its log, and `firstCell` is the position of the first of them, from 0.
+ */
 export function rivalEntries(looks: Looks): Event | undefined {
   const first = Math.min(...looks.map(({ look }) => look.firstCell))
   const end = Math.max(0, ...looks.map(({ look }) => look.firstCell + look.cells.length))

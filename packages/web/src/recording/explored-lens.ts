@@ -23,7 +23,10 @@ export interface Interpreted {
   readonly arrived: readonly Omit<Message, 'sent' | 'arrives' | 'isMissed'>[]
 }
 
-/** A model's members have the same state as the protocol's class, so the protocol's lens can read them. */
+/**
+ * Shows a model through the lens of its protocol. A model's members have the same state as the protocol's class, which
+ * is why the casts are safe. They lack only the simulator's list of decisions, so an empty one is added.
+ */
 export function exploredBy<Node, Shown extends Look>(
   lens: Lens<Node, Shown>,
   say: (message: never) => Meaning,

@@ -23,10 +23,15 @@ import type { Scheduler } from './scheduler.ts'
  * A model checker path, in the form in which the page shows any run. The constructor replays the whole path, and
  * collects the members' visible states (looks), the messages, and a sentence for each step (the story). Time is counted
  * in steps.
+ *
+ * A `Space` is the model. A scene is one of its states in readable form, and a happening is one of its events. A lens
+ * translates a scene's members into looks. An `at` is a step number.
  */
 export class ExploredRecording implements Recorded, Past {
+  // A path has no plan, trace hash, client calls or partitions. The empty fields below only complete `Recorded`.
   readonly plan = undefined
   readonly unit = 'step'
+  /** In steps. A model has no latencies, so this only scales the timeline and the playback. */
   readonly typicalLatency = 0.5
   readonly trace = ''
   readonly isOver = true
@@ -35,15 +40,19 @@ export class ExploredRecording implements Recorded, Past {
   readonly members: readonly NodeId[]
   readonly messages: Message[] = []
   readonly story: TimedEvent[] = []
+  /** The Byzantine members. */
   readonly liars: readonly NodeId[]
   readonly lens: Lens<SceneNode>
   readonly violation: Violation | undefined
   readonly scheduler: Scheduler | undefined
   now = 0
+  /** For the lens: whether the member that it is describing was down until now. */
   wasDown = false
 
   private readonly exploration: Exploration
+  /** Gives a message of the model its label and style. */
   private readonly say: ExploredLens['say']
+  /** True if the lens describes nothing itself. Every step is then a key event, which gets a headline. */
   private readonly isPlain: boolean
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
   /** The drawn message for each envelope that is still in the model's network. */
@@ -68,8 +77,9 @@ export class ExploredRecording implements Recorded, Past {
     this.samplesById = new Map(this.members.map((id) => [id, []]))
     this.recordScene(first)
 
+    // Some models keep no messages in their state. An interpreter derives them from the text of each step.
     const interpret = interpreter?.(exploration)
-    const { state, at } = replay(space, start, path, (next, event) => {
+    const { state, at: impossibleStep } = replay(space, start, path, (next, event) => {
       const happening = space.happening(event)
       const scene = space.scene(next)
       const { nodes = scene.nodes, arrived = [] } = interpret?.(happening.text, scene.nodes) ?? {}
@@ -80,11 +90,11 @@ export class ExploredRecording implements Recorded, Past {
       this.recordStep(happening, { ...scene, nodes })
     })
 
-    // `at` is the step at which the replay had to stop.
-    if (at === undefined) {
+    // A file from another version may contain a step that the model no longer has. The replay stops there.
+    if (impossibleStep === undefined) {
       this.violation = this.violationIn(space, state, property)
     } else {
-      const step = path[Number(at)]?.event ?? ''
+      const step = path[Number(impossibleStep)]?.event ?? ''
       this.narrate(phrase`This step is no longer possible with the current code: ${step}`, 'broken')
     }
   }
@@ -92,6 +102,7 @@ export class ExploredRecording implements Recorded, Past {
   /** Checks whether the path's last state still violates the property. If so, adds that to the story. */
   private violationIn(space: Space, state: Int32Array, property: string): Violation | undefined {
     const index = space.properties.findIndex(({ name }) => name === property)
+    // `judge` takes a bit mask of the properties to check, and returns the mask of those that are violated.
     if (index < 0 || space.judge(state, 1 << index) === 0) return undefined
 
     const message = space.finding(state, index)
@@ -112,6 +123,7 @@ export class ExploredRecording implements Recorded, Past {
   advance(): void {}
   async finish(): Promise<void> {}
 
+  /** The path as a replay file. */
   artefact(): string {
     return writeExploration(this.exploration)
   }
@@ -124,6 +136,7 @@ export class ExploredRecording implements Recorded, Past {
     return []
   }
 
+  /** Returns true only for the first call with this name. The lens uses it to report an event once. */
   isNew(name: string): boolean {
     if (this.usedNames.has(name)) return false
 
@@ -153,21 +166,23 @@ export class ExploredRecording implements Recorded, Past {
     return { from: id, to: id, sent: now, arrives: now, isMissed: false, kind: 'client', text }
   }
 
+  /** Describes the delivery or loss of a message, and completes the message that was drawn when it was sent. */
   private deliver({ envelope, fate }: NonNullable<Happening['delivery']>): void {
     const { from, to, message } = envelope
     const { text } = this.say(message)
     if (fate === 'lost') this.narrate(phrase`“${text}” from ${[from]} to ${[to]} is lost`, 'broken')
     else this.narrate(phrase`${[to]} receives “${text}” from ${[from]}`, 'calm')
 
-    const sent = this.inFlight.get(envelope)
-    if (sent === undefined) return
+    const drawn = this.inFlight.get(envelope)
+    // A message from a member to itself is not drawn.
+    if (drawn === undefined) return
 
     const meaning = this.say(message)
-    const place = this.messages.indexOf(sent)
-    this.messages[place] = { ...sent, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
+    const place = this.messages.indexOf(drawn)
+    this.messages[place] = { ...drawn, ...meaning, arrives: fate === 'lost' ? undefined : this.now }
 
     // A duplicated message is drawn twice: one copy has arrived, and the other is still in flight.
-    if (fate === 'doubled') this.messages.splice(place, 0, sent)
+    if (fate === 'doubled') this.messages.splice(place, 0, drawn)
     else this.inFlight.delete(envelope)
   }
 
@@ -179,7 +194,7 @@ export class ExploredRecording implements Recorded, Past {
       const { from, to, message } = envelope
       if (from === to || this.inFlight.has(envelope)) continue
 
-      // Until it is delivered, a message is drawn as a hairline.
+      // The kind `other` is drawn as a thin line. `deliver` gives the message its real kind.
       const { text, isResponse = false } = this.say(message)
       const sent: Message = {
         from,

@@ -1,5 +1,8 @@
 // Answers questions about the faults in a simulator plan: who is down, frozen or cut off at a given time. It also turns
 // the faults into the sentences that the page lists under "What happened" (the story).
+//
+// A fault begins at the simulated time `at`, and lasts `for` milliseconds. A plan's `errands` are its admin operations,
+// such as adding a member. In a phrase template, an array such as `${[node]}` marks the names of members.
 
 import type { NodeId } from 'synod/internal/core'
 import { faultText, type Fault, type Plan, type Violation } from 'synod/internal/simulator'
@@ -19,11 +22,15 @@ export interface Cuts {
 
 type Partition = Extract<Fault, { readonly type: 'partition' }>
 
-/** When the simulator ends all faults. A run that does not wait for recovery, such as a saved one, ends with them. */
+/**
+ * When the simulator ends all faults. A plan's `patience` is how long the run then waits for the cluster to recover. If
+ * it is 0, as in a saved run, the faults are never healed.
+ */
 function healingTime({ duration, patience }: Plan): number {
   return patience === 0 ? Infinity : duration
 }
 
+/** When a fault ends. An instantaneous one, such as a clock jump, ends when it begins. */
 function endOf(fault: Fault, plan: Plan): number {
   return 'for' in fault ? Math.min(healingTime(plan), fault.at + fault.for) : fault.at
 }
@@ -54,7 +61,7 @@ export function machinesAt({ nodes, errands }: Plan, at: number): readonly NodeI
   return [...new Set([...nodes, ...added])]
 }
 
-/** All cuts of a plan, by time. */
+/** The set of cut links at the start of the run, and after each start or end of a partition, in order of time. */
 export function cutsOf(plan: Plan): readonly Cuts[] {
   const partitions = plan.faults.filter((fault): fault is Partition => fault.type === 'partition')
   const times = new Set([0, ...partitions.flatMap((fault) => [fault.at, endOf(fault, plan)])])
@@ -96,7 +103,7 @@ export function isCut(links: ReadonlySet<string>, one: NodeId, other: NodeId): b
   return links.has(`${one}>${other}`) || links.has(`${other}>${one}`)
 }
 
-/** Whether a member is cut off from a majority. */
+/** Whether the members that this one reaches directly, including itself, are fewer than a majority. */
 export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id: NodeId): boolean {
   if (links.size === 0) return false
 
@@ -109,7 +116,8 @@ export function isAlone(nodes: readonly NodeId[], links: ReadonlySet<string>, id
  * quorums.
  */
 export function faultStory(plan: Plan, needed: number | undefined): readonly TimedEvent[] {
-  // Simultaneous events keep the plan's order, so that the student's latest action makes the headline.
+  // Simultaneous events keep the plan's order, so that the student's latest action makes the headline. Partitions may
+  // overlap, so `cutStory` describes all of them together, in the place of the last one.
   const lastCut = plan.faults.findLast(({ type }) => type === 'partition')
   const events = plan.faults.flatMap((fault) => {
     if (fault.type !== 'partition') return faultEvents(fault, plan)
@@ -138,7 +146,7 @@ function cutStory(plan: Plan, needed: number | undefined): readonly TimedEvent[]
       rest.length === 1
         ? phrase`The network is cut between ${smallestSide} and the others`
         : phrase`The network is cut into ${rest.length + 1} parts`
-    // `needed` holds only for the initial membership.
+    // `needed` is the quorum of the initial membership, so it is not stated once an admin operation has begun.
     const quorum = plan.errands.some((errand) => errand.at <= at) ? undefined : needed
     const why =
       rest.length === 1
@@ -148,6 +156,7 @@ function cutStory(plan: Plan, needed: number | undefined): readonly TimedEvent[]
   })
 }
 
+/** Explains a cut into two sides. Without a quorum size (`needed`), neither side is said to be stopped. */
 function explainCut(members: number, smallestSide: readonly NodeId[], needed = 0): Phrase {
   return smallestSide.length >= needed
     ? phrase`Both sides keep running, but cannot reach each other.`
@@ -192,7 +201,10 @@ function faultPhrase(fault: Fault, { nodes }: Plan): Phrase {
   return phrase`${sentence(faultText(fault, nodes))}`
 }
 
-/** For a violation that the lens does not describe. A message that quotes raw data is unsuitable as a headline. */
+/**
+ * Describes a violated invariant in general terms, for a protocol whose lens has no better description. The checker's
+ * message is the headline, unless it quotes raw data such as a checksum, a long number or JSON.
+ */
 export function violationEvent({ invariant, message }: Violation, members: readonly NodeId[]): Event {
   const quotesRawData = /checksum|\d{7}|\{"/.test(message)
   const words = quotesRawData
@@ -204,7 +216,7 @@ export function violationEvent({ invariant, message }: Violation, members: reado
   return { ...words, tone: 'broken', isKeyEvent: true }
 }
 
-/** For an exception in a run that has continued after its violation. */
+/** Describes an exception from a member's code, in a run that has continued after a violated invariant. */
 export function assertionEvent(error: unknown): Event {
   const claim = error instanceof Error ? error.message : String(error)
   return { phrase: phrase`The run ends, because a member’s own check fails: “${claim}”`, tone: 'broken' }
@@ -220,6 +232,7 @@ export function administratorStory(plan: Plan, describe: (operation: unknown) =>
   }))
 }
 
+/** Describes an admin operation that a member has rejected, or whose outcome is unknown. */
 export function refusalEvent(id: NodeId, how: 'rejected' | 'unknown'): Event {
   const verb = how === 'rejected' ? 'rejects' : 'cannot confirm'
   return { phrase: phrase`${[id]} ${verb} the administrator’s request`, tone: 'broken' }

@@ -31,11 +31,11 @@ export interface Tally {
 /** The visible state of one member. */
 export interface Look {
   readonly role: Role
-  /** For example `leader` or `has decided`. */
+  /** The role in a word or two, for example `leader` or `has decided`. */
   readonly words: string
-  /** For example `term 2`. May be empty. */
+  /** The member's term, ballot, view or round as text, for example `term 2`. May be empty. */
   readonly number: string
-  /** An undefined cell is empty. */
+  /** The member's row in a table, such as the end of its log. An undefined cell is empty. */
   readonly cells: readonly (Cell | undefined)[]
   /** The column of the first cell, from 0. */
   readonly firstCell: number
@@ -70,7 +70,7 @@ export interface Event {
   readonly isDamage?: boolean
 }
 
-/** A visible state that a member has had. */
+/** A member, and a visible state that it has had. */
 export interface Seen<Shown extends Look> {
   readonly id: NodeId
   readonly look: Shown
@@ -78,7 +78,7 @@ export interface Seen<Shown extends Look> {
 
 /** A consequence of a violated invariant. */
 export interface Damage extends Pick<Event, 'phrase' | 'why'> {
-  /** Each name is reported once. */
+  /** Identifies this damage, so that the page reports it only once. */
   readonly name: string
 }
 
@@ -92,7 +92,7 @@ export interface Past {
   readonly now: number
   /** Whether the member was down since its previous look, in which case it did not give up its role by choice. */
   readonly wasDown: boolean
-  /** Returns true for the first call with this name. */
+  /** Returns true only for the run's first call with this name. A lens uses it to report an event once. */
   isNew(name: string): boolean
 }
 
@@ -110,7 +110,9 @@ export interface Table {
   readonly title: string
   /** The column names. `members` means one column per member, and undefined means numbered columns. */
   readonly columns: readonly string[] | 'members' | undefined
+  /** The legend's word for a cell that is final (`Cell.isFirm`), such as `committed`. */
   readonly firm: string
+  /** The legend's word for any other cell. */
   readonly open: string
   /** Explains the cells' `note`. */
   readonly note: string
@@ -133,7 +135,7 @@ export interface Lens<Node, Shown extends Look = Look> {
   look(node: Node, members: readonly NodeId[], host?: unknown): Shown
   /** Decodes and labels a message. Throws `Malformed` for a damaged frame. */
   read(frame: Uint8Array): Meaning
-  /** Describes the change from a member's previous look to its new one. */
+  /** Describes the change from a member's previous look to its new one. `before` is undefined for its first look. */
   narrate(id: NodeId, now: Shown, before: Shown | undefined, past: Past): readonly Event[]
   /** Describes a client's operation. */
   describe(operation: unknown): string

@@ -1,12 +1,20 @@
 import type { NodeId } from 'synod/internal/core'
 
-/** A message asks for support, carries data, is a heartbeat, forwards a client's request, or is something else. */
+/**
+ * Decides how the playground draws a message.
+ *
+ * - `asks`: asks for support, or responds to such a request, as in an election.
+ * - `gives`: carries or acknowledges data, such as log entries.
+ * - `beat`: a heartbeat.
+ * - `client`: forwards a client's request.
+ * - `other`: housekeeping.
+ */
 export type MessageKind = 'asks' | 'gives' | 'beat' | 'client' | 'other'
 
 /** Values for the inspector, under the paper's names. */
 export type Fields = Readonly<Record<string, string | number | boolean>>
 
-/** What a lens makes of a message: its label, and how it is drawn. */
+/** A message's label, and how it is drawn. The protocol's lens (lens.ts) derives it from the encoded message. */
 export interface Meaning {
   readonly kind: MessageKind
   readonly text: string
@@ -16,7 +24,7 @@ export interface Meaning {
   readonly isResponse?: boolean
   /** A response that says no. It is drawn as a cross. */
   readonly isRefusal?: boolean
-  /** Repetitions of this message on the same link are shown as heartbeats. */
+  /** If true, only the first message with this text on a link is drawn in full. Repetitions look like heartbeats. */
   readonly isOnce?: boolean
   /** A tag for the lens's own use, such as `vote 2`. */
   readonly about?: string
@@ -33,6 +41,7 @@ export interface Message extends Meaning {
   readonly to: NodeId
   /** The message's number on its link. Undefined on a model checker path. */
   readonly number?: number
+  /** In simulated milliseconds, or in steps on a model checker path. So is `arrives`. */
   readonly sent: number
   /** Undefined if the message is lost. */
   readonly arrives: number | undefined

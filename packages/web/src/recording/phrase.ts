@@ -16,6 +16,7 @@ export function phrase(
   })
 }
 
+/** Joins the members' names as in "a, b and c". */
 function listed(members: readonly NodeId[]): Phrase {
   return members.flatMap((member, i) => {
     if (i === 0) return ['', { member }]
@@ -30,7 +31,7 @@ export function marked(text: string, members: readonly NodeId[]): Phrase {
   const { round, member, rest } = actorOf(text, members)
   if (member !== undefined) return phrase`${sentence(round)}${[member]}${rest}`
 
-  // A leading one-letter value must not be capitalized.
+  // A word of one letter is a value or a name, such as the key `x`, and must not be capitalized.
   return phrase`${/^\w\b/.test(text) ? text : sentence(text)}`
 }
 

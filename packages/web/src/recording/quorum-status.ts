@@ -1,3 +1,6 @@
+// Computes the line in the playground that says whether a cluster can still make progress at the time `at` of a
+// recorded run. A look is a member's visible state, and is undefined while the member is down.
+
 import type { NodeId } from 'synod/internal/core'
 import { isFrozen, sides } from './faults.ts'
 import type { Look } from './lens.ts'
@@ -6,9 +9,11 @@ import { latest } from './sorted.ts'
 
 /** How many members can work together at a moment, and how many must. */
 export interface QuorumStatus {
+  /** The number of voters. */
   readonly members: number
   /** The size of the largest group of honest, running or starting members that can reach each other. */
   readonly together: number
+  /** The quorum size. */
   readonly needed: number
 }
 
@@ -33,6 +38,7 @@ export function isReconfiguringAt(record: Recorded, at: number): boolean {
   return membershipLook(record, at)?.isReconfiguring === true
 }
 
+/** The committed voters. Undefined if no running member reports any, as in a protocol with a fixed membership. */
 export function votersAt(record: Recorded, at: number): readonly NodeId[] | undefined {
   return membershipLook(record, at)?.voters
 }

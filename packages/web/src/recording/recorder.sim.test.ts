@@ -29,9 +29,14 @@ test.each([
   ['a valid history', (history: History) => history, undefined],
   ['a non-linearizable history', falsified, 'linearizability'],
 ])('the client history is checked at the end of a run: %s', async (_, alter, invariant) => {
+  // The simulated protocol is Raft, whose history passes through `alter` before it is checked.
   const subjectWith = (checker: HistoryJudge) => raftJudgedBy((history, stage) => checker(alter(history), stage))
-  const plan = drawPlan(raftSubject, 3, { nodes: 3, duration: 3000, without: 'all' })
-  const record = storeRecorder(subjectWith, emptyLens)({ ...plan, patience: 0 })
+
+  // A random run without faults, which does not wait for the cluster to recover at its end (`patience`).
+  const seed = 3
+  const plan = { ...drawPlan(raftSubject, seed, { nodes: 3, duration: 3000, without: 'all' }), patience: 0 }
+  const startRecording = storeRecorder(subjectWith, emptyLens)
+  const record = startRecording(plan)
 
   await record.finish()
 

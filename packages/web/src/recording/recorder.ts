@@ -1,10 +1,13 @@
+// Makes the functions with which the playground simulates and records a run. A subject tells the simulator how to run
+// a protocol, a lens tells the page how to show it, and a plan lists one run's members, faults and requests.
+
 import { present } from 'synod/internal/core'
 import type { Plan, SimulatedNode, Subject } from 'synod/internal/simulator'
 import type { HistoryJudge, WatchesAndLocks } from 'synod/internal/lab'
 import type { Lens, Look } from './lens.ts'
 import { Recording, type Recorded } from './recording.ts'
 
-/** Starts recording a run of one protocol. */
+/** A function that starts recording a run of one protocol. It is unrelated to TypeScript's `Record<Key, Value>`. */
 export type Record = (plan: Plan) => Recorded
 
 /**
@@ -19,6 +22,7 @@ export function recorder<Simulated extends SimulatedNode, Node extends Viewed, V
   return (plan) => new Recording(subject, nodeLens, plan)
 }
 
+/** The class of the simulated clients that watch keys and take locks. Undefined until `loadClientsOf` has loaded it. */
 let ExtraClients: typeof WatchesAndLocks | undefined
 
 /** Few runs have clients that watch and lock, so their code is loaded for the first such plan. */
@@ -27,7 +31,10 @@ export async function loadClientsOf({ settings }: Plan): Promise<void> {
     ExtraClients = (await import('./watches-and-locks.ts')).WatchesAndLocks
 }
 
-/** Like `recorder`, for the replicated store. The history checker is loaded when a run ends. */
+/**
+ * Like `recorder`, for a protocol that replicates the key-value store. Its subject needs a checker for the clients'
+ * history. That checker's code is loaded only when a run ends, so the subject gets a function that calls it then.
+ */
 export function storeRecorder<Simulated extends SimulatedNode, Node extends Viewed, Viewed, Shown extends Look>(
   subjectWith: (checker: HistoryJudge, ExtraClients?: typeof WatchesAndLocks) => Subject<Simulated, Node>,
   lens: Lens<Viewed, Shown>,

@@ -57,7 +57,10 @@ export interface Call {
   readonly text: string
   /** Calls that overlap have different rows, from 0. */
   readonly row: number
-  /** Undefined while the client waits. `told` is the result, if it says more than `how`. */
+  /**
+   * Undefined while the client waits. `how` is the outcome, such as `ok` or `unknown`. `told` is the result of a read,
+   * and `isStale` is true if that read missed a confirmed write.
+   */
   ended:
     | { readonly at: number; readonly how: keyof OutcomeCounts; readonly told?: string; readonly isStale?: boolean }
     | undefined
@@ -160,6 +163,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   readonly story: TimedEvent[] = []
   readonly cuts: readonly Cuts[]
   isOver = false
+  /** For the lens: whether the member that it is describing was down until now. */
   wasDown = false
 
   private readonly run: Run<Simulated, Node>
@@ -170,13 +174,15 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
   private finalTrace: string | undefined
   /** Loads the code that only the final checks need. */
   private readonly loadChecker: (() => Promise<void>) | undefined
-  /** The first events are observed before `run` is assigned. */
+  /** The run's clock. It is a placeholder at time 0 while `beginRun` reports the first events, before `run` is set. */
   private readonly clock: { readonly now: number }
   private readonly samplesById: ReadonlyMap<NodeId, { readonly at: number; readonly look: Shown | undefined }[]>
   private readonly deadlines = new Map<NodeId, Timeout[]>()
   /** The live state of each member that is up. */
   private readonly up = new Map<NodeId, Node>()
+  /** The object that runs the protocol on each machine. A lens can read the member's store from it. */
   private readonly hosts = new Map<NodeId, Simulated | undefined>()
+  /** The client requests that have no outcome yet. */
   private readonly waiting = new Map<ClientOperation, Call>()
   private readonly staleReads = new StaleReads()
   private readonly usedNames = new Set<string>()
@@ -202,7 +208,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.samplesById = new Map(this.members.map((id) => [id, []]))
     this.clock = { now: 0 }
 
-    // The simulator does not expose its world, but passes it to the subject.
+    // The simulator does not expose its world (the machines and the network), but passes it to the subject's `play`.
+    // This wrapper captures it there.
     const worlds: World<Simulated>[] = []
     const play: typeof subject.play = (played, context) => {
       worlds.push(context.world)
@@ -244,7 +251,8 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       const statesBefore = this.history.length
       const eventsBefore = this.story.length
 
-      // If the simulator's check reports a change, `changed` puts the member back into `up`.
+      // If the simulator's check reports a change, `changed` puts the member back into `up`. A running member that is
+      // still missing from `up` afterwards was not reported, so it is recorded here.
       this.up.delete(id)
       check?.(machine)
       const isUnreported = node !== undefined && !this.up.has(id) && world.isUp(id)
@@ -254,6 +262,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
       if (timer === undefined) return
 
       // The deadline is on the member's own clock. It is converted to simulated time, and rounded to 0.01 ms.
+      // A timer's name has the prefix `engine:` in a member of the store, and `protocol:` in any other participant.
       const { timers } = (member ?? {}) as Partial<WithTimers>
       const deadline = timers?.deadline(`engine:${timer}`) ?? timers?.deadline(`protocol:${timer}`)
       const due = deadline === undefined ? undefined : Math.round(100 * (this.now + deadline - clock.now())) / 100
@@ -313,7 +322,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 
       const dueCount = this.upcoming.filter((event) => event.at === at).length
       const due = this.upcoming.splice(0, dueCount)
-      const events = this.violation === undefined ? due : due.map(demoted)
+      const events = this.violation === undefined ? due : due.map(withoutHeadline)
 
       // A fault comes first among the events of its instant, because the others may follow from it.
       const firstOfInstant = this.story.findIndex((event) => event.at >= at)
@@ -353,6 +362,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.narrateViolation()
   }
 
+  /** Adds the violation to the story, once: as the damage that the lens finds, or else in general terms. */
   private narrateViolation(): void {
     const { violation } = this
     if (violation === undefined || this.finalTrace !== undefined) return
@@ -362,10 +372,13 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (!this.story.some(({ isDamage }) => isDamage === true)) this.narrate(violationEvent(violation, this.members))
   }
 
-  /** The events from index `first` on have happened with or after the violation. */
+  /**
+   * Adds the damage that the lens finds to the story, such as a lost write. The story's events from index `first` on
+   * happened with or after the violation, so they lose their headlines.
+   */
   private narrateDamage(first: number): void {
     const laterEvents = this.story.splice(first)
-    this.story.push(...laterEvents.map(demoted))
+    this.story.push(...laterEvents.map(withoutHeadline))
 
     for (const { name, ...words } of this.lens.damage?.(this.history) ?? [])
       if (this.isNew(`damage: ${name}`)) this.narrate({ ...words, tone: 'broken', isKeyEvent: true, isDamage: true })
@@ -375,6 +388,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     this.story.push({ at: this.now, ...event })
   }
 
+  /** Returns true only for the first call with this name, so that an event can be reported once. */
   isNew(name: string): boolean {
     if (this.usedNames.has(name)) return false
 
@@ -382,7 +396,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     return true
   }
 
-  // RunObserver
+  // RunObserver: the simulator calls `sent`, `changed`, `asked` and `ended` as the run proceeds.
 
   sent({ from, to, number, bytes, arrivals: [arrives], fate }: SentFrame): void {
     const meaning = this.meaningOf(bytes, `${from}>${to}`)
@@ -398,6 +412,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     })
   }
 
+  /** Labels a frame. A retransmission is drawn like a heartbeat, and a frame that cannot be decoded gets no label. */
   private meaningOf(bytes: Uint8Array, link: string): Meaning {
     try {
       const meaning = this.lens.read(bytes)
@@ -435,7 +450,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
     if (disagreement !== undefined && this.isNew(plain(disagreement.phrase))) this.narrate(disagreement)
   }
 
-  /** Messages in flight to a member that goes down are lost. */
+  /** Marks the messages in flight to a member that goes down as lost. Only the latest 1,000 are searched. */
   private markMissed(id: NodeId): void {
     for (const message of this.messages.slice(-1000))
       if (message.to === id && (message.arrives ?? 0) > this.now) message.isMissed = true
@@ -484,7 +499,7 @@ export class Recording<Simulated extends SimulatedNode, Node, Shown extends Look
 }
 
 /** After a violation, only damage makes a headline. The other events' explanations assume that the invariants hold. */
-function demoted(event: TimedEvent): TimedEvent {
+function withoutHeadline(event: TimedEvent): TimedEvent {
   return event.isDamage === true ? event : { ...event, isKeyEvent: false }
 }
 

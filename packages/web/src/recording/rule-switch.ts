@@ -6,6 +6,7 @@ import type { Plan } from 'synod/internal/simulator'
 /** A plan that may switch rules off. `without` names one or more files in `rules/`. */
 export type SwitchedPlan = Plan & { readonly without?: string | readonly string[] | undefined }
 
+/** The names of the rules that a plan switches off, always as a list. */
 export function rulesOff(plan: Pick<SwitchedPlan, 'without'> | undefined): readonly string[] {
   return [plan?.without ?? []].flat()
 }
@@ -31,7 +32,10 @@ const checksOfCauses: ReadonlySet<string> = new Set([
   'each message follows from the messages received',
 ])
 
-/** A run without a rule is meant to show the damage that follows, so it must not end at the broken rule itself. */
+/**
+ * Whether the simulator runs the check with this name. A run without a rule is meant to show the damage that follows,
+ * so it leaves out the checks that would end it at the broken rule itself.
+ */
 export function isCheckShown(plan: SwitchedPlan, name: string): boolean {
   return rulesOff(plan).length === 0 || !checksOfCauses.has(name)
 }

@@ -1,7 +1,7 @@
 import type { Phrase } from './phrase.ts'
 
-/** An adversary that chooses the next event, and may delay any message. */
+/** The adversary in the playground's lesson on FLP. It chooses the next event, and may delay any message. */
 export interface Scheduler {
-  /** Explains its choice at a step. The search takes a while, and yields in between. */
+  /** Returns sentences that explain its choice at a step. The search yields often, so that the page can redraw. */
   explain(step: number): Generator<void, readonly Phrase[]>
 }

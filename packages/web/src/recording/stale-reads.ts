@@ -2,6 +2,7 @@ import type { NodeId } from 'synod/internal/core'
 import type { Access, Event } from './lens.ts'
 import { phrase } from './phrase.ts'
 
+/** A client's request: when it was sent, to which member, and its label, such as `x = 1`. */
 interface Request {
   readonly at: number
   readonly node: NodeId
@@ -14,7 +15,7 @@ export class StaleReads {
 
   /** Call this for each response. Returns an event if a read misses a write that was confirmed before it began. */
   check({ at, node, text }: Request, { key, revision, told }: Access, now: number): Event | undefined {
-    // Only a read has a result to tell.
+    // `told` is the result of a read. Without it, this response confirms a write.
     if (told === undefined) {
       this.writes.push({ key, revision, text, ended: now })
       return undefined

@@ -8,10 +8,13 @@ import { marked, phrase } from './phrase.ts'
 import { typicalLatencyOf, type Recorded, type StateSample, type Timeout } from './recording.ts'
 
 /**
- * A run of a user's own protocol. The page does not have that protocol's code, so it shows the recording (the tape) in
- * the replay file. The run can be viewed but not changed.
+ * A run of a user's own protocol. The page does not have that protocol's code, so it cannot simulate the run. It shows
+ * the tape instead: the states and messages that the replay file has recorded. The run can be viewed but not changed.
+ *
+ * A look is a member's visible state, and the story is the list of sentences that describe the run.
  */
 export class TapedRecording implements Recorded {
+  /** Always undefined, even if the file has a plan, because the page offers to change any run that has one. */
   readonly plan = undefined
   readonly unit: Recorded['unit']
   readonly isOver = true
@@ -29,7 +32,7 @@ export class TapedRecording implements Recorded {
   private readonly text: string
   private readonly samplesById: ReadonlyMap<NodeId, StateSample[]>
 
-  /** A run without a plan counts its time in steps. */
+  /** `text` is the whole replay file. A model checker path has no plan, and counts its time in steps. */
   constructor(text: string, title: string, tape: Tape, plan?: Plan) {
     const { changes, messages, violation, end, steps = [] } = tape
     const lens = genericRunLens(title)
@@ -59,6 +62,7 @@ export class TapedRecording implements Recorded {
         phrase: marked(step, members),
         tone: 'calm',
         isKeyEvent: true,
+        // `synod exercise` marks the step at which the student's code broke a rule with this prefix.
         isMistake: step.startsWith('The mistake: '),
       })),
       ...(plan?.operations ?? []).map(({ at, node, operation }): TimedEvent => {
@@ -69,6 +73,7 @@ export class TapedRecording implements Recorded {
     // Store each member's states, and describe new leaders and new decisions.
     const decidedCounts = new Map<NodeId, number>()
     for (const { at, id, node } of changes) {
+      // `node` is the member's new state, or undefined if it has gone down.
       const look = node && lens.look(node, members)
       const becomesLeader = look?.role === 'leads' && this.samples(id).at(-1)?.look?.role !== 'leads'
       if (becomesLeader)
@@ -103,6 +108,7 @@ export class TapedRecording implements Recorded {
     return []
   }
 
+  /** The replay file, unchanged. */
   artefact(): string {
     return this.text
   }

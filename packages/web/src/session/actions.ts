@@ -14,12 +14,13 @@ import { rules } from './rules.ts'
 
 /** A change that the student can make to a run at its current moment. */
 export interface Edit {
-  /** The names by which a challenge refers to it. */
+  /** The name by which a challenge refers to the action, such as `crash` or `drop`. */
   readonly action: string
+  /** A member, a link such as `a>b`, or the name of a rule. */
   readonly target: string
   /** For example `Crash a`. */
   readonly text: string
-  /** Whether it takes a moment to have a visible effect. */
+  /** Whether it sends a request. The page then moves a little ahead, so that the first messages are visible. */
   readonly isRequest?: boolean
   apply(plan: SwitchedPlan): SwitchedPlan
 }
@@ -30,12 +31,14 @@ export interface Action {
   readonly name: string
   /** The keyboard shortcut. */
   readonly key: string
+  /** See `Edit.isRequest`. */
   readonly isRequest?: boolean
   /** The button's text. Undefined if the action does not apply to the member at this moment. */
   label(plan: SwitchedPlan, id: NodeId, at: number, record: Recorded): string | undefined
   apply(plan: SwitchedPlan, id: NodeId, at: number, record: Recorded): SwitchedPlan
 }
 
+/** A member has a look (a visible state) only while it is up. */
 const isUp = (record: Recorded, id: NodeId, at: number): boolean => lookAt(record, id, at) !== undefined
 
 export const actions: readonly Action[] = [
@@ -49,6 +52,7 @@ export const actions: readonly Action[] = [
     name: 'cut',
     key: 'x',
     label: (plan, id, at) => {
+      // `peers` are the members on this one's side of the network, and `others` are the other sides.
       const { peers, others } = sidesAround(plan, id, at)
       if (others.length === 0) return 'Cut off'
       return peers.length === 0 ? 'Reconnect' : 'Switch sides'
@@ -89,6 +93,7 @@ export const actions: readonly Action[] = [
     isRequest: true,
     label: (_, id, at, record) => (isUp(record, id, at) && record.lens.write !== undefined ? 'Write' : undefined),
     apply: (plan, id, at, { lens }) => {
+      // `lens.query` is the protocol's read. The writes are numbered, so that each has a different value.
       const writes = plan.operations.filter(({ operation }) => JSON.stringify(operation) !== JSON.stringify(lens.query))
       return requested(plan, id, at, lens.write?.(writes.length + 1))
     },
@@ -120,10 +125,10 @@ export const actions: readonly Action[] = [
     },
     apply: (plan, id, at, record) => {
       // An administrator would ask a running member on the largest side of the network.
-      const reach = (other: NodeId): number =>
+      const reachablePeers = (other: NodeId): number =>
         isFrozen(plan, other, at) ? -1 : sidesAround(plan, other, at).peers.length
       const others = (votersAt(record, at) ?? machinesAt(plan, at)).filter((other) => other !== id)
-      const bestConnectedFirst = others.toSorted((a, b) => reach(b) - reach(a))
+      const bestConnectedFirst = others.toSorted((a, b) => reachablePeers(b) - reachablePeers(a))
       return removed(plan, id, at, bestConnectedFirst)
     },
   },
@@ -174,22 +179,22 @@ export function drop(player: Player, { from, to, number = 0 }: Message): Edit {
 
 /** A delay is this many times as long as a message usually takes. */
 const delayFactor = 10
-/** The fault must begin before the message leaves. In milliseconds. */
-const margin = 0.001
+/** A delay is a brief latency fault around the moment of sending. It begins this long before the message leaves. */
+const faultLeadMs = 0.001
 
 /** As on a TCP connection, later messages on the same link wait behind the delayed one. */
 export function delay(player: Player, { from, to, sent, arrives = sent }: Message): Edit {
   const link = `${from}>${to}`
   const time = arrives - sent + delayFactor * player.record.typicalLatency
   const latency = { kind: 'uniform', min: time, max: time } as const
-  const at = Math.max(0, sent - margin)
+  const at = Math.max(0, sent - faultLeadMs)
 
   return {
     action: 'delay',
     target: link,
     text: `Delay the message ${from} → ${to}`,
     apply: (plan) =>
-      withFault(planSoFar(player, plan), { type: 'latency', links: [link], at, for: 2 * margin, latency }),
+      withFault(planSoFar(player, plan), { type: 'latency', links: [link], at, for: 2 * faultLeadMs, latency }),
   }
 }
 
@@ -202,7 +207,8 @@ export function toggleRule(player: Player, name: string): Edit {
     action: 'without',
     target: name,
     text: `Switch ${off.includes(name) ? 'on' : 'off'} “${rules.get(name)?.text}”`,
-    // Earlier releases read only a single name, and `synod simulate` only a plan that has none.
+    // One rule is stored as a string, because a page from before lists were allowed reads only that form. With no rule
+    // off, the field is undefined, because `synod simulate` reads only such a plan.
     apply: (plan) => ({ ...plan, without: without.length > 1 ? without : without[0] }),
   }
 }

@@ -19,6 +19,7 @@ export function goalTime({ goal, at: start }: Challenge, record: Recorded): numb
   for (const { at, phrase, tone } of record.story) {
     if (at < start) continue
 
+    // A pattern can also match the quorum status after a fault, such as "Stopped: …". Faults have the tone `broken`.
     const status = tone === 'broken' ? quorumStatusAt(record, at) : undefined
     const texts = [plain(phrase), ...(status === undefined ? [] : [quorumStatusText(status)])]
 
@@ -74,6 +75,7 @@ export async function playSolution(challenge: Challenge, player: Player): Promis
 
 /** Translates a move of a lesson file into an edit. Undefined if it does not apply at the current moment. */
 function editOf(player: Player, [at, name, target]: Move): Edit | undefined {
+  // The move `without` switches a rule off.
   if (name === 'without') return toggleRule(player, target)
   if (name === 'drop' || name === 'delay') {
     const message = inFlight(player.record, at).find(

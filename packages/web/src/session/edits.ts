@@ -1,12 +1,15 @@
 // Pure functions that return a simulator plan with one change at the time `at`. The student's actions (actions.ts) are
 // built from them. A fault that the student starts lasts until the student ends it.
+//
+// Each function is named for its result: `crashed(plan, id, at)` is the plan in which that member crashes at that time.
+// A plan's `errands` are its admin operations, and a fault lasts `for` milliseconds.
 
 import { present, type NodeId } from 'synod/internal/core'
 import { bottlenecksAmong, type AdminOperation, type Fault, type Plan } from 'synod/internal/simulator'
 import { cutsOf, freezes, holds, isFrozen, keepsDown, machinesAt, sides } from '../recording/faults.ts'
 import { latest } from '../recording/sorted.ts'
 
-/** The duration of an edited run, unless a violation ends it. */
+/** The duration of an edited run in milliseconds, unless a violation ends it. Also that of a fault without an end. */
 export const longest = 600_000
 
 /** Drops everything that starts after `at`. Faults that are active at that time last until the end. */
@@ -22,6 +25,7 @@ export function until(plan: Plan, at: number): Plan {
   const nodes = machinesAt(plan, at)
   const bottlenecks = plan.bottlenecks && { bottlenecks: bottlenecksAmong(plan.bottlenecks, nodes) }
 
+  // With `patience: 0`, the simulator does not heal the faults at the end and wait for recovery.
   return { ...plan, ...bottlenecks, ...strikes, faults, operations, errands, duration: longest, patience: 0 }
 }
 
@@ -38,10 +42,10 @@ export function frozen(plan: Plan, id: NodeId, at: number): Plan {
 }
 
 /** Ends the matching faults that are active. If there are none, starts `fault`. */
-function toggled(plan: Plan, isHolding: (fault: Fault) => boolean, fault: Fault & { readonly at: number }): Plan {
+function toggled(plan: Plan, isActiveMatch: (fault: Fault) => boolean, fault: Fault & { readonly at: number }): Plan {
   const { faults } = plan
-  if (!faults.some(isHolding)) return { ...plan, faults: [...faults, fault] }
-  return { ...plan, faults: faults.map((each) => (isHolding(each) ? ended(each, fault.at) : each)) }
+  if (!faults.some(isActiveMatch)) return { ...plan, faults: [...faults, fault] }
+  return { ...plan, faults: faults.map((each) => (isActiveMatch(each) ? ended(each, fault.at) : each)) }
 }
 
 type Side = readonly NodeId[]
@@ -98,13 +102,16 @@ export function unusedName(plan: Plan, at: number): NodeId | undefined {
   return used.length < names.length ? names.find((name) => !used.includes(name)) : undefined
 }
 
-/** A new machine's links can be cut only once they exist. In milliseconds. */
-const cablingTime = 0.05
+/**
+ * A new machine's links can be cut only once they exist. So a partition is extended to it this many milliseconds after
+ * the request, and the machine starts after twice that time.
+ */
+const linkSetupMs = 0.05
 
 /** Asks a member to add a voter. The new machine starts on that member's side of a partition. */
 export function added(plan: Plan, asked: NodeId, at: number): Plan {
   const id = present(unusedName(plan, at), 'a name is unused')
-  const newcomers = [{ id, after: 2 * cablingTime }]
+  const newcomers = [{ id, after: 2 * linkSetupMs }]
   const grown = administered(plan, {
     at,
     nodes: [asked],
@@ -114,7 +121,7 @@ export function added(plan: Plan, asked: NodeId, at: number): Plan {
   })
 
   const { peers, others } = sidesAround(plan, asked, at)
-  return others.length === 0 ? grown : partitioned(grown, [[...peers, asked, id], ...others], at + cablingTime)
+  return others.length === 0 ? grown : partitioned(grown, [[...peers, asked, id], ...others], at + linkSetupMs)
 }
 
 /** Asks the first of `nodes` that is up to remove a member. */

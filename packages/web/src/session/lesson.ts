@@ -36,6 +36,7 @@ export interface Listing {
 export interface Scene {
   /** The variant to show. Default: the lesson's own run. */
   readonly run?: string
+  /** In simulated milliseconds, or in steps on a model checker path. */
   readonly at: number
   /** The parts of the picture to highlight. `"a entry-2"` matches the parts that have both names. */
   readonly focus?: readonly string[]
@@ -63,6 +64,7 @@ export interface Quorum {
   readonly at?: number
   /** Adds members that the run cannot select: those of a hypothetical group, or Byzantine ones. */
   readonly members?: readonly string[]
+  /** A proposed value, such as `red`. */
   readonly value?: string
 }
 
@@ -84,12 +86,14 @@ export interface Question {
   readonly answers: readonly string[]
   /** The index of the right answer. */
   readonly right: number
+  /** The explanation that is shown after the right answer. */
   readonly because: string
 }
 
 /** A task for free play, which starts at `at`. The faults and writes that the run has after that time are dropped. */
 export interface Challenge extends Pick<Scene, 'shows'> {
   readonly text: string
+  /** The variant in which the challenge is set. Default: the lesson's own run. */
   readonly run?: string
   readonly at: number
   /**

@@ -24,9 +24,13 @@ import { Session } from './session.ts'
 
 // Plays each lesson (a JSON file in `scenarios/`) without a browser, so that a change to a protocol cannot silently
 // make its texts untrue. Each step lists the facts that it expects, and the parts of the picture that it highlights.
+// A run's `record` holds each member's visible states (looks), and the sentences that describe the run (the story).
+// `session.reading` is an open lesson. Its pages count from 0, and the `step` in a URL counts from 1.
 
 /** A longer text pushes the picture off a phone's screen. */
 const textMax = 260
+const phoneWidth = 358
+const desktopWidth = 970
 const protocols = join(import.meta.dirname, '../../../synod/src/protocols')
 
 async function openSession(hash: string): Promise<Session> {
@@ -86,7 +90,7 @@ function expectScene(title: string, shown: Shown, expected: readonly string[]): 
   expect(facts.some(isViolation), `${title}: ${facts.at(-1)}`).toBe(expected.some(isViolation))
 
   // The highlighted parts exist, both on a phone and on a wide screen.
-  for (const parts of [partsOf(shown, 358), partsOf(shown, 970)]) {
+  for (const parts of [partsOf(shown, phoneWidth), partsOf(shown, desktopWidth)]) {
     const absent = focus.filter((each) => !parts.some((names) => matches(each, names)))
     expect(absent, `${title}: the parts are ${parts.map((names) => names.join(' ')).join(', ')}`).toEqual([])
   }
@@ -109,6 +113,7 @@ describe.each(allLessons)('%s', (name, lesson) => {
       expectScene(title, reading, expected)
       if (beside !== undefined) expectScene(title, present(reading.beside, 'the second run is shown'), beside.expect)
 
+      // `{a}` in a text names a member.
       for (const [, member] of `${title} ${text}`.matchAll(/\{(.*?)\}/g)) expect(record.members).toContain(member)
       expect(text.length, title).toBeLessThanOrEqual(textMax)
     }
@@ -134,7 +139,7 @@ describe.each(allLessons)('%s', (name, lesson) => {
     await player.goTo(challenge.at + 4000)
     expect(player.goalTime).toBe(undefined)
 
-    await session.restartChallenge(true)
+    await session.restartChallenge(/* withSolution */ true)
 
     const { record, goalTime = -1 } = present(session.player, 'the solution is shown')
     const lastMove = Math.max(...challenge.solution.map(([at]) => at))
@@ -146,6 +151,7 @@ test('a pre-prepare has a label even if no replica accepts its request', async (
   const reading = present((await openSession('#s=a-lying-primary')).reading, 'the lesson is open')
   reading.turnTo(7)
 
+  // The picture is drawn wide enough to show two views. Each part's last name is the replica.
   const labeled = partsOf(reading, 1400).filter((names) => matches('label pre-prepare', names))
   // The receivers in view 0, and then in view 1.
   expect(labeled.map((names) => names.at(-1))).toEqual(['b', 'c', 'd', 'a', 'c', 'd'])
@@ -155,35 +161,48 @@ test('a relayed new-view message is not drawn if the primary’s has arrived', a
   const { run, at } = present((await openSession('#s=why-commit&step=7')).reading, 'the lesson is open')
 
   const band = progressAt(run.record, at).bands.find(({ phase }) => phase === 'new-view')
+  // Only the new primary, b, is drawn as a sender: once for each of the other three replicas.
   expect(band?.sent.map(({ message }) => message.from)).toEqual(['b', 'b', 'b'])
 })
 
 test('the PBFT client has the replies that the lesson speaks of', async () => {
   const reading = present((await openSession('#s=three-phases')).reading, 'the lesson is open')
 
-  const clients = [5, 7, 8, 9].map((page) => {
+  const repliesByPage = [
+    { page: 5, replies: [] },
+    { page: 7, replies: ['b'] },
+    { page: 8, replies: ['b', 'd'] },
+    { page: 9, replies: ['a', 'b', 'c'] },
+  ]
+
+  for (const { page, replies } of repliesByPage) {
     reading.turnTo(page)
     const { run, at } = reading
-    return clientAt(run.record, at, progressAt(run.record, at))
-  })
 
-  expect(clients).toMatchObject([[], ['b'], ['b', 'd'], ['a', 'b', 'c']].map((replies) => ({ replies, needed: 2 })))
+    const client = clientAt(run.record, at, progressAt(run.record, at))
+
+    expect(client, `page ${page}`).toMatchObject({ replies, needed: 2 })
+  }
 })
 
 // Replay files bring runs that no lesson has, with any faults and any number of members.
 test.each(ownSubjects.map(({ subject }) => [subject.name, subject] as const))(
   'the picture of %s draws a random run',
   async (_, subject) => {
-    const plan = drawPlan(subject, 5)
+    const seed = 5
+    const plan = drawPlan(subject, seed)
     const { record, picture } = await beginArtefact(writeArtefact({ plan, violation: undefined, trace: '' }))
     record.advance(1500)
 
     for (const at of [0, 1, 300, 1500])
-      expect(() => draw(picture({ record, at, since: 0, width: 358, height: 500, part: () => '' }))).not.toThrow()
+      expect(() =>
+        draw(picture({ record, at, since: 0, width: phoneWidth, height: 500, part: () => '' })),
+      ).not.toThrow()
   },
 )
 
 test.each([...rules])('a lesson shows what happens without the rule %s', async (rule, { extension, line }) => {
+  // The line that the page quotes for the rule is really in the source.
   const source = readFileSync(join(protocols, line.module), 'utf8').split('\n')
   expect(source[line.number - 1]?.trim()).toBe(line.before + line.on + line.after)
 
@@ -196,12 +215,13 @@ test.each([...rules])('a lesson shows what happens without the rule %s', async (
   })
   expect(scenes).not.toEqual([])
 
-  // Without an extension, the protocol is still safe.
+  // A rule that only extends the basic protocol is not needed for safety, so there may be no damage to show.
   if (extension !== undefined) return
 
   const isShown: boolean[] = []
   for (const { lesson, run, at } of scenes) {
     const { record } = await beginLessonRun(lesson, run)
+    // Simulate past the step, to see whether more damage follows it.
     record.advance(at + 500)
     const lastDamageAt = record.story.findLast(({ isDamage }) => isDamage === true)?.at ?? Infinity
     isShown.push(lastDamageAt <= at)
@@ -216,7 +236,7 @@ async function ringOnPhone(name: string, step: number): Promise<{ cards: Card[];
     (await openSession(`#s=${name}&step=${step}`)).reading,
     'the lesson is open',
   )
-  const props = { record: run.record, at, since, scene, width: 358, height: 530, isPhone: true, part: () => '' }
+  const props = { record: run.record, at, since, scene, width: phoneWidth, height: 530, isPhone: true, part: () => '' }
   const drawn: { card?: Card; dot?: Dot }[] = draw(run.picture(props))
   return { cards: drawn.flatMap(({ card }) => card ?? []), dots: drawn.flatMap(({ dot }) => dot ?? []) }
 }
@@ -227,6 +247,7 @@ test.each([
 ])('on a phone, no message covers a card in %s, step %i', async (name, step) => {
   const { cards, dots } = await ringOnPhone(name, step)
 
+  // The distance from each dot's center to the edge of each card.
   const gaps = cards.flatMap(({ box }) =>
     dots.map(({ place: { x, y } }) =>
       Math.max(Math.abs(x - box.x) - box.width / 2, Math.abs(y - box.y) - box.height / 2),
@@ -234,12 +255,14 @@ test.each([
   )
 
   expect(gaps).not.toEqual([])
-  expect(Math.min(...gaps)).toBeGreaterThan(6)
+  const dotRadius = 6
+  expect(Math.min(...gaps)).toBeGreaterThan(dotRadius)
 })
 
 test('a stale read is drawn as a failure', async () => {
   const { cards } = await ringOnPhone('stale-read', 4)
 
+  // Each card's last line and CSS class: first the write, and then the read that missed it.
   expect(cards.map(({ lines, classes }) => `${lines[1]} ${classes.trim()}`)).toEqual([
     'told: ok is-ok',
     'told: x = 1 is-failed',

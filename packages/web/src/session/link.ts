@@ -19,6 +19,7 @@ export type Address =
   /** The run that `synod play` was given. */
   | { readonly type: 'file' }
 
+/** `page` counts from 0, and the URL's `step` from 1. */
 export function lessonLink(name: string, page = 0): string {
   return page === 0 ? `#s=${name}` : `#s=${name}&step=${page + 1}`
 }
@@ -29,10 +30,11 @@ export function challengeLink(name: string): string {
 
 /** The page for a path relative to `packages/synod/src/protocols`, which `#NAME` or `#L12` may follow. */
 export function sourceLink(source: string): string {
+  // `.html` goes before the `#`, or at the end if there is none.
   return `source/${source.replace('../', '').replace(/#|$/, '.html$&')}`
 }
 
-/** Rounds up, because playback pauses exactly at an event, and the link must include that event. */
+/** Rounds up to 0.1 ms, because playback pauses exactly at an event, and the link must include that event. */
 function linkTime(at: number): number {
   return Math.ceil(at * 10) / 10
 }
@@ -42,8 +44,9 @@ export function scenarioLink(name: string, at: number, variant?: string): string
 }
 
 /** Encodes a whole replay file in the link, deflated and in base64url. */
-export async function runLink(artefact: string, at: number): Promise<string> {
-  const text = JSON.stringify(JSON.parse(artefact))
+export async function runLink(replayFile: string, at: number): Promise<string> {
+  // Parsing and writing the file again removes its indentation.
+  const text = JSON.stringify(JSON.parse(replayFile))
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'))
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer())
 

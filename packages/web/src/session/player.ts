@@ -18,10 +18,12 @@ const messageTime = 250
 const quietSpeed = 4
 /** The longest step, in simulated milliseconds. */
 const stepMax = 5000
+/** The zoom levels of the timeline, as factors of `messageWidth`. */
 const zooms = [0.3, 0.45, 0.7, 1, 1.25, 1.8, 2.7, 4]
 /** Moments that are closer than this count as the same. */
 const epsilon = 1e-6
 
+/** Returns the time at which a run reaches the goal of its challenge, or undefined if it has not so far. */
 type FindGoal = (record: Recorded) => number | undefined
 
 /**
@@ -29,13 +31,15 @@ type FindGoal = (record: Recorded) => number | undefined
  * in the recording. Going forward simulates as far as needed, in slices, and a newer request supersedes an older one.
  */
 export class Player {
+  /** What has been simulated so far. It may extend beyond the moment that is shown. */
   record: Recorded
+  /** The moment that is shown, in simulated time. */
   at = 0
   isPlaying = false
   speed = 1
   readonly picture: Picture
   scale: Scale
-  /** Whether the run is complete. Its quiet periods are then folded on the timeline. */
+  /** Whether the whole run has been simulated. Its long quiet periods are then drawn short on the timeline (folded). */
   isComplete: boolean
   /** Starts recording another plan of this protocol. Undefined if the run cannot be changed. */
   readonly begin: Record | undefined
@@ -61,7 +65,7 @@ export class Player {
     return new Scale(density, this.isComplete ? momentsOf(this.record) : [])
   }
 
-  /** Where the slider ends. */
+  /** Where the slider ends. While a run is incomplete, it covers what is simulated, and at least 4 seconds. */
   get end(): number {
     return this.isComplete ? this.record.now : Math.min(this.duration, Math.max(4000, this.record.now))
   }
@@ -76,7 +80,10 @@ export class Player {
     return (this.seek?.record ?? this.record).plan
   }
 
-  /** Simulates a run up to `to` without blocking the page. Returns false if another request has superseded this one. */
+  /**
+   * Simulates a run up to `to` without blocking the page, or until `isFound` returns true. Returns false if another
+   * request has superseded this one.
+   */
   private async simulateTo(record: Recorded, to: number, isFound?: () => boolean): Promise<boolean> {
     const seek = { record, to: Math.min(to, record.plan?.duration ?? to), from: record.now }
     this.seek = seek
@@ -91,6 +98,7 @@ export class Player {
     await this.showRecord(this.seek?.record ?? this.record, time)
   }
 
+  /** Shows a moment of the current run, or of a new one that replaces it. */
   private async showRecord(record: Recorded, time: number): Promise<void> {
     if (!(await this.simulateTo(record, time + ahead))) return
 
@@ -161,6 +169,7 @@ export class Player {
     const { typicalLatency } = record
 
     const wanted = !this.isComplete && this.isQuiet(at, at + 2 * typicalLatency) ? speed * quietSpeed : speed
+    // Close the gap to the wanted speed over about 200 real milliseconds.
     this.rate += (wanted - this.rate) * Math.min(1, passed / 200)
 
     // Playback moves along the timeline in pixels, so that it passes a folded period quickly.

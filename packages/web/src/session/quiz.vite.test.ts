@@ -17,6 +17,8 @@ const lengths = allLessons.map(({ name, lesson: { question } }) => {
   return { name, right, wrong }
 })
 
+// An answer's rank is the number of answers that are longer. With three answers, each rank should be right in about a
+// third of the lessons.
 test.each([
   ['longest', 0],
   ['second longest', 1],
@@ -37,6 +39,7 @@ test('the right answer is equally likely in each position', () => {
 
   for (const { name, lesson } of allLessons) {
     const { answers, right } = lesson.question
+    // Opening a lesson (a `Reading`) shuffles its answers. `answerOrder` lists their indexes as they are shown.
     const orders = Array.from({ length: 500 }, () => new Reading(name, lesson, () => random(stream)).answerOrder)
 
     expect(orders[0]?.toSorted((a, b) => a - b)).toEqual([...answers.keys()])

@@ -4,12 +4,12 @@ import { simulateInSlices, type Seek } from './slices.ts'
 import { beginLessonRun, type StartedRun } from './runs.ts'
 
 /** Bounds for the animation between two steps, in real milliseconds. */
-const shortest = 500
-const longest = 2200
+const animationMinMs = 500
+const animationMaxMs = 2200
 /** The real time that the animation gives one message, in milliseconds. */
 const messageTime = 500
 
-/** What one picture shows. */
+/** What one picture shows: the moment `at` of a run, with the highlights that the lesson's `scene` asks for. */
 export interface Shown {
   readonly run: StartedRun
   readonly scene: Scene
@@ -31,6 +31,7 @@ export class Reading implements Shown {
   readonly answerOrder: number[] = []
   /** Set while a run is being simulated. */
   seek: Seek | undefined
+  /** By the name of the variant. The key of the lesson's own run is undefined. */
   private readonly runs = new Map<string | undefined, StartedRun>()
 
   constructor(name: string, lesson: Lesson, random = Math.random) {
@@ -44,7 +45,10 @@ export class Reading implements Shown {
     }
   }
 
-  /** Simulates each run up to its last step, so that turning a page takes no work. */
+  /**
+   * Simulates each run up to its last step, so that turning a page takes no work. `isWanted` returns false once the
+   * student has navigated elsewhere, which cuts the simulation short.
+   */
   async load(isWanted: () => boolean): Promise<void> {
     const { lesson } = this
     const scenes = [...lesson.steps, ...lesson.steps.flatMap(({ beside }) => beside ?? []), lesson.challenge]
@@ -87,7 +91,7 @@ export class Reading implements Shown {
     return sinceOf(this.scene, this.lesson.steps[this.stepIndex - 1])
   }
 
-  /** A run may end at a violation before the step's moment. */
+  /** The moment at which the animation ends: the step's moment, unless a violation has ended the run before it. */
   private get target(): number {
     return Math.min(this.scene.at, this.run.record.now)
   }
@@ -121,7 +125,7 @@ export class Reading implements Shown {
   tick(passed: number): void {
     const distance = this.target - this.since
     const messageCount = distance / this.run.record.typicalLatency
-    const duration = Math.max(shortest, Math.min(longest, messageCount * messageTime))
+    const duration = Math.max(animationMinMs, Math.min(animationMaxMs, messageCount * messageTime))
     this.at = Math.min(this.target, this.at + (distance * passed) / duration)
   }
 }

@@ -7,7 +7,10 @@ export interface Rule {
   readonly extension?: string
   /** An option of the protocol that the rule needs. A run that sets it to false does not have the rule. */
   readonly option?: string
-  /** The page shows the first edit. The others complete it, or disable checks that would hide the damage. */
+  /**
+   * The changes to the source that switch the rule off. The page shows the first one. The others complete it, or
+   * disable checks that would hide the damage.
+   */
   readonly edits: readonly RuleEdit[]
 }
 
@@ -22,7 +25,9 @@ interface RuleEdit {
 
 /** An edit within its line of source code. */
 export interface RuleLine extends RuleEdit {
+  /** The line number, from 1. */
   readonly number: number
+  /** The line's text before and after the expression. */
   readonly before: string
   readonly after: string
 }

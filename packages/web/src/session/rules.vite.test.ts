@@ -4,6 +4,7 @@ import { readLesson } from './course.ts'
 import { hasRule, rules } from './rules.ts'
 
 // Some rules that a student can switch off belong to a protocol option. A run without that option must not offer them.
+// Each case is a lesson, and the rules of that kind that it offers. Only the second lesson runs Raft with Pre-Vote.
 test.each([
   ['a-leader-is-lost', []],
   ['pre-vote', ['pre-vote', 'recent-heartbeat']],

@@ -1,5 +1,8 @@
 // Starts a run from a lesson or a replay file. The protocol, its lens and its picture are loaded on demand, so that a
 // page downloads only those that it shows.
+//
+// A replay file (an artefact, in the simulator's API) holds either a simulator plan or an exploration, which is a path
+// of the model checker. For a user's own protocol it also holds a tape: the recorded states and messages.
 
 import { ArtefactUnreadable, readArtefact, type Artefact, type Plan } from 'synod/internal/simulator'
 import type { Picture } from '../pictures/picture.ts'
@@ -41,7 +44,7 @@ async function beginPlan(plan: SwitchedPlan): Promise<StartedRun> {
   return { ...(await withPicture(begin(plan))), begin }
 }
 
-/** A run of the user's own protocol. It may come from a link, which nothing has checked yet. */
+/** Shows the tape of a user's own protocol. It is checked here, because it may come from a link instead of a file. */
 async function beginTape(text: string, plan: Plan, tape: Tape): Promise<StartedRun> {
   const [{ checkRun }, { TapedRecording }] = await Promise.all([
     import('../server.ts'),
@@ -74,6 +77,7 @@ export async function beginArtefact(text: string): Promise<StartedRun> {
     const { plan, trace, recording }: Artefact & { readonly recording?: Tape } = readArtefact(text)
     const started = recording === undefined ? beginPlan(plan) : beginTape(text, plan, recording)
     const run = await started
+    // A link holds only a plan, so its trace hash is empty, and there is nothing to compare the replay with.
     return trace === '' ? run : { ...run, trace }
   }
 

@@ -38,6 +38,7 @@ export class Scale {
     this.folds = folds
   }
 
+  /** The position of a time, in pixels from the start of the run. */
   x(time: number): number {
     const fold = this.folds[firstAfter(this.folds, time, ({ from }) => from) - 1]
     if (fold === undefined) return time * this.density
@@ -45,6 +46,7 @@ export class Scale {
     return fold.x + (foldWidth * (time - fold.from)) / (fold.to - fold.from)
   }
 
+  /** The inverse of `x`. */
   time(x: number): number {
     const fold = this.folds[firstAfter(this.folds, x, (each) => each.x) - 1]
     if (fold === undefined) return x / this.density

@@ -19,7 +19,7 @@ interface Origin {
   /** The name of the lesson, and of its variant. */
   readonly lesson?: string
   readonly variant?: string | undefined
-  /** The rules that the lesson's own run, the link or the file does without. */
+  /** The protocol rules that were already off when the run was opened, as opposed to those the student switched off. */
   readonly omitted: readonly string[]
   readonly challenge?: Challenge
   /** Set if the run shows the challenge's solution. */
@@ -61,6 +61,7 @@ export class Session {
   isLoading = false
   /** The lesson or run that is being loaded. */
   private opening: Reading | Player | undefined
+  /** The undo stack, oldest first. */
   private readonly versions: Version[] = []
   /** The URL fragment that opened the run. Undefined for a file, which may have changed by the next visit. */
   private hash: string | undefined
@@ -73,7 +74,10 @@ export class Session {
     this.keep = keep
   }
 
-  /** Shows the page that a URL fragment names. `load` fetches the run that `synod play FILE` serves. */
+  /**
+   * Shows the page that a URL fragment names. `load` fetches the run that `synod play FILE` serves. `work` restores the
+   * student's moves from the browser's history. A failure leads to the front page, with a notice.
+   */
   async open(hash: string, load: () => Promise<string>, work?: Work): Promise<void> {
     const isWanted = this.newRequest()
     const start = work?.hash ?? hash
@@ -142,7 +146,7 @@ export class Session {
         return this.showRun(await beginLessonRun(lesson, variant), at, origin, isWanted)
       }
       case 'challenge':
-        return this.showChallenge(address.name, false, isWanted)
+        return this.showChallenge(address.name, /* withSolution */ false, isWanted)
       case 'run':
         return this.showRun(await beginArtefact(address.run), address.at, { title: 'Shared run' }, isWanted)
       case 'file':
@@ -166,6 +170,7 @@ export class Session {
     const { lesson } = this.origin
     if (lesson === undefined) return
 
+    // The moves of the previous attempt must not come back after a reload.
     this.keep?.(undefined)
     const isWanted = this.newRequest()
     await this.showChallenge(lesson, withSolution, isWanted)
@@ -183,6 +188,7 @@ export class Session {
     const origin = { title: listing.title, lesson: name, challenge, omitted: rulesOff(lesson.plan) }
     if (!withSolution) return this.showRun({ ...started, record }, challenge.at, origin, isWanted)
 
+    // The solution's moves are made in a hidden player. The resulting run is then played from the challenge's start.
     const solver = new Player({ ...started, record })
     this.opening = solver
     const solution = await playSolution(challenge, solver)
@@ -240,7 +246,8 @@ export class Session {
     if (this.notice !== '') return
 
     this.versions.push({ plan, at: player.at })
-    // The first messages of a request are then visibly on their way, and can still be dropped.
+    // After a request, move ahead by a third of a message's latency. Its first messages are then visibly on their way,
+    // and can still be dropped.
     const wait = edit.isRequest === true ? player.record.typicalLatency / 3 : 0
     await this.replay(player, edit.apply(plan), player.editTime + wait)
   }
@@ -289,6 +296,7 @@ export class Session {
     if (lesson !== undefined && challenge === undefined && this.moves === 0)
       return scenarioLink(lesson, player.at, variant)
 
+    // The plan alone reproduces a simulated run. A run without one is shared as its whole replay file.
     const { plan } = player.record
     const run = plan === undefined ? await player.artefact() : writeArtefact({ plan, violation: undefined, trace: '' })
     const link = await runLink(run, player.at)

@@ -22,6 +22,10 @@ import { Session } from './session.ts'
 // Uses the playground as a student would, without a browser: opens a URL fragment, moves in time, and acts on members.
 // `#s=NAME&t=MS` opens the run of a lesson in `scenarios/` for free play, at that simulated time. The checks read the
 // run's record: the members' visible states (looks), its messages, and the sentences that describe it (the story).
+//
+// Most tests use the lesson `a-leader-is-lost`: Raft with the members a to e, in which a leads term 1 by 665 ms and
+// later crashes. A move drops whatever the lesson had planned for later. The actions `crash`, `freeze` and `cut` are
+// toggles: a second `crash` restarts a member, and a second `cut` moves it back to the other side of the partition.
 
 const noFile = (): Promise<string> => Promise.reject(new Error('no file was served'))
 
@@ -49,6 +53,7 @@ async function press({ session, player }: Page, at: number, name: string, member
 }
 
 test('a dropped message never arrives, and a delayed one arrives later', async () => {
+  // At 625 ms, a's requests for votes are in flight.
   const { session, player } = await openRun('#s=a-leader-is-lost&t=625')
   const request = (member: string): Message =>
     present(
@@ -64,6 +69,7 @@ test('a dropped message never arrives, and a delayed one arrives later', async (
   await session.edit(delay(player, request('c')))
 
   expect(request('b').arrives).toBe(undefined)
+  // The student's delay adds ten times the usual latency.
   expect(request('c').arrives).toBeCloseTo(arrives + 10 * player.record.typicalLatency)
 
   await player.goTo(800)
@@ -103,6 +109,7 @@ test('a rule that is off stays off in a link, and affects no other run', async (
   expect(player.record.violation?.invariant).toBe('leader completeness')
 
   await player.goTo(4500)
+  // The link opens at the same moment as the first run, after the violation.
   const link = ((await session.link()) ?? '').replace(/t=[\d.]+$/, 't=4500')
   expect((await openRun(link)).player.record.violation?.invariant).toBe('leader completeness')
 
@@ -115,15 +122,16 @@ test('a lesson waits at each step, and animates only the way to the next one', a
   const reading = present(session.reading, 'a lesson is open')
   const times = reading.lesson.steps.map(({ at }) => at)
 
+  // Step 2 in the URL is page 1.
   expect([reading.at, reading.isMoving]).toEqual([times[1], false])
 
-  reading.turnTo(2, true)
+  reading.turnTo(2, /* isAnimated */ true)
   expect([reading.at, reading.isMoving]).toEqual([times[1], true])
 
   reading.tick(60_000)
   expect([reading.page, reading.at]).toEqual([2, times[2]])
 
-  reading.turnTo(1, true)
+  reading.turnTo(1, /* isAnimated */ true)
   expect([reading.at, reading.isMoving]).toEqual([times[1], false])
 })
 
@@ -163,13 +171,11 @@ test('a second crash restarts a member, and cuts can form any partition', async 
 
   await press(page, 800, 'crash', 'b')
   await press(page, 900, 'crash', 'b')
-  for (const [at, member] of [
-    [1000, 'c'],
-    [1001, 'd'],
-    [1100, 'c'],
-    [1200, 'd'],
-  ] as const)
-    await press(page, at, 'cut', member)
+  // c and d are cut off, one after the other, and then reconnected.
+  await press(page, 1000, 'cut', 'c')
+  await press(page, 1001, 'cut', 'd')
+  await press(page, 1100, 'cut', 'c')
+  await press(page, 1200, 'cut', 'd')
   await page.player.goTo(1300)
 
   const network = storyText(page.player.record).filter((text) => /network|^b (crashes|starts)/.test(text))
@@ -206,6 +212,7 @@ test('a partition is said to stop the smaller side only if the protocol needs a 
   }
 
   expect(await why('a-leader-is-lost')).toMatch(/ c can decide nothing: 3 of 5 must work together\.$/)
+  // This lesson runs a blockchain, which has no quorums.
   expect(await why('a-payment-that-vanishes')).toBe('Both sides keep running, but cannot reach each other.')
 })
 
@@ -276,7 +283,9 @@ interface SavedRun {
 
 /** Simulates two seconds of a random plan, and writes its replay file. */
 function saveRandomRun({ subject }: (typeof ownSubjects)[number]): SavedRun {
-  const drawn = drawPlan(subject, 3, { without: ['errands'] })
+  const seed = 3
+  // `errands` are admin operations, and `patience: 0` ends the run without waiting for the cluster to recover.
+  const drawn = drawPlan(subject, seed, { without: ['errands'] })
   const duration = 2000
   const isSoon = ({ at }: { readonly at: number }): boolean => at < duration
   const faults = drawn.faults.filter(isSoon)
@@ -419,6 +428,7 @@ test('an outdated path is shown up to its first impossible step', async () => {
 
   await session.openArtefact(file.replace('b receives', 'b forgets'))
 
+  // The first two steps are shown. The notice that the third is impossible appears at step 2 as well.
   expect(session.player?.record.story.map(({ at }) => at)).toEqual([1, 2, 2])
   expect(session.player?.record.violation).toBe(undefined)
 })
@@ -457,6 +467,7 @@ test('several rules can be off at once, also in a saved run', async () => {
   const { session, player } = await openRun('#s=figure-8&t=100')
   const before = rulesOff(player.plan)
 
+  // `remember-vote` is switched off, and then on again.
   for (const rule of ['commit-own-term', 'remember-vote', 'joint-phase', 'remember-vote'])
     await session.edit(toggleRule(player, rule))
   await player.goTo(4500)
@@ -496,11 +507,12 @@ test('a challenge refuses a forbidden move, and counts only the student’s own 
   expect(session.isSolved).toBe(true)
 
   // Showing the solution reaches the same goal, but does not count as solving it.
-  await session.restartChallenge(true)
+  await session.restartChallenge(/* withSolution */ true)
   await session.player?.goTo(3000)
   expect([session.isSolved, session.player?.goalTime]).toEqual([false, player.goalTime])
 })
 
+// A move is a time, an action and its target.
 test.each([
   [[100, 'cut', 'b'], undefined],
   [[100, 'crash', 'a'], undefined],
@@ -518,6 +530,7 @@ test('members are isolated separately, and a new member does not bridge the part
 
   await press(page, 900, 'cut', 'b')
   await press(page, 900, 'isolate', 'c')
+  // The new member is f. It starts on the side of a, which is asked to add it.
   await press(page, 950, 'add', 'a')
   expect(sidesAt(960)).toEqual(['b', 'c', 'adef'])
 
@@ -611,6 +624,7 @@ test('a challenge is not solved by fewer faults than it asks for', async () => {
 
 test('the old voters’ quorum is not reported while a removal is uncommitted', async () => {
   const page = await openRun('#s=a-member-is-replaced&t=0')
+  // Of the three members, b is cut off, so the removal of c cannot commit.
   await press(page, 850, 'cut', 'b')
   await press(page, 850, 'remove', 'c')
   await page.player.goTo(1000)

@@ -7,7 +7,7 @@ const sliceTime = 16
 export interface Seek {
   readonly record: Recorded
   readonly to: number
-  /** The time at which this simulation started. */
+  /** The simulated time from which this request started, for the progress bar. */
   readonly from: number
 }
 

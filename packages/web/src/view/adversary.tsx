@@ -7,7 +7,7 @@ import { Words } from './words.tsx'
 
 const lookingAhead = [phrase`The scheduler is looking ahead…`]
 /** The previous step's text may stay for this many milliseconds, so that quick steps do not flicker. */
-const staleMax = 150
+const oldTextMaxMs = 150
 
 /** In free play on the FLP run: explains which event the adversarial scheduler chooses at this step, and why. */
 export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; readonly step: number }): JSX.Element {
@@ -15,7 +15,8 @@ export function Adversary({ scheduler, step }: { readonly scheduler: Scheduler; 
 
   useEffect(() => {
     let isWanted = true
-    const timer = setTimeout(() => setExplanation(lookingAhead), staleMax)
+    const timer = setTimeout(() => setExplanation(lookingAhead), oldTextMaxMs)
+    // The search runs in short slices, and gives undefined if the student has moved to another step meanwhile.
     void inSlices(scheduler.explain(step), () => isWanted).then((words) => {
       clearTimeout(timer)
       return words !== undefined && setExplanation(words)

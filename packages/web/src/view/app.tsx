@@ -12,7 +12,7 @@ import { TopBar } from './top-bar.tsx'
 
 /** With reduced motion, a playing run jumps from one moment to the next at this interval, in milliseconds. */
 const momentTime = 900
-/** A background tab gets no frames. When it returns, it continues where it was. */
+/** One frame advances by at most this many milliseconds, so that a tab that was in the background does not jump. */
 const frameTimeMax = 50
 
 /** Returns a function that redraws the page. While something moves, the page is also redrawn on every frame. */
@@ -40,6 +40,7 @@ function useFrames(session: Session): () => void {
       if (awaitsNextJump) return
 
       last = now
+      // Advance a lesson's animation, or else a run that is playing. If neither moves, nothing is redrawn.
       if (reading?.isMoving === true) reading.tick(Math.min(frameTimeMax, passed))
       else if (player?.isPlaying !== true) return
       else if (reducedMotion.matches) void player.skip().then(redraw)

@@ -9,13 +9,16 @@ import { Words } from './words.tsx'
 interface BannersProps {
   readonly record: Recorded
   readonly at: number
-  /** The rules that the lesson does without. The extensions among them get no banner. */
+  /**
+   * The rules that were already off when the run was opened. If such a rule only extends the basic protocol, as
+   * Pre-Vote does, its absence is normal and gets no banner.
+   */
   readonly omitted: readonly string[]
 }
 
 /**
- * The banners above a picture: the protocol rules that are switched off, a violated invariant, and the latest damage.
- * Several rules are collapsed, to leave space for the picture.
+ * The banners above a picture: the protocol rules that are switched off, a violated invariant, and the latest damage
+ * (its concrete result, such as a lost write). Several rules are collapsed, to leave space for the picture.
  */
 export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
   const { plan, violation, story } = record
@@ -55,7 +58,10 @@ export function Banners({ record, at, omitted }: BannersProps): JSX.Element {
   )
 }
 
-/** Names a rule that is off, and shows the change in its line of source code as a diff. */
+/**
+ * Names a rule that is off, and shows the change in its line of source code as a diff. `on` is the original expression,
+ * `off` replaces it, and `before` and `after` are the rest of the line.
+ */
 function RuleOff({ text, line: { module, number, before, on, off, after } }: ShownRule): JSX.Element {
   return (
     <p class="rule-off">

@@ -8,7 +8,10 @@ import { markFinished } from './finished.ts'
 import { momentText } from './moment-text.ts'
 import { Prose } from './words.tsx'
 
-/** The task, and its explanation once the student has solved it or asked for the solution. */
+/**
+ * The challenge that ends a lesson: the task, and its explanation once the student has solved it or asked for the
+ * solution. `change` runs an action and redraws the page.
+ */
 export function ChallengePanel(props: FreePlayProps & { readonly challenge: Challenge }): JSX.Element {
   const { session, change, challenge } = props
   const { isSolved, moves } = session
@@ -42,7 +45,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
       {solution !== undefined && <Solution {...props} />}
       <div class="buttons">
         {(moves > 0 || solution !== undefined) && (
-          <button type="button" class="button" onClick={restart(false)}>
+          <button type="button" class="button" onClick={restart(/* withSolution */ false)}>
             Start over
           </button>
         )}
@@ -51,7 +54,7 @@ export function ChallengePanel(props: FreePlayProps & { readonly challenge: Chal
             {next === undefined ? 'All lessons' : 'Next lesson'}
           </a>
         ) : (
-          <button type="button" class="button" onClick={restart(true)}>
+          <button type="button" class="button" onClick={restart(/* withSolution */ true)}>
             Show me
           </button>
         )}

@@ -8,7 +8,10 @@ interface EditButtonProps extends FreePlayProps {
   readonly shortcut?: string
 }
 
-/** A forbidden move looks disabled, but can be pressed to learn why: a touch screen has no tooltips. */
+/**
+ * A button for one of the student's moves, such as crashing a member. If the current challenge forbids the move, the
+ * button looks disabled. It can still be pressed to learn why, because a touch screen has no tooltips.
+ */
 export function EditButton({ session, change, edit, label, shortcut }: EditButtonProps): JSX.Element {
   const objection = session.objectionTo(edit)
   return (

@@ -17,6 +17,7 @@ export function markFinished(name: string): void {
   ifStorageAllowed(() => localStorage.setItem(key, [...finishedLessons()].join(' ')))
 }
 
+/** Ignores the `DOMException` that the browser throws if storage is blocked or full. */
 function ifStorageAllowed(use: () => void): void {
   try {
     use()

@@ -14,7 +14,10 @@ import { headlineAt, Story } from './story.tsx'
 import { TimeBar, type TimeActions } from './time-bar.tsx'
 import { Words } from './words.tsx'
 
-/** A run that the student can play, rewind, inspect and change. */
+/**
+ * The page for a run that the student can play, rewind, inspect and change. `player` holds the run (`record`) and the
+ * moment that is shown (`at`). `change` runs an action and redraws the page.
+ */
 export function FreePlay(props: FreePlayProps): JSX.Element {
   const { session, player, change } = props
   const { record, at, picture } = player
@@ -86,9 +89,10 @@ export function FreePlay(props: FreePlayProps): JSX.Element {
 function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeActions, 'goTo'>): JSX.Element {
   const event = headlineAt(record, at)
   const { phrase, why } = event ?? record.lens.beginning
-  const isBroken = at >= (record.violation?.at ?? Infinity)
+  const isViolated = at >= (record.violation?.at ?? Infinity)
+  // A replay file from `synod exercise` marks the step at which the student's code broke a rule.
   const mistake = record.story.find((each) => each.isMistake === true && each.at < at && each !== event)
-  const quorumStatus = isBroken ? undefined : quorumStatusAt(record, at)
+  const quorumStatus = isViolated ? undefined : quorumStatusAt(record, at)
 
   return (
     <div>
@@ -110,12 +114,12 @@ function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeAct
           </button>
         </p>
       )}
-      {!isBroken && isReconfiguringAt(record, at) && (
+      {!isViolated && isReconfiguringAt(record, at) && (
         <p class="strength">
           One membership change at a time: until the current one is committed, no other member can be added or removed.
         </p>
       )}
-      {isBroken && (
+      {isViolated && (
         <p class="strength">
           {record.isOver && at >= record.now ? 'The run ends here.' : 'The run continues.'}{' '}
           {event !== undefined && event.at < at && (
@@ -136,6 +140,7 @@ function Headline({ player: { record, at }, goTo }: FreePlayProps & Pick<TimeAct
 
 /** A checkbox for each rule of the protocol that the student can switch off. */
 function Rules({ session, player, change }: FreePlayProps): JSX.Element | null {
+  // The basic protocol's rules come first, and then those of each extension.
   const planRules = [...rules]
     .filter(([, rule]) => hasRule(player.plan, rule))
     .toSorted(([, a], [, b]) => (a.extension ?? '').localeCompare(b.extension ?? ''))

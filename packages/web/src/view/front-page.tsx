@@ -24,6 +24,7 @@ export function FrontPage(): JSX.Element {
               {done === 0 ? 'Start the course' : `Continue: ${next.title}`}
             </a>
           )}
+          {/* Free play starts in a Raft cluster at 800 ms, when it has elected its first leader. */}
           <a class="button" href={scenarioLink('a-leader-is-lost', 800)}>
             Free play
           </a>

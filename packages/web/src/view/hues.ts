@@ -1,7 +1,8 @@
-/** The style sheet's colors for values. */
+/** The CSS variables that color proposed values. `broken` is the red that also marks failures. */
 export const hueNames = ['broken', 'hue-1', 'hue-2', 'hue-3', 'hue-4', 'hue-5', 'hue-6'] as const
 type HueName = (typeof hueNames)[number]
 
+/** The values that lessons propose are the names of colors, or bits. All other values share `hue-4`. */
 const hues: ReadonlyMap<string, HueName> = new Map([
   ['red', 'broken'],
   ['blue', 'hue-1'],

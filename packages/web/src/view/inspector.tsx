@@ -1,4 +1,6 @@
 // The panels of free play that show a member's state and the messages in flight, with the buttons that act on them.
+// `record` is the run, `at` is the moment that is shown, and a look is a member's visible state. `change` runs an
+// action and redraws the page.
 
 import type { JSX } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
@@ -63,7 +65,7 @@ export function MemberInspector({ session: { selected: id }, player: { record, a
   )
 }
 
-/** For a lens without `fields`: the member's row of the table. */
+/** For a look without named `fields`: its row of the protocol's table, with the columns' names or numbers. */
 function cellFields({ lens: { table }, members }: Recorded, { cells, firstCell }: Look): Fields {
   const names = table.columns === 'members' ? members : table.columns
   return Object.fromEntries(
@@ -140,6 +142,7 @@ export function MessageInspector(props: FreePlayProps & { readonly message: Mess
 
   let fate = 'lost'
   if (arrives !== undefined) {
+    // A message whose receiver went down was due at that time, but never arrived.
     const isPending = arrives > at || message.isMissed
     fate = `${isPending ? 'due' : 'arrived'} at ${momentText(record, arrives)}`
   }

@@ -8,6 +8,7 @@ import { turnTo } from './lesson-page.tsx'
 /** What a key does. Undefined if it is not a shortcut. */
 type Command = (() => void | Promise<void>) | undefined
 
+/** A selector for the controls that the space bar activates. */
 const pressedBySpace = 'button, summary, input:not([type=range])'
 
 /** Listens for the page's keyboard shortcuts. Returns a function that stops listening. */
@@ -35,11 +36,13 @@ export function onKey(session: Session, change: Change): () => void {
   return () => removeEventListener('keydown', listen)
 }
 
+/** The shortcuts in a lesson, which turn its pages. */
 function lessonCommand(reading: Reading, key: string): Command {
   if (key === 'ArrowRight' || key === ' ') return () => turnTo(reading, reading.page + 1)
   return key === 'ArrowLeft' ? () => turnTo(reading, reading.page - 1) : undefined
 }
 
+/** The shortcuts in free play. With Shift, an arrow key skips to the next or previous key event. */
 function playCommand(session: Session, player: Player, { key, shiftKey }: KeyboardEvent): Command {
   const step = (direction: 1 | -1) => (): Promise<void> => {
     player.isPlaying = false

@@ -4,8 +4,9 @@ import type { Look } from '../recording/lens.ts'
 import { lastLookAt, lookAt, type Recorded } from '../recording/recording.ts'
 
 /**
- * A table of what each member knows, such as its log or its promises. The protocol's lens supplies the cells and the
- * labels. A lesson can highlight the part `row ID`.
+ * A table of what each member knows, such as its log or its promises. The protocol's lens supplies the labels, and each
+ * member's look (its visible state). A look's `cells` are its row, from the column `firstCell` on. A firm cell is
+ * final, and an open one is not. A member that is down keeps its last row. A lesson can highlight the part `row ID`.
  */
 export function Known({ record, at, width, part }: PictureProps): JSX.Element {
   const columnsMax = width < 800 ? 4 : 5

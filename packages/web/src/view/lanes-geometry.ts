@@ -7,13 +7,13 @@ import type { Scale } from '../session/scale.ts'
 /** Heights in pixels. */
 export const clientsHeight = 52
 export const axisHeight = 24
-/** The present is drawn here, as a share of the width, once enough has happened. */
+/** The current moment is drawn at this share of the width. Early in a run it is further left, as nothing scrolls. */
 const presentAt = 0.8
 /** A lost message is drawn with the slope of a message this many pixels wide, and ends after this share of its way. */
 const messageWidth = 30
 const lostShare = 0.36
 /** The pointer's maximum distance from a line, in pixels. */
-const reach = 6
+const pointerReach = 6
 
 export type Point = readonly [x: number, y: number]
 
@@ -66,7 +66,7 @@ export class LanesGeometry {
   messages(): readonly Message[] {
     const { messages } = this.view.record
     const sentAt = ({ sent }: Message): number => sent
-    // Messages that left before the visible range may still be in flight.
+    // Messages that left before the visible range may still be in flight, so the last 200 of them are included.
     const first = Math.max(0, firstAfter(messages, this.from, sentAt) - 200)
     return messages
       .slice(first, firstAfter(messages, this.to, sentAt))
@@ -83,7 +83,7 @@ export class LanesGeometry {
 
   /** The message whose line is nearest to the pointer. */
   messageAt(pointer: Point): Message | undefined {
-    let nearest = reach
+    let nearest = pointerReach
     let found: Message | undefined
     for (const message of this.messages()) {
       const distance = distanceOf(pointer, this.lineOf(message))

@@ -9,6 +9,7 @@ import { hueNameOf, hueNames } from './hues.ts'
 import { axisHeight, type LanesGeometry, type Point } from './lanes-geometry.ts'
 import { statusText } from './status-text.ts'
 
+/** The CSS variables that the painter uses. `back` is the background, and `gives` and `asks` are kinds of message. */
 export const colorNames = [
   'back',
   'text',
@@ -23,12 +24,17 @@ export const colorNames = [
 ] as const
 export type Colors = Readonly<Record<(typeof colorNames)[number], string>>
 
+/** The height of a client request's box, in pixels. */
 const callHeight = 21
+/** The possible times between two labels of the axis. The smallest that keeps them 84 pixels apart is used. */
 const tickSteps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000]
 
 /**
  * Paints the timeline of free play on a canvas: time to the right, a lane for each member, a line for each message, and
  * a box for each client request. `Lanes` makes a new painter for every frame.
+ *
+ * `lanes` converts times and members to pixels. A look is a member's visible state. A fold is a long quiet period that
+ * is drawn short. Bare numbers are pixels, and lines are offset by half a pixel to keep them sharp.
  */
 export class LanesPainter {
   private readonly pen: CanvasRenderingContext2D
@@ -61,8 +67,8 @@ export class LanesPainter {
     const messages = lanes.messages()
     for (const message of messages) {
       this.drawMessage(message)
-      const moment = momentOf(message)
-      this.textsByMoment.set(moment, (this.textsByMoment.get(moment) ?? new Set()).add(message.text))
+      const broadcast = broadcastKeyOf(message)
+      this.textsByMoment.set(broadcast, (this.textsByMoment.get(broadcast) ?? new Set()).add(message.text))
     }
     for (const call of record.calls) this.drawCall(call)
 
@@ -218,7 +224,7 @@ export class LanesPainter {
     const base = this.lanes.y(message.from) - 9
     if (left < 0 || !this.isFree(left, left, base)) return
 
-    const text = [...(this.textsByMoment.get(momentOf(message)) ?? [])].join(' | ')
+    const text = [...(this.textsByMoment.get(broadcastKeyOf(message)) ?? [])].join(' | ')
     this.write(text, left, base, this.colorOf(message), this.lanes.view.width - left)
   }
 
@@ -230,6 +236,7 @@ export class LanesPainter {
     const how = ended !== undefined && ended.at <= present ? ended.how : undefined
     const left = this.lanes.x(at)
     const right = Math.max(left + 4, ended === undefined ? width + 8 : this.lanes.x(ended.at))
+    // Requests that overlap in time are stacked in rows. The strip has space for two.
     if (right < 0 || left > width || row > 1) return
 
     const top = 3 + row * (callHeight + 3)
@@ -250,6 +257,7 @@ export class LanesPainter {
     pen.stroke()
     pen.setLineDash([])
 
+    // A request that is acknowledged at once shows no outcome.
     const isInstant = how === 'ok' && ended?.at === at
     const words = how === undefined || isInstant ? text : `${text}: ${how}`
     pen.font = font(12, 500)
@@ -263,7 +271,10 @@ export class LanesPainter {
     return this.written.every((text) => Math.abs(text.y - y) >= 12 || left > text.right + 8 || right < text.left - 8)
   }
 
-  /** Skips a text that does not fit, or would overlap an earlier one. */
+  /**
+   * Draws a text with its baseline at `y`. Skips it if it is wider than `widthMax`, or would overlap an earlier one.
+   * A text on a filled box (`isOnBox`) needs no outline.
+   */
   private write(
     text: string,
     x: number,
@@ -300,7 +311,7 @@ export class LanesPainter {
 }
 
 /** A key that the messages of one broadcast share. */
-function momentOf({ from, sent, kind }: Message): string {
+function broadcastKeyOf({ from, sent, kind }: Message): string {
   return `${from} ${kind} ${sent}`
 }
 

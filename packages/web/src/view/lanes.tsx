@@ -73,6 +73,7 @@ export function Lanes({ player, goTo, zoom, selectMessage }: LanesProps): JSX.El
           clients
         </div>
         {members.map((id) => {
+          // A look is a member's visible state, undefined while it is down. `--gives` colors a leader by its value.
           const look = lookAt(record, id, at)
           const value = look?.value ?? ''
           const style = { height: laneHeight, ...(value !== '' && { '--gives': hueOf(value) }) }
@@ -137,6 +138,7 @@ function PointerArea({ lanes, goTo, selectMessage, children }: PointerAreaProps)
   )
 }
 
+/** The tooltip for the message under the pointer. */
 function Hint({
   message,
   at: [x, y],

@@ -10,13 +10,15 @@ import { Stage } from './stage.tsx'
 import { Prose } from './words.tsx'
 
 interface LessonProps {
+  /** The lesson, and the student's place in it. */
   readonly reading: Reading
+  /** Runs an action and redraws the page. */
   readonly change: Change
 }
 
 /** Turns to a page of the lesson, and keeps it in the URL so that a reload returns there. */
 export function turnTo(reading: Reading, page: number): void {
-  reading.turnTo(page, !matchMedia('(prefers-reduced-motion: reduce)').matches)
+  reading.turnTo(page, /* isAnimated */ !matchMedia('(prefers-reduced-motion: reduce)').matches)
   history.replaceState(null, '', lessonLink(reading.name, reading.page))
 }
 
@@ -27,6 +29,7 @@ export function turnTo(reading: Reading, page: number): void {
 export function LessonPage({ reading, change }: LessonProps): JSX.Element {
   const { lesson, page, step, beside, isMoving } = reading
   const isStep = page < lesson.steps.length
+  // A step's highlights (`focus`) appear only when its animation has ended.
   const renderStage = ({ run: { picture, record }, scene, at, since }: Shown): JSX.Element => (
     <Stage
       omitted={rulesOff(lesson.plan)}
@@ -174,6 +177,7 @@ function Ending({ reading: { name, lesson } }: { readonly reading: Reading }): J
   )
 }
 
+/** A link to the code that a lesson describes. `raft/election.ts#campaign` reads "raft/election.ts, campaign". */
 function Source({ of }: { readonly of: string }): JSX.Element {
   return (
     <>

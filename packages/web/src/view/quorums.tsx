@@ -12,7 +12,10 @@ export interface Group {
   readonly hue: string
 }
 
-/** The groups that a step outlines. They appear when the animation has reached the step. */
+/**
+ * The groups that a lesson's step (`scene`) outlines. They appear when the animation has reached the step. A group
+ * names its members, or selects those that have a certain fact, such as `accepted 1.a`.
+ */
 export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'at' | 'scene'>): readonly Group[] {
   if (scene?.quorums === undefined || at < Math.min(scene.at, record.now)) return []
 
@@ -23,6 +26,7 @@ export function groupsOf({ record, at, scene }: Pick<PictureProps, 'record' | 'a
         quorum.members?.includes(id) === true ||
         lastLookAt(record, id, quorum.at ?? at)?.facts?.includes(quorum.fact ?? '') === true,
     ),
+    // A group has the color of its value. Without one, the first group gets hue 5, and the second hue 4.
     hue: quorum.value === undefined ? `var(--hue-${5 - i})` : hueOf(quorum.value),
   }))
 }

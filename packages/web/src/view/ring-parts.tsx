@@ -10,11 +10,14 @@ export interface Place {
 /** The ellipse on which the members stand, and the width of the drawing, in SVG units. */
 export interface Ellipse {
   readonly width: number
+  /** The horizontal and the vertical semi-axis. */
   readonly axes: Place
 }
 
+/** The default shape, which is almost a circle. Phones use a flatter one. */
 export const round: Ellipse = { width: 392, axes: { x: 137, y: 122 } }
 
+/** The ring's center. There are 38 units above the ellipse, for the top member's disc. */
 export function centerOf({ width, axes }: Ellipse): Place {
   return { x: width / 2, y: axes.y + 38 }
 }
@@ -27,18 +30,18 @@ export function placeOf(i: number, count: number, ellipse = round): Place {
   return { x: center.x + axes.x * Math.cos(angle), y: center.y + axes.y * Math.sin(angle) }
 }
 
-/** Between the centers of two members. */
+/** A line between the centers of two members. `radius` is that of their discs. */
 export interface Line {
   readonly from: Place
   readonly to: Place
   readonly radius: number
 }
 
-/** A point on a line, where 0 is the edge of one disc and 1 is the edge of the other. */
+/** A point on a line. A `share` of 0 is `margin` away from the edge of one disc, and 1 as far from the other. */
 export function along({ from, to, radius }: Line, share: number, margin = 0): Place {
-  const edge = (radius + margin) / Math.hypot(to.x - from.x, to.y - from.y)
-  const whole = edge + share * (1 - 2 * edge)
-  return { x: from.x + (to.x - from.x) * whole, y: from.y + (to.y - from.y) * whole }
+  const insetShare = (radius + margin) / Math.hypot(to.x - from.x, to.y - from.y)
+  const shareOfLine = insetShare + share * (1 - 2 * insetShare)
+  return { x: from.x + (to.x - from.x) * shareOfLine, y: from.y + (to.y - from.y) * shareOfLine }
 }
 
 export function Link({ line, isCut }: { readonly line: Line; readonly isCut: boolean }): JSX.Element {
@@ -51,7 +54,7 @@ export const lineHeight = 17
 
 interface DiscProps {
   readonly name: string
-  /** One or more lines. */
+  /** The member's status, such as `leader, term 2`, in one or more lines. */
   readonly words: string | readonly string[] | undefined
   readonly radius: number
   readonly isByzantine?: boolean
@@ -84,7 +87,7 @@ export function Disc({
   )
 }
 
-/** The adversary stands between the members: each message passes it. */
+/** The box for the FLP lesson's adversary, which delays messages. `held` is the number that it has not delivered. */
 export function SchedulerMark({
   held,
   place: { x, y },

@@ -12,7 +12,7 @@ import { Seating } from './ring/seating.ts'
 import { between, distance, Space, square, xy, type Box } from './ring/space.ts'
 
 /** From this many members on, discs are smaller and have no text below them. */
-const crowd = 8
+const crowdedFrom = 8
 /** On a phone, the ring has this width in SVG units, and this many pixels per unit. */
 const phoneWidth = 496
 const phoneScale = 0.72
@@ -34,18 +34,19 @@ interface RingProps extends CardsProps, Pick<MemberProps, 'timerSpan'> {
 export function Ring(props: RingProps): JSX.Element {
   const { record, at, part, selectMessage, isPhone = false } = props
   const { members } = record
-  const isCrowded = members.length >= crowd
+  const isCrowded = members.length >= crowdedFrom
   const cuts = latest(record.cuts, at)?.links ?? new Set<string>()
   const seating = new Seating(members, cuts, isPhone ? flattened(props) : round, discRadius(members.length))
   const bounds = boundsOf(seating, props)
   const walls = seating.walls()
   const groups = groupsOf(props)
 
-  const space = new Space(bounds, isPhone ? 16 : 13)
+  const space = new Space(bounds, /* fontSize */ isPhone ? 16 : 13)
+  // Reserve the members and the walls, so that no card or label is placed on top of them.
   for (const id of members) reserveMember({ ...props, id, seating, space })
   for (const wall of walls) reserveWall(wall, space)
 
-  // A flat ring has space for the scheduler only in its corner.
+  // The scheduler is the adversary of the FLP lesson. It stands in the middle, or on a phone's flat ring in a corner.
   const scheduler =
     record.scheduler && space.take({ ...(isPhone ? { x: 70, y: 16 } : seating.center), width: 112, height: 48 })
 
@@ -109,26 +110,27 @@ export function Ring(props: RingProps): JSX.Element {
 }
 
 function discRadius(memberCount: number): number {
-  if (memberCount >= crowd) return 20
+  if (memberCount >= crowdedFrom) return 20
   return memberCount > 5 ? 23 : 27
 }
 
 /** A phone lacks height. The ring gets flatter instead of smaller, so that its text stays readable. */
 function flattened({ record: { members }, height, scene, below = 290 }: RingProps): Ellipse {
   const count = members.length
-  // The ring is this many vertical semi-axes high, plus the discs and their words.
+  // The ring is `span` vertical semi-axes high, plus 120 units for the discs and their status texts.
   const span = count % 2 === 0 ? 2 : 1 + Math.cos(Math.PI / count)
   const free = height - below - (scene?.quorums === undefined ? 0 : keyHeight)
-  const fitting = (free / phoneScale - 120) / Math.max(1, span)
+  const fittingAxis = (free / phoneScale - 120) / Math.max(1, span)
 
-  const flattest = count > 3 ? 64 : 48
-  return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(flattest, fitting)) } }
+  const axisMin = count > 3 ? 64 : 48
+  return { width: phoneWidth, axes: { x: 164, y: Math.min(round.axes.y, Math.max(axisMin, fittingAxis)) } }
 }
 
 /** The box around the members and their status texts. A tall picture adds a margin for cards. */
 function boundsOf(seating: Seating, { isPhone = false, height }: RingProps): Box {
   const margin = isPhone ? 0 : 12
-  // On a phone, only a ring of five needs it: the top member's neighbors leave no space for its card.
+  // The top edge is at -40 with the margin, and at -22 without. On a phone, only a ring of five needs the margin: the
+  // top member's neighbors leave no space for its card.
   const top = height < 500 || (isPhone && seating.seats.length !== 5) ? -22 : -40
   const bottom = Math.max(...seating.seats.map((id) => seating.place(id).y)) + (isPhone ? 62 : 60)
   return { x: seating.center.x, y: (top + bottom) / 2, width: seating.ellipse.width + 2 * margin, height: bottom - top }

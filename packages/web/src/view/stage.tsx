@@ -5,7 +5,9 @@ import { Banners } from './banners.tsx'
 
 interface StageProps extends Omit<PictureProps, 'width' | 'height' | 'isPhone' | 'part'> {
   readonly picture: Picture
+  /** The rules that were already off when the run was opened. */
   readonly omitted: readonly string[]
+  /** The parts of the picture to highlight, such as `member a`. */
   readonly focus: readonly string[]
 }
 

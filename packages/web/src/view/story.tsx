@@ -7,12 +7,15 @@ import { Words } from './words.tsx'
 
 const eventsShown = 8
 
-/** The event that the headline shows: the latest key event. On a model checker path, every step is one. */
+/**
+ * The event that the headline shows: the latest key event, such as an election or a crash. On a model checker path,
+ * whose time unit is `step`, any event counts.
+ */
 export function headlineAt({ story, unit }: Recorded, at: number): TimedEvent | undefined {
   return story.findLast((event) => (event.isKeyEvent === true || unit === 'step') && event.at <= at)
 }
 
-/** The latest events, newest first. Each links to its moment. */
+/** The list "What happened": the latest sentences about a run (its story), newest first. Each links to its moment. */
 export function Story({
   record,
   at,

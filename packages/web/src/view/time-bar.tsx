@@ -11,7 +11,7 @@ export interface TimeActions {
   readonly setSpeed: (speed: number) => void
 }
 
-/** The slider, with a mark for each key event, and the buttons below it. */
+/** The playback controls of free play: a slider with a mark for each key event, such as an election, and buttons. */
 export function TimeBar({ player, actions }: { readonly player: Player; readonly actions: TimeActions }): JSX.Element {
   const { at, isPlaying, speed } = player
   const { goTo, step, play, setSpeed } = actions
@@ -19,15 +19,19 @@ export function TimeBar({ player, actions }: { readonly player: Player; readonly
     <footer>
       <Track player={player} goTo={goTo} />
       <div class="transport">
-        <IconButton name="Previous key event (Shift ←)" icon="previous" act={() => step(-1, true)} />
-        <IconButton name="Step back (←)" icon="back" act={() => step(-1, false)} />
+        <IconButton
+          name="Previous key event (Shift ←)"
+          icon="previous"
+          act={() => step(-1, /* keyEventsOnly */ true)}
+        />
+        <IconButton name="Step back (←)" icon="back" act={() => step(-1, /* keyEventsOnly */ false)} />
         <IconButton
           name={isPlaying ? 'Pause (Space)' : 'Play (Space)'}
           icon={isPlaying ? 'pause' : 'play'}
           act={() => play(!isPlaying)}
         />
-        <IconButton name="Step forward (→)" icon="on" act={() => step(1, false)} />
-        <IconButton name="Next key event (Shift →)" icon="next" act={() => step(1, true)} />
+        <IconButton name="Step forward (→)" icon="on" act={() => step(1, /* keyEventsOnly */ false)} />
+        <IconButton name="Next key event (Shift →)" icon="next" act={() => step(1, /* keyEventsOnly */ true)} />
         <output class="clock">{momentText(player.record, at)}</output>
         <p class="keys" aria-hidden="true">
           <kbd>Space</kbd> plays <kbd>←</kbd> <kbd>→</kbd> step <kbd>?</kbd> all keys
@@ -49,6 +53,7 @@ export function TimeBar({ player, actions }: { readonly player: Player; readonly
   )
 }
 
+/** The slider. Its unit is the timeline's pixels, not time: `scale` converts, and shortens long quiet periods. */
 function Track({ player, goTo }: { readonly player: Player; readonly goTo: (time: number) => void }): JSX.Element {
   const { record, scale, at, end } = player
   const length = scale.x(end)
@@ -97,7 +102,7 @@ function IconButton({
   )
 }
 
-/** Drawn in a square of 20 units. */
+/** SVG paths in a square of 20 units. `on` and `back` are single steps, and `next` and `previous` are jumps. */
 const shapes = {
   play: 'M6 3.5v13l11-6.5z',
   pause: 'M5 4h3.5v12H5zM11.5 4H15v12h-3.5z',

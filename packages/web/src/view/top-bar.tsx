@@ -10,6 +10,7 @@ interface TopBarProps {
 
 /** The links to the front page and the manual, the title, and the buttons that open, save and share a run. */
 export function TopBar({ session, redraw }: TopBarProps): JSX.Element {
+  // `reading` is set in a lesson, and `player` in free play. `origin` says where the player's run comes from.
   const { reading, player, origin, notice } = session
 
   const runAndReport = async (act: () => Promise<void>): Promise<void> => {
@@ -101,6 +102,7 @@ function Notice({ notice }: { readonly notice: string }): JSX.Element {
 async function copyLink(session: Session): Promise<void> {
   const link = await session.link()
   if (link === undefined) throw new Error('This run is too long for a link. Save it as a file instead.')
+  // The history entry keeps the student's moves (`work`), so that they can still be undone after a reload.
   history.replaceState(session.work, '', link)
 
   // The clipboard is missing on plain HTTP, and the browser may deny access to it.

@@ -25,7 +25,10 @@ export interface ChainLook extends Look {
   readonly height: number
   /** The newest blocks of its chain, oldest first. */
   readonly blocks: readonly ShownBlock[]
-  /** The same blocks in full. They never change, so a function keeps them out of the comparison of looks. */
+  /**
+   * The same blocks in full. The recording compares looks as JSON, which skips functions. So a function saves it from
+   * comparing these large values, which never change.
+   */
   readonly entries: () => readonly TreeEntry<ChainBlock>[]
   /** Looks up an older block, unless the member has deleted it. */
   readonly find: (id: string) => TreeEntry<ChainBlock> | undefined
@@ -49,6 +52,7 @@ export function chainTable(firm: string): Table {
   return { title: 'Height', columns: undefined, firm, open: `not ${firm} yet`, note: 'hash or slot' }
 }
 
+/** The part of a look that is the same in all blockchains. `words` is the member's status, such as `mining`. */
 export function lookAtChain<Block extends ChainBlock>(
   { applied, tree, decided, ledger }: ChainNodeState<Block, unknown>,
   words: string,
@@ -109,7 +113,7 @@ function blocksText(blocks: readonly ChainBlock[]): string {
   return `block by ${first.producer ?? 'nobody'}, ${detailOf(first)}`
 }
 
-/** Identifies a block within a run. */
+/** The last ten digits of a block's hash, which identify it within a run. */
 export function keyOf(id: string): string {
   return id.slice(-10)
 }
@@ -123,6 +127,7 @@ export function paymentText({ from, to, amount }: ShownPayment): string {
   return `${from} pays ${to} ${amount}`
 }
 
+/** Labels one of the messages with which all blockchains exchange blocks and payments. */
 export function meaningOfExchange(message: ExchangeMessage<ChainBlock>): Meaning {
   switch (message.type) {
     case 'blocks':
@@ -174,7 +179,7 @@ export function switched(id: NodeId, lost: readonly ShownBlock[], branch: string
   return [{ phrase: text, why, tone: 'broken', isKeyEvent: true }]
 }
 
-/** If the member has just produced its tip, describes it: `block 3: a pays b 10`. */
+/** If the member has just produced its tip, describes it: `block 3: a pays b 10`. Otherwise undefined. */
 export function newTip(id: NodeId, { blocks }: ChainLook, before: ChainLook, past: Past): string | undefined {
   const tip = blocks.at(-1)
   if (tip?.producer !== id || before.rivals?.some(({ key }) => key === tip.key) === true) return undefined
@@ -188,6 +193,7 @@ export function describePayment(operation: unknown): string {
   return `pay ${(operation as { readonly give: { readonly amount: number } }).give.amount}`
 }
 
+/** The operation for the student's `count`th write: a payment of 10 coins. */
 export function writePayment(count: number): unknown {
   return { give: { to: count, amount: 10 } }
 }

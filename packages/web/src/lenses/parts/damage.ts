@@ -28,6 +28,7 @@ export function splitDecision<Shown extends Look>(
 /** A log entry as one member had it. */
 interface Entry extends Cell {
   readonly id: NodeId
+  /** From 1. `id` is the member. */
   readonly index: number
 }
 
@@ -98,11 +99,15 @@ function rivalLeaders(seen: readonly Seen<TermLook>[]): readonly Damage[] {
   })
 }
 
+/** Whether an entry is a client's write, and not a no-op or a change of the membership. */
 function isWrite({ text }: Cell): boolean {
   return text !== 'no-op' && !isMembershipText(text)
 }
 
-/** An entry that a snapshot has replaced counts as present. */
+/**
+ * Whether a member's log lacks an entry, by its text and its term (`note`). An entry before the first cell, which a
+ * snapshot may have replaced, counts as present.
+ */
 function lacks({ cells, firstCell }: Look, { index, text, note }: Entry): boolean {
   const cell = cells[index - 1 - firstCell]
   return index > firstCell && (cell?.text !== text || cell.note !== note)
@@ -123,6 +128,7 @@ function lostEntries(seen: readonly Seen<TermLook>[]): readonly Damage[] {
     for (const entry of entriesOf({ id, look }))
       if (entry.isFirm && !committed.has(entry.index)) committed.set(entry.index, { ...entry, term: look.term })
 
+    // A member in an earlier term cannot be expected to have the entry. A lost write is reported before other entries.
     const missing = [...committed.values()].filter((entry) => entry.term <= look.term && lacks(look, entry))
     const entry = missing.find(isWrite) ?? missing[0]
     if (entry === undefined) continue

@@ -19,15 +19,20 @@ export interface FoundLog {
   readonly committed: number | undefined
 }
 
-/** Finds a field called `log` or `entries`, which is either an array or an object whose keys are indexes. */
+/**
+ * Finds a field called `log` or `entries`, which is either an array or an object whose keys are indexes. Undefined if
+ * the state has no such field.
+ */
 export function logIn(state: unknown): FoundLog | undefined {
   const [field, log] = fieldsOf(state).find(([name]) => name === 'log' || name === 'entries') ?? []
   const items = fieldsOf(log)
   if (field === undefined || typeof log !== 'object' || items.some(([key]) => !/^\d+$/.test(key))) return undefined
 
   // Indexes start at 1, so an array's positions are shifted, unless it begins with a placeholder of term 0.
-  const first = Array.isArray(log) && numberIn(log[0], termNames) !== 0 ? 1 : 0
-  const entries = items.flatMap(([key, item]) => (item === null ? [] : [[Number(key) + first, entryOf(item)] as const]))
+  const indexOffset = Array.isArray(log) && numberIn(log[0], termNames) !== 0 ? 1 : 0
+  const entries = items.flatMap(([key, item]) =>
+    item === null ? [] : [[Number(key) + indexOffset, entryOf(item)] as const],
+  )
   return { field, entries: new Map(entries), committed: numberIn(state, /^commit(ted)?(Index|Length)?$/) }
 }
 
@@ -58,7 +63,10 @@ export function fieldsOf(value: unknown): [name: string, value: unknown][] {
   return typeof value === 'object' && value !== null ? Object.entries(value) : []
 }
 
-/** Chooses the `count` indexes that are closest to the first conflict between the logs, or to the end of a log. */
+/**
+ * Chooses the `count` indexes that are closest to the first conflict between the logs, or to the end of a log. Among
+ * equally close ones, the later wins. If the logs are short, the result continues past their ends.
+ */
 export function shownIndexes(logs: readonly FoundLog[], count: number): readonly number[] {
   const indexes = [...new Set(logs.flatMap(({ entries }) => [...entries.keys()]))].toSorted((a, b) => a - b)
   const last = indexes.at(-1) ?? 0

@@ -44,6 +44,7 @@ export function genericModelLens(title: string): ExploredLens {
         why: phrase`The model checker has tried every order of events. This is the shortest path to what it found.`,
         tone: 'calm',
       },
+      // A model keeps no state for a Byzantine member.
       look: ({ state }: SceneNode): Look => stateLook(state, state === null ? 'lies' : ''),
       read: () => ({ kind: 'other', text: '' }),
       narrate: () => [],
@@ -67,7 +68,10 @@ export interface StateLook extends Look {
   readonly log?: FoundLog | undefined
 }
 
-/** A state with a log is read by Raft's field names, as far as it uses them. */
+/**
+ * The visible state for any value: its fields as text, with `words` as the status. If it has a log, then its role and
+ * term are read too, from fields that are named as in Raft.
+ */
 function stateLook(state: unknown, words: string): StateLook {
   const fields = fieldTexts(state)
   const look: Look = { role: 'follows', words, number: '', cells: [], firstCell: 0, fields }
@@ -88,6 +92,7 @@ function stateLook(state: unknown, words: string): StateLook {
   }
 }
 
+/** Each field as text. `false` is kept, because `textOf` would leave it blank. */
 function fieldTexts(value: unknown): Fields {
   return Object.fromEntries(fieldsOf(value).map(([name, field]) => [name, field === false ? field : textOf(field)]))
 }

@@ -10,7 +10,10 @@ export function valueText(command: Command | undefined): string {
   return value === undefined ? unnamed(command) : jsonText(value)
 }
 
-/** The model checker's commands are empty, and differ only in their origin or sequence number. */
+/**
+ * Labels a command without content, as `value 2` or `a’s`. The model checker's commands are empty, and differ only in
+ * their origin or sequence number.
+ */
 export function unnamed({ origin, sequence }: Command): string {
   return origin === '' ? `value ${sequence}` : `${origin}’s`
 }

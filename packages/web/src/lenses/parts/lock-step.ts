@@ -16,6 +16,7 @@ export interface LockStepLook extends Look {
   readonly round: number
   /** The values that the member has accepted. */
   readonly knows: readonly string[]
+  /** Undefined until the member has decided. */
   readonly decision: string | undefined
 }
 
@@ -66,6 +67,7 @@ export function lockStepRecorder<Simulated extends SimulatedNode, State, Message
 ): Record {
   return (plan) => {
     const { faults = Infinity } = plan.settings as Partial<LockStepSettings>
+    // Tolerating f faults takes f + 1 rounds.
     return recorder(subject, lockStepLens(algorithm, faults + 1))(plan)
   }
 }
@@ -84,6 +86,7 @@ function lockStepLens<State, Message>(
       tone: 'calm',
     },
     look: ({ state: { round, place, decision }, decided }) => {
+      // `place` is the state of the algorithm itself, inside that of the round counter.
       const knows = place === undefined ? [] : algorithm.heard(place)
       const isDone = decided.length > 0
       // A traitor finishes without reporting a decision.

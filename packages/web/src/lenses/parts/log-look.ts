@@ -3,7 +3,10 @@ import type { Look } from '../../recording/lens.ts'
 import type { Fields } from '../../recording/message.ts'
 import type { MachineLook } from './state-machine.ts'
 
-/** What the picture of logs needs from a member. The `note` of each cell is its term or ballot round. */
+/**
+ * A Raft or Multi-Paxos member's visible state (its look), as the picture of logs needs it. The inherited `cells` are
+ * the end of its log, and the `note` of each is its term or ballot round.
+ */
 export interface LogLook extends Look {
   readonly commitIndex: number
   /** Entries up to this index were replaced by a snapshot. */

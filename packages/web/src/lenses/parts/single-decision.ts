@@ -11,7 +11,7 @@ export function askColor(count: number): unknown {
   return { ask: colors[(count - 1) % colors.length] }
 }
 
-/** An empty text leaves the cell empty. */
+/** An entry in the table of a member's state. A firm one is drawn as final. An empty text gives no entry. */
 export function cell(text: string, isFirm: boolean, note = ''): Cell | undefined {
   return text === '' ? undefined : { text, isFirm, note }
 }
@@ -21,7 +21,10 @@ interface Deciding {
   readonly decided: string
 }
 
-/** Reports a member's decision once. Only the first decision of a run is marked on the timeline. */
+/**
+ * Reports that a member has decided, if it had not `before`. Only the first decision of a run is a key event, which is
+ * marked on the timeline.
+ */
 export function decision(
   id: NodeId,
   now: Deciding,

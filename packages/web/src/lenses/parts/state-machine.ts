@@ -28,9 +28,10 @@ export function storeText({ versions }: MachineLook): string {
   return versions.length === 0 ? 'empty' : versions.map(versionText).join(', ')
 }
 
+/** As in etcd, the range from `\0` to `\0` means all keys. */
 const allKeys = rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0) })
 
-/** Reads the store of a simulated member. Returns undefined for any other host. */
+/** Reads the store of the object that runs a protocol (`host`). Undefined if that is not a member with a store. */
 export function machineOf(host: unknown): MachineLook | undefined {
   if (!(host instanceof Member && host.machine instanceof ReplicatedStore)) return undefined
 

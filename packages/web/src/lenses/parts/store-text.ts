@@ -9,6 +9,7 @@ import type { Access } from '../../recording/lens.ts'
 import type { Meaning } from '../../recording/message.ts'
 import { unnamed } from './json-text.ts'
 
+/** What a log entry holds: a client's command, a membership, or neither if it is a no-op. */
 interface Content {
   readonly command?: Command
   readonly membership?: Membership
@@ -66,6 +67,7 @@ export function commandText(command: Command): string {
 
 function describeCommand(command: Command): string {
   const { bytes, origin } = command
+  // Only the model checker's commands have no origin. They have no content to decode.
   if (origin === '') return unnamed(command)
 
   const labels: string[] = []
@@ -107,7 +109,10 @@ export function operationText(operation: unknown): string {
   }
 }
 
-/** Implements `Lens.access`: only a put and a read of one key's latest value count. */
+/**
+ * Tells the page's detector of stale reads which key and revision a response is about. `told` is a read's result.
+ * Undefined unless the operation is a put, or a read of one key's latest value.
+ */
 export function accessOf(operation: unknown, response: string): Access | undefined {
   const request = operation as StoreOperation
   const isLatest = request.type === 'get' && request.end === undefined && request.revision === undefined
@@ -122,6 +127,7 @@ export function accessOf(operation: unknown, response: string): Access | undefin
   return { key, revision: result.revision, told: found === undefined ? `no ${key}` : `${key} = ${found.value}` }
 }
 
+/** The operation for the student's `count`th write. */
 export function writeOf(count: number): StoreOperation {
   return { type: 'put', key: 'x', value: String(count) }
 }

@@ -13,6 +13,7 @@ export interface SuspectingLook extends Look {
   readonly consensus: Readonly<Record<string, Cell | undefined>>
 }
 
+/** Labels a detector's message. One that names suspects is drawn prominently once, and all others as heartbeats. */
 export function meaningOfDetector(message: DetectorMessage): Meaning {
   if (message.type !== 'suspicions' || message.suspected.length === 0) return { kind: 'beat', text: message.type }
   return { kind: 'asks', text: `I suspect ${message.suspected.join(', ')}`, isOnce: true }

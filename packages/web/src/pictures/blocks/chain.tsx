@@ -11,10 +11,11 @@ import { hasConflict, heightsToShow, layOut, treeAt, type Placed, type Tree } fr
 import type { Picture, PictureProps } from '../picture.ts'
 
 /** On a phone, the pixels taken by the headings and the legend, and by each member's row. */
-const reserved = 120
+const headingsHeight = 120
 const memberRow = 20
 /** On a phone, the pixels taken by a panel and the legend. */
 const panelHeight = 330
+/** On a phone, the height in pixels that the ring gets in the view `network`. */
 const networkHeight = 270
 
 interface ChainProps extends PictureProps {
@@ -35,8 +36,9 @@ export function Chain({ panels, ...props }: ChainProps): JSX.Element {
   const Panel = scene?.view === 'network' ? Network : panels[scene?.view ?? '']
   const isWide = width >= 600
   const isTall = isWide && height >= 640
-  const space = height - (Panel ? panelHeight : reserved + memberRow * record.members.length)
+  const space = height - (Panel ? panelHeight : headingsHeight + memberRow * record.members.length)
 
+  // Only some heights fit. Each shown height is a step along the picture, and each branch has a lane across it.
   const tree = treeAt(record, at)
   const heights = heightsToShow(tree, Math.max(4, Math.floor(isWide ? width / columnMin : space / rowMin)))
   const placed = layOut(tree, heights)
@@ -145,6 +147,7 @@ function Legend(props: PictureProps & { readonly placed: readonly Placed[]; read
   const blocks = placed.map(({ block }) => block)
   const { firm, open } = record.lens.table
 
+  // Each entry is a CSS class, its text, and whether the picture currently uses it.
   const entries = [
     ['is-firm', firm, true],
     ['is-open', open, true],

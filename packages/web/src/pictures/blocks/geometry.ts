@@ -17,12 +17,16 @@ export interface Geometry {
   link(child: Point, ancestor: Point): string
 }
 
+/** The least pixels for one step: its width on a wide screen, and its height on a phone. */
 export const columnMin = 96
 export const rowMin = 40
 /** The space for the height labels. */
 export const axis = { across: 24, down: 42 } as const
 
-/** On a wide screen, the chain grows to the right, with the tips below the blocks. */
+/**
+ * On a wide screen, the chain grows to the right. Below each block is space for the tips: the names of the members
+ * whose chains end there. `steps` and `lanes` are counts, and all other numbers are pixels.
+ */
 export function across(width: number, steps: number, lanes: number, isTall: boolean): Geometry {
   const column = Math.min(140, Math.floor(width / Math.max(steps, 7)))
   const block = { width: column - (column > 110 ? 28 : 16), height: isTall ? 82 : 54 }

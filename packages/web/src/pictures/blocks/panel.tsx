@@ -19,6 +19,7 @@ export function chainAt<Block, Branch = unknown>(
   return (highest?.entries() ?? []) as readonly TreeEntry<Block, Branch>[]
 }
 
+/** The total stake of some holders, by default of all. */
 export function stakeOf(stakes: Stakes, holders: readonly NodeId[] = Object.keys(stakes)): number {
   return holders.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
 }
@@ -27,7 +28,7 @@ export function percentOf(stakes: Stakes, holders: readonly NodeId[]): number {
   return (100 * stakeOf(stakes, holders)) / Math.max(1, stakeOf(stakes))
 }
 
-/** Gives the nth of several things its own color. The first hue is left to final blocks. */
+/** Gives the nth of several things one of the style sheet's hues 2 to 6. Hue 1 is reserved for final blocks. */
 export function colored(nth: number): { readonly '--hue': string } {
   return { '--hue': `var(--hue-${2 + (nth % 5)})` }
 }

@@ -8,10 +8,14 @@ import { firstAfter, timeOf } from '../../recording/sorted.ts'
 
 /** A block, with its status across all members. */
 export interface TreeBlock extends ShownBlock {
-  /** `firm`: at least one member has decided it. `discarded`: it is in no member's chain. */
+  /**
+   * `firm`: at least one member has decided it. `open`: it is in a chain, but undecided. `secret`: a selfish miner
+   * withholds it. `discarded`: it is in no member's chain.
+   */
   status: 'firm' | 'open' | 'secret' | 'discarded'
   /** The members whose chains end here. */
   readonly tips: NodeId[]
+  /** A short remark, such as `justified`. */
   mark: string | undefined
 }
 
@@ -27,7 +31,7 @@ export interface Placed {
 
 export type Tree = ReadonlyMap<string, TreeBlock>
 
-/** Limits the work per frame in a long run. */
+/** Only this many of each member's latest states are searched, to limit the work per frame in a long run. */
 const samplesMax = 80
 /** Payments deeper than this no longer keep their block in view. */
 const paymentDepthMax = 20
@@ -82,6 +86,7 @@ export function heightsToShow(tree: Tree, count: number): readonly number[] {
     ...live.filter(({ tips }) => tips.length > 0),
     ...forks.flatMap((block) => [block, tree.get(block.parent) ?? block]),
     ...blocks.filter(({ payments, height }) => payments.length > 0 && height > top - paymentDepthMax).slice(0, 3),
+    // The newest firm block of each branch.
     ...firm.filter(({ key }) => !firm.some(({ parent }) => parent === key)),
     ...live.filter(({ mark }) => mark !== undefined),
     ...blocks,

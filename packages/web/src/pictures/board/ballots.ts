@@ -62,7 +62,7 @@ export function ballotsAt(record: Recorded, at: number): readonly BallotHistory[
         }
       }
 
-      // The member as an acceptor.
+      // The member as an acceptor. Accepting a ballot also raises `promised` to it, which is not a phase 1 promise.
       if (promised !== acceptedIn) historyOf(promised).promised.set(id, accepted)
       if (acceptedIn !== '') {
         const history = historyOf(acceptedIn)

@@ -22,6 +22,7 @@ export function Board({ children, phoneHeight, ...props }: BoardProps): JSX.Elem
         <div class="board-row board-head">
           <span />
           {record.members.map((id) => (
+            // A member without a visible state is down, unless it is only starting.
             <b class={lookAt(record, id, at) === undefined && !isYetToStart(record, id, at) ? 'is-down' : ''}>{id}</b>
           ))}
         </div>

@@ -54,8 +54,9 @@ export function History(props: PictureProps): JSX.Element {
 
 /** The timelines about one member. A suspicion is drawn as a mistake, and painted over where the member was down. */
 function About({ record, at, part, id }: PictureProps & { readonly id: NodeId }): JSX.Element {
+  // A look is a member's visible state, and is undefined while it is down. A period that ends at `at` still lasts.
   const crashes = periodsOf(record, id, at, (look) => look === undefined)
-  const crash = crashes.find(({ end }) => end === at)
+  const currentCrash = crashes.find(({ end }) => end === at)
 
   const suspects = (look: StateSample['look']): boolean =>
     (look as SuspectingLook | undefined)?.suspected.includes(id) === true
@@ -73,7 +74,13 @@ function About({ record, at, part, id }: PictureProps & { readonly id: NodeId })
     <div class={`history-about ${part('about', id, name)}`}>
       <p class="history-title">
         <b>
-          <Words of={crash ? phrase`${[id]} crashed at ${Math.round(crash.start)} ms` : phrase`${[id]} is running`} />
+          <Words
+            of={
+              currentCrash
+                ? phrase`${[id]} crashed at ${Math.round(currentCrash.start)} ms`
+                : phrase`${[id]} is running`
+            }
+          />
         </b>
         <span class={name}>
           <Words of={verdict} />

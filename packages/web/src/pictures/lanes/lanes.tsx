@@ -15,11 +15,12 @@ export function clamp(min: number, value: number, max: number): number {
   return Math.max(min, Math.min(max, value))
 }
 
+/** A lost message has no time of arrival, and a missed one found its receiver down. */
 export function hasArrived({ arrives = Infinity, isMissed }: Message, at: number): boolean {
   return arrives <= at && !isMissed
 }
 
-/** A member's name and line. A lesson can highlight it as `member ID`. */
+/** A member's name, and its line at the height `y` up to the x position `end`. A lesson can highlight `member ID`. */
 export function Lane(
   props: PictureProps & { readonly id: NodeId; readonly y: number; readonly end: number },
 ): JSX.Element {

@@ -18,6 +18,8 @@ export function CopyOnWrite({ record, at, part }: PictureProps): JSX.Element {
   const live = (leader?.look as LogLook | undefined)?.machine
   if (leader === undefined || live === undefined) return <p>No member leads.</p>
 
+  // `live` is the store now, and `saved` is the store when its last snapshot began. While that snapshot is being
+  // written, it is also `frozen` in memory.
   const saved = lastSnapshot(record, leader.id, at)
   const frozen = live.isSaving ? saved : undefined
   const old = saved?.versions.filter((version) => !has(live, version)) ?? []
@@ -68,6 +70,7 @@ interface PointersProps {
   readonly kind: string
 }
 
+/** An arrow from a store to each version that it refers to. `kind` is a CSS class. */
 function Pointers({ from, versions, kind }: PointersProps): JSX.Element {
   const targets = versions.flatMap((version, i) =>
     from && has(from, version) ? `${centerOf(i, versions.length)}%` : [],

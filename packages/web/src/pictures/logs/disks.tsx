@@ -12,6 +12,7 @@ export function Disks({ record, at, part }: PictureProps): JSX.Element {
       <small>Memory: lost in a crash</small>
       <small>Disk: survives a crash</small>
       {record.members.map((id) => {
+        // `lastLookAt` gives a member's last visible state, even if it is down. `lookAt` is undefined then.
         const look = lastLookAt(record, id, at) as LogLook | undefined
         const isUp = look !== undefined && lookAt(record, id, at) !== undefined
         return (

@@ -11,6 +11,7 @@ export function MessageFields({ record, at, scene, part }: PictureProps): JSX.El
   )
   if (message?.fields === undefined) return null
 
+  // The heading is the name of the RPC, which is the first word of the message's label. A heartbeat has no label.
   const { from, to, kind, text, fields } = message
   return (
     <p class="message-fields">

@@ -41,7 +41,7 @@ export function progressAt(record: Recorded, at: number): Progress {
 
   // Choose the sequence number.
   const honest = members.filter((id) => !liars.includes(id))
-  // The delay leaves time to see the complete certificates.
+  // What each honest replica had executed one message delay ago. The delay leaves time to see the full certificates.
   const executed = honest.map(
     (id) => (lastLookAt(record, id, at - record.typicalLatency) as PbftLook | undefined)?.executed ?? 0,
   )
@@ -58,6 +58,7 @@ export function progressAt(record: Recorded, at: number): Progress {
   const messages = record.messages.slice(Math.max(0, end - searched), end)
   const requests = requestsAt(record, at, sequence)
   const bandsOf = (shown: number): Band[] =>
+    // Only view 0 begins with the client's request.
     shown === 0
       ? [requestBand(messages, [...requests.values()]), ...phaseBands(record, messages, at, sequence, shown)]
       : phaseBands(record, messages, at, sequence, shown)
@@ -89,6 +90,7 @@ function requestBand(messages: readonly Message[], texts: readonly string[]): Ba
   return { phase: 'request', view: 0, sent: broadcast.map((message) => ({ message, digest: undefined })) }
 }
 
+/** The bands of one view for one sequence number, in the order of the phases. */
 function phaseBands(
   record: Recorded,
   messages: readonly (Message & PbftMeaning)[],
@@ -96,6 +98,7 @@ function phaseBands(
   sequence: number,
   view: number,
 ): Band[] {
+  // Whether a message arrived before its receiver moved on to a later view.
   const isInTime = (message: Message): boolean =>
     hasArrived(message, at) &&
     ((lastLookAt(record, message.to, message.arrives ?? at) as PbftLook | undefined)?.view ?? 0) <= view
@@ -108,7 +111,7 @@ function phaseBands(
         const digest = statement.proposals.find((proposal) => proposal.sequence === sequence)?.digest
         if (digest === undefined && phase !== 'view-change' && phase !== 'new-view') continue
 
-        // A retransmission replaces a lost message if the receiver still uses it. It keeps commits from any view.
+        // A retransmission replaces a lost message if the receiver can still use it. A commit is usable in any view.
         const isUsed = phase === 'commit' ? hasArrived(message, at) : isInTime(message)
         // Backups relay the new-view message, which matters only to a replica that missed the primary's.
         const link = phase === 'new-view' ? message.to : `${message.from}>${message.to}`
@@ -123,6 +126,6 @@ function phaseBands(
 
   // A new-view message takes the place of the pre-prepare for the requests that it carries over.
   const newView = band('new-view')
-  const isFresh = newView.sent.length > 0 && newView.sent.every(({ digest }) => digest === undefined)
-  return [band('view-change'), newView, ...(isFresh ? [band('pre-prepare')] : []), ...votes]
+  const needsPrePrepare = newView.sent.length > 0 && newView.sent.every(({ digest }) => digest === undefined)
+  return [band('view-change'), newView, ...(needsPrePrepare ? [band('pre-prepare')] : []), ...votes]
 }

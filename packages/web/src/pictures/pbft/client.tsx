@@ -15,7 +15,7 @@ export interface Client {
   readonly request: string
   /** The honest replicas that have executed the request. */
   readonly replies: readonly NodeId[]
-  /** f + 1. */
+  /** The number of matching replies that the client needs: f + 1. */
   readonly needed: number
 }
 
@@ -47,6 +47,7 @@ interface ClientLaneProps extends Pick<PictureProps, 'part' | 'record'> {
   readonly left: number
   readonly right: number
   readonly yOf: (id: NodeId) => number
+  /** Whether the diagram is wide enough for the larger font. */
   readonly isRoomy: boolean
 }
 
@@ -62,6 +63,7 @@ export function ClientLane({
   isRoomy,
 }: ClientLaneProps): JSX.Element {
   const status = client && statusOf(client)
+  // The width is estimated from the number of characters. The replies' arrows end side by side, in the members' order.
   const width = 12 + (status?.length ?? 0) * (isRoomy ? 8 : 6.4)
   const endOf = (id: NodeId): Point => [
     left + ((right - left) * (members.indexOf(id) + 1.3)) / (members.length + 1),

@@ -21,7 +21,7 @@ export interface Card {
   readonly classes: string
   /** The decided value that the card reports, which gives it its color. */
   readonly value?: string | undefined
-  /** The first line is drawn, and the other two are text. */
+  /** The graphic at the top of the card. The two lines of text follow below it. */
   readonly head: JSX.Element
   readonly lines: readonly [string, string]
 }
@@ -34,9 +34,11 @@ export interface CardsProps extends PictureProps {
 /** Makes the cards for the current moment, and reserves a place in `space` for each. */
 export function placeCards(props: CardsProps, seating: Seating, space: Space): readonly Card[] {
   const { record, at, part } = props
+  // A pip is the small circle for one vote.
   const pipSize = space.fontSize + 4
   const traffic = trafficOf(props, seating)
   const placeCard = (card: Omit<Card, 'box'>, headWidth: number): Card => {
+    // The empty first line leaves space for the head.
     const { width, height } = space.sizeOf(['', ...card.lines])
     const size = { width: Math.max(width, headWidth) + 10, height: height + 10 }
     return { ...card, box: space.takeBest(seating.place(card.owner), size, seating.costNear(card.owner), traffic) }
@@ -49,6 +51,7 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
     const tally = lookAt(record, owner, at)?.tally
     if (tally === undefined) return []
 
+    // `of` names what is counted, such as `votes`, and `from` lists the members that have given one.
     const { of, from } = tally
     const needed = props.needs?.[of] ?? tally.needed
     const lines = [
@@ -81,7 +84,10 @@ export function placeCards(props: CardsProps, seating: Seating, space: Space): r
   return [...tallies, ...clients]
 }
 
-/** The dots and trails at the time when a lesson's step comes to rest. Cards avoid those, and so stay still until then. */
+/**
+ * The boxes that messages and their trails will cover when a lesson's step has finished its animation. Cards avoid
+ * these instead of the current positions, so that they stay still during the animation.
+ */
 function trafficOf(props: PictureProps, seating: Seating): readonly Box[] {
   if (props.scene === undefined) return []
   return dotsOf({ ...props, at: props.scene.at }, seating).flatMap(({ start, place, shape }) =>
@@ -91,7 +97,13 @@ function trafficOf(props: PictureProps, seating: Seating): readonly Box[] {
   )
 }
 
-/** An input is acknowledged at once. Its client is shown if a step asks for it, or in free play if it gets a decision. */
+/**
+ * The client requests that get a card. A lesson's step (`scene`) may list them. Otherwise they are those that still
+ * wait, or have ended since the previous step.
+ *
+ * A request that only gives a member its input is acknowledged at once, which is not worth a card. In free play it gets
+ * one nevertheless if the protocol will tell the client a decision (`tells`).
+ */
 function shownCalls({ record, at, since, scene }: PictureProps): readonly Call[] {
   const { calls } = record
   const picked = scene?.clients?.flatMap((index) => calls[index] ?? [])
@@ -105,7 +117,10 @@ function shownCalls({ record, at, since, scene }: PictureProps): readonly Call[]
   return calls.filter((call) => call.at <= at && (isCurrent(call) || wantsDecision(call))).slice(-clientsMax)
 }
 
-/** The CSS class and the last line of a client's card. `decision` is empty while the member has not decided. */
+/**
+ * The CSS class and the last line of a client's card. `decision` is empty while the member has not decided, and
+ * undefined if the protocol does not decide a single value.
+ */
 function outcomeOf({ ended }: Call, at: number, decision: string | undefined): readonly [status: string, text: string] {
   if (ended === undefined || ended.at > at || (ended.how === 'ok' && decision === '')) return ['is-open', 'waiting']
   if (ended.how === 'ok')

@@ -7,6 +7,8 @@ import { crosses, Space } from './space.ts'
 // The geometry of the playground's ring of members: the walls that show a partition, and the labels of the messages
 // in flight (the dots).
 
+const fontSize = 13
+
 // `ab|cde` means that a and b are cut off from c, d and e.
 test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|bde', 'ad|be|cfg'])(
   'in the partition %s, a wall stands between exactly the members that cannot reach each other',
@@ -15,7 +17,13 @@ test.each(['a|b', 'a|bc', 'a|b|c', 'ac|bd', 'ab|cde', 'ae|bcd', 'bd|ace', 'a|c|b
     const pairs = members.flatMap((one, i) => members.slice(i + 1).map((other) => [one, other] as const))
     const cut = pairs.filter((pair) => !partition.split('|').some((side) => pair.every((id) => side.includes(id))))
 
-    const seating = new Seating(members, new Set(cut.map((pair) => pair.join('>'))), round, 27)
+    const cutLinks = new Set(cut.map((pair) => pair.join('>')))
+    const discRadius = 27
+
+    const seating = new Seating(members, cutLinks, round, discRadius)
+
+    // A wall is a list of corners. `neighbors` pairs them into segments, and also the last with the first, which is
+    // dropped.
     const walls = seating.walls().flatMap((corners) => neighbors(corners).slice(0, -1))
     const walled = pairs.filter(([one, other]) =>
       walls.some((wall) => crosses(wall, [seating.place(one), seating.place(other)])),
@@ -40,9 +48,10 @@ test('a message without space for a label is named in the legend', () => {
   }))
 
   // All dots are at one point in a flat strip, which has space for one label on each side.
-  const { labels, legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, 13))
+  const { labels, legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
 
   expect(labels.map(({ dot }) => dot.name)).toEqual(names.slice(0, 2))
+  // These dots all look the same, so the legend adds the link to each name.
   expect([...legend.keys()]).toEqual(names.slice(2).map((name) => `${name} (a→b)`))
 })
 
@@ -59,7 +68,7 @@ test('small dots share one entry in the legend', () => {
     isLit: false,
   }))
 
-  const { legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, 13))
+  const { legend } = nameDots(dots, new Space({ ...place, width: 300, height: 24 }, fontSize))
 
   expect([...legend.keys()]).toEqual(['heartbeat or round 2'])
 })

@@ -1,3 +1,6 @@
+// Draws one member on the playground's ring. `seating` gives its place, and `space` records which areas are taken. A
+// look is its visible state. An outline is the line that a lesson's step draws around a quorum.
+
 import type { NodeId } from 'synod/internal/core'
 import type { JSX } from 'preact'
 import type { PictureProps } from '../../pictures/picture.ts'
@@ -11,7 +14,7 @@ import { edgeHeight, marginOf } from './outline.ts'
 import type { Seating } from './seating.ts'
 import { square, xy, type Space } from './space.ts'
 
-/** A longer text would overlap that of the next member. */
+/** A status with more characters would overlap that of the next member, so only the role is shown. */
 const wordsMax = 20
 
 export interface MemberProps extends PictureProps {
@@ -85,6 +88,7 @@ export function Member(props: MemberProps & { readonly isInBoth: boolean }): JSX
   const isPaused = isFrozen(record.plan, id, at)
   const words = layOutStatus(props)
   const value = look?.value ?? ''
+  // A leader's timer is not drawn.
   const due = look?.role === 'leads' ? undefined : timeoutAt(record, id, at)
 
   const frozenClass = isPaused ? ' frozen' : ''

@@ -11,9 +11,11 @@ import { normal, shifted, square, xy, type Box, type Space } from './space.ts'
 export interface Dot {
   readonly message: Message
   readonly name: string
+  /** Where its trail begins, beside the sender. `place` is its current position. */
   readonly start: Place
   readonly place: Place
   readonly hue: string
+  /** Heartbeats and housekeeping messages are `small`. */
   readonly shape: 'request' | 'response' | 'refusal' | 'small'
   /** Whether the lesson highlights it, or the student has selected it. */
   readonly isLit: boolean
@@ -28,10 +30,10 @@ export interface Label {
 const kindHues = { asks: '--asks', gives: '--gives', client: '--text', beat: '--soft', other: '--soft' }
 /** Messages in opposite directions pass each other at twice this distance. */
 const laneOffset = 5
-/** Among more dots, those that look the same share one label. */
+/** With up to this many dots, each gets its own label. With more, those that have the same name share one. */
 const dotsFew = 2
 
-/** Leaves out the responses to heartbeats, and messages from a member to itself. */
+/** The dots at the moment `at`. Leaves out the responses to heartbeats, and messages from a member to itself. */
 export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seating: Seating): readonly Dot[] {
   return inFlight(record, at)
     .filter(({ from, to, kind, isResponse }) => from !== to && !(isResponse === true && kind === 'beat'))
@@ -47,6 +49,7 @@ export function dotsOf({ record, at, part, selectedMessage }: PictureProps, seat
         place: aside(along(line, (at - sent) / (arrives - sent), 14)),
         hue: dotHue(message, shape),
         shape,
+        // `part` returns a CSS class if the lesson highlights this message, and otherwise ''.
         isLit: part('message', `from-${from}`, `to-${to}`) !== '' || message === selectedMessage,
       }
     })
@@ -90,8 +93,8 @@ export function nameDots(
   const litFirst = dots.toSorted((a, b) => Number(b.isLit) - Number(a.isLit))
   for (const dot of litFirst)
     for (const lines of [[dot.name], dot.name.replace(' ', '\n').split('\n')]) {
-      const isDone = dots.length > dotsFew ? isNamed(dot) : labels.at(-1)?.dot === dot
-      if (isDone || (dot.shape === 'small' && !dot.isLit)) break
+      const hasLabel = dots.length > dotsFew ? isNamed(dot) : labels.at(-1)?.dot === dot
+      if (hasLabel || (dot.shape === 'small' && !dot.isLit)) break
 
       const box = space.takeBeside(dot.place, radiusOf(dot), space.sizeOf(lines))
       if (box !== undefined) labels.push({ dot, box, lines })

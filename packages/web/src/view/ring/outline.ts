@@ -5,14 +5,15 @@ import type { Place } from '../ring-parts.tsx'
 import { neighbors, type Seating } from './seating.ts'
 import { between, distance, normal, shifted, xy } from './space.ts'
 
-/** The distance of the first or second outline from the centers of its members. */
+/** The distance of an outline from the centers of its members. The second outline (`index` 1) is wider. */
 export function marginOf({ radius }: Seating, index: number): number {
   return radius + 9 + 5 * index
 }
 
 /**
- * The height of an outline's edge between two members, above or below the center of the first. It is measured at
- * a horizontal distance of `inward` toward the second.
+ * Tells how far a member's status text must move up or down to clear an outline. The outline's edge runs parallel to
+ * the line between two members, at the distance `margin`. This returns the edge's vertical distance from the center of
+ * the first member, at a point that lies `inward` from that center, horizontally toward the second.
  */
 export function edgeHeight(from: Place, to: Place, margin: number, inward: number): number {
   return (margin * distance(from, to) + inward * Math.abs(to.y - from.y)) / Math.abs(to.x - from.x)
@@ -25,7 +26,7 @@ export function outlineOf(seating: Seating, members: readonly NodeId[], margin: 
   const [first] = places
   if (first === undefined) return ''
 
-  // A single member gets two half circles.
+  // A single member is treated as two that almost coincide, so that its outline is two half circles.
   if (places.length === 1) places.push({ x: first.x + 0.1, y: first.y })
 
   const edges = neighbors(places).map(([from, to]) => {
@@ -33,6 +34,7 @@ export function outlineOf(seating: Seating, members: readonly NodeId[], margin: 
     const start = shifted(from, outward, margin)
     const end = shifted(to, outward, margin)
     const middle = between(start, end)
+    // The edge bends inward if it would pass within 14 units of the disc of a member that is not in the group.
     const bend = Math.max(0, ...others.map((other) => seating.radius + 14 - distance(other, middle)))
     return { start, end, control: shifted(middle, outward, -2 * bend) }
   })

@@ -21,6 +21,7 @@ export class Seating {
   readonly seats: readonly NodeId[]
   private readonly places: ReadonlyMap<NodeId, Place>
   private readonly sides: readonly (readonly NodeId[])[]
+  /** The links that are cut, each written `a>b`. */
   private readonly cuts: ReadonlySet<string>
 
   constructor(members: readonly NodeId[], cuts: ReadonlySet<string>, ellipse: Ellipse, radius: number) {
@@ -30,7 +31,8 @@ export class Seating {
     this.cuts = cuts
     this.sides = sides(members, cuts)
 
-    // A wall can enclose a side only if its members sit next to each other.
+    // A wall can enclose a side only if its members sit next to each other, so that it has exactly two borders. The
+    // largest side needs no wall. If a side is scattered, the members are seated side by side, in groups.
     const isSeparable = this.sides.slice(0, -1).every((side) => borders(members, side).length === 2)
     this.seats = isSeparable ? members : [...new Set(members.flatMap((id) => this.sideOf(id)))]
     this.places = new Map(this.seats.map((id, i) => [id, placeOf(i, members.length, ellipse)]))
@@ -71,6 +73,7 @@ export class Seating {
     return neighbors(lines).flatMap(([{ from, to }, other], i) => {
       const gap = between(from, to)
       const otherGap = between(other.from, other.to)
+      // A straight wall continues 18% beyond each gap.
       const outside = isStraight ? between(otherGap, gap, 1.18) : shifted(gap, normal(from, to), wallReach)
       return i === 0 ? [outside, gap] : [gap, outside]
     })
@@ -80,7 +83,10 @@ export class Seating {
     return this.sides.length > 1
   }
 
-  /** Rates places for a card that belongs to a member. It should be outside the ring, and on its side of a wall. */
+  /**
+   * Returns a cost function for the place of a member's card (a note beside it). Lower is better. Being behind a wall
+   * costs most, then being where messages pass, or nearer to another member.
+   */
   costNear(id: NodeId): (place: Place) => number {
     const ownerPlace = this.place(id)
     const places = [...this.places.values()]

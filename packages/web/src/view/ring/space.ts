@@ -8,6 +8,7 @@ export interface Size {
 /** `x` and `y` are the center. */
 export type Box = Place & Size
 
+/** The distance between the places that `takeBest` tries, in SVG units. */
 const gridStep = 6
 
 /**
@@ -26,12 +27,13 @@ export class Space {
 
   /** An estimate for a wide font, because pictures are laid out without measuring. */
   sizeOf(lines: readonly string[]): Size {
-    // A narrow character counts as about half a character.
+    // A narrow character counts as about half a character, and any other is taken as 0.66 em wide.
     const lengthOf = (line: string): number => line.length - 0.45 * line.replaceAll(/[^ .,:filrt]/g, '').length
     const longest = Math.max(...lines.map(lengthOf))
     return { width: 0.66 * this.fontSize * longest + 8, height: (this.fontSize + 3) * lines.length + 2 }
   }
 
+  /** Marks a box as taken, and returns it. */
   take(box: Box): Box {
     this.taken.push(box)
     return box
@@ -47,6 +49,7 @@ export class Space {
     const sideways = [0, -0.5, 0.5].flatMap((y) => [outward, -outward].map((x) => ({ x, y })))
     const vertical = [0, 0.35, -0.35, 0.7, -0.7, 0.9, -0.9].flatMap((x) => [-1, 1].map((y) => ({ x, y })))
 
+    // A box qualifies if it overlaps no taken one and lies within the bounds, both up to 1 square unit of rounding.
     const free = [...sideways, ...vertical]
       .map(({ x, y }) => ({ x: anchor.x + x * dx, y: anchor.y + y * dy, width: size.width, height: size.height }))
       .find((box) => this.covered(box) < 1 && overlap(box, this.bounds) > size.width * size.height - 1)
@@ -77,6 +80,7 @@ export class Space {
     return this.take(best)
   }
 
+  /** The total area in which a box overlaps the others. */
   private covered(box: Box, others: readonly Box[] = this.taken): number {
     return others.reduce((sum, other) => sum + overlap(box, other), 0)
   }
