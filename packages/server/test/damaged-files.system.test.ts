@@ -6,8 +6,9 @@ import { runHere, temporaryFolder } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
 // Goal: a file that is short, missing or old is never used as if it were complete. Method: real members and files.
+// `member.stop(ms)` stops a member gracefully within that time, and `runHere` runs a `synod` command.
 
-/** Also returns a free path, to which a test can copy a data directory. */
+/** Starts real members. `copy` is an unused path, to which a test can copy a data directory. */
 async function startCluster(members: number): Promise<{ cluster: RealCluster; copy: string }> {
   const cluster = new RealCluster({ journalSegmentBytes: 1024 * 1024, snapshotCount: 20 })
   const folder = temporaryFolder()
@@ -20,6 +21,7 @@ async function startCluster(members: number): Promise<{ cluster: RealCluster; co
   return { cluster, copy: join(folder.path, 'copy') }
 }
 
+/** Writes through member 1, and retries until the response has a header, which means success. */
 async function put(cluster: RealCluster, value: string): Promise<void> {
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa('k'), value: btoa(value) })))
 }
@@ -47,6 +49,7 @@ test('doctor, the offline backup and a single member all report a short or missi
   cpSync(directory, copy, { recursive: true })
 
   const [snapshot = ''] = files(/^snapshot-\d/)
+  // The last journal file is prepared in advance, and has no records yet.
   const [newest = '', spare = ''] = files(/^journal-\d/).slice(-2)
   const lastValueOffset = readFileSync(newest).indexOf('the last value')
 

@@ -1,5 +1,7 @@
 // Goal: names that were renamed or deprecated since the first release (commit 78bc5fe) still compile and work. Method:
 // each test is a small program written against that release. The old names in backticks are the subject of the tests.
+// A "world" is a simulated cluster, and `world.run(ms, condition)` runs it until the condition holds, and says if it
+// did.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -32,7 +34,10 @@ const raftOptions = { ...defaultRaftOptions, ...fastRaftOptions, electionTimeout
 
 type OwnEngine = Omit<LogEngine<RaftState, Message, Durable>, 'status'> & { readonly standing: Standing }
 
-/** Raft behind an object that has none of the present names. Its `standing` is a new object at each reading. */
+/**
+ * An engine as a program for the first release would write it: it wraps Raft, and has only the old names. Its
+ * `standing`, now called `status`, is a new object at each reading.
+ */
 function ownEngine(env: EngineEnvironment<Message, Durable>): OwnEngine {
   const raft = new Raft(env, raftOptions)
   return {
@@ -64,6 +69,7 @@ function ownEngine(env: EngineEnvironment<Message, Durable>): OwnEngine {
 
 type TallyMember = Member<Message, Durable, TallyContext>
 
+/** Starts the three members, and returns the leader once there is one. */
 function startAndElect(world: World<TallyMember>): TallyMember {
   const leader = (): TallyMember | undefined =>
     nodes.map((id) => world.node(id).member).find((member) => member?.standing.leading === true)
@@ -73,6 +79,7 @@ function startAndElect(world: World<TallyMember>): TallyMember {
   return present(leader(), 'a leader is elected')
 }
 
+/** Whether an operation that is submitted to this member gets applied. */
 function commits(world: World<TallyMember>, replica: Replica<TallyContext>): boolean {
   let isApplied = false
   replica.submit(tallyOperation(7), { applied: () => (isApplied = true), failed: nothing, readable: nothing })
@@ -145,6 +152,7 @@ test('`trust` of a member follows `distrust` of its engine', () => {
     ]
   })
 
+  // Without `distrust`, a member believes any peer. With it, a member needs two witnesses.
   expect(policies).toEqual([
     [true, true, true, true],
     [false, false, false, true],
@@ -205,6 +213,7 @@ test('a key finds its earlier changes with `last`', () => {
   const key = present(store.keys.get('a'), 'the key')
   const revisionOf = (place: number): number => store.log.pageOf(place).modRevision(place)
 
+  // The key was put at revisions 2, 4 and 5. `last` returns the newest place in the log that matches, or 0.
   expect(revisionOf(key.last((place) => revisionOf(place) <= 3))).toBe(2)
   expect([key.last(() => true), key.last(() => false)]).toEqual([key.newest, 0])
 })

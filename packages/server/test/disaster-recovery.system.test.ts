@@ -9,6 +9,9 @@ import type { RealMember } from './fixtures/real-cluster.ts'
 
 // Goal: the directory of one surviving member is enough to get the data back. Method: real members, of which all but the
 // first are lost.
+// Members are numbered from 1, and `cluster.ask(n, method, request)` calls the API of member n. A response with a
+// `header` is a success. `start()` without flags reuses a member's last ones, and `cluster.plan()` reserves ports for a
+// new member.
 
 const countAllKeys = { key: 'AA==', rangeEnd: 'AA==', countOnly: true }
 const force = { forceNewCluster: true }
@@ -136,6 +139,7 @@ test('a flag that is left in the settings is applied once', async () => {
   const { flags } = survivor
 
   const counts: number[] = []
+  // The second start ignores the flag. After a start without it, the flag takes effect again.
   for (const extraFlags of [force, force, {}, force]) {
     await survivor.start({ ...flags, ...extraFlags })
     await survivor.stop()
@@ -154,6 +158,7 @@ test('a forced start raises the revision once, and refuses a bump that it would 
   for (let starts = 0; starts < 2; starts++) {
     await survivor.start({ ...flags, ...force })
     await expectKeys(cluster, 1, 3)
+    // Three puts had led to revision 4.
     expect(await cluster.ask(1, 'KV/Range', countAllKeys)).toMatchObject({ header: { revision: '1004' } })
     expect(JSON.stringify(await cluster.ask(1, 'KV/Range', { ...countAllKeys, revision: 5 }))).toMatch(/compacted/)
     await survivor.stop()
@@ -168,13 +173,14 @@ test('a flag that is left on never splits the cluster, and a second recovery nee
   await survivor.start({ ...survivor.flags, ...force })
   await put(cluster, 1, 'd')
 
-  // The joining member also asks this member of the old cluster.
+  // Member 2 runs again in the old cluster. The joining member asks it too, and must not be misled.
   await cluster.member(2).start()
   const added = await cluster.plan()
   await runHere(['member', 'add', added.name, '--peer-urls', added.peerUrl, '--endpoints', survivor.url])
   await cluster.join(added)
   await put(cluster, 3, 'e')
 
+  // The survivor restarts with the flag still on, and stays in the cluster with the added member.
   await survivor.stop()
   await survivor.start()
   await put(cluster, 3, 'f')
@@ -196,6 +202,7 @@ test('a flag that is left on never splits the cluster, and a second recovery nee
 test('leases expire in the new cluster, although its terms start again', async () => {
   const cluster = await withThreeKeys('raft', 1)
   const survivor = cluster.member(1)
+  // Each start raises the old cluster's term. The last lease holds the key when the member stops.
   for (const id of [1, 2, 3]) {
     await survivor.start()
     await cluster.until(async () => 'header' in (await cluster.ask(1, 'Lease/LeaseGrant', { ID: id, TTL: 2 })))
@@ -204,6 +211,7 @@ test('leases expire in the new cluster, although its terms start again', async (
   }
 
   await survivor.start({ ...survivor.flags, ...force })
+  // Wait until the leased key has expired, and only the three others are left.
   await cluster.until(async () => (await cluster.ask(1, 'KV/Range', countAllKeys))['count'] === '3')
   await expectKeys(cluster, 1, 3)
 })
@@ -257,7 +265,7 @@ test('recovery refuses a directory that is in use, empty, of another engine or d
 
   await expect(survivor.start({ ...flags, ...force, engine: 'multi-paxos' })).rejects.toThrow(/add --engine raft/)
 
-  // Damage the record of the last put.
+  // Damage the record of the last put. It is found by its key "c", after that key's length as a u32.
   const journal = join(directory, 'journal-0000000001')
   const bytes = readFileSync(journal)
   const lastPut = bytes.lastIndexOf(Buffer.from('\u0001\0\0\0c'))

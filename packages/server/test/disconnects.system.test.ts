@@ -79,7 +79,9 @@ afterAll(async () => {
 })
 
 const frontEnds = ['gRPC', 'HTTP/1.1', 'HTTP/2'] as const
+/** How far a client gets before it gives up. */
 const stages = ['handshake', 'connected', 'partial request', 'whole request', 'partial response'] as const
+/** How it gives up: by closing the connection, with a TCP reset, or by canceling the request first. */
 const endings = ['close', 'reset', 'cancel'] as const
 type FrontEnd = (typeof frontEnds)[number]
 type Ending = (typeof endings)[number]
@@ -108,6 +110,7 @@ const ignoreError = (): void => {}
 class QuittingClient {
   readonly tcp = connectTcp({ port, host: '127.0.0.1', noDelay: true }).on('error', ignoreError)
   readonly socket: TLSSocket
+  /** Resolves when the response begins to arrive. */
   responded: Promise<unknown> | undefined
   private readonly frontEnd: FrontEnd
   /** HTTP/1.1 cannot cancel a request, so it ends its side of the connection. */
@@ -162,6 +165,7 @@ function asGrpc(path: string, json: string): [headers: object, body: Buffer] {
   const route = present(gatewayRoutes.get(path), 'the path has a method')
   const out = new ProtoWriter()
   writeJson(out, route.request, new JsonReader(json))
+  // A gRPC message has a prefix of five bytes: a flag, and its length.
   const body = Buffer.concat([Buffer.alloc(5), out.finish()])
 
   body.writeUInt32BE(body.length - 5, 1)

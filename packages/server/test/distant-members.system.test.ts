@@ -6,13 +6,16 @@ import { startServer } from '../src/member/server.ts'
 import { memberConfigs, simulatedEngines } from '../src/simulation/member-program.ts'
 import { simulateCluster } from '../src/simulation/simulate-cluster.ts'
 
-// Startup and shutdown over slow links, in simulated time.
+// Goal: joining and stopping work over slow links. Method: simulated machines, with a latency in milliseconds.
+// `world.process(host, …)` runs code on that host, and `members: 1` starts a member on the host m1.
 
-const calm = { seeds: 1, faults: [] } as const
+const withoutFaults = { seeds: 1, faults: [] } as const
 
-// TLS is not simulated. Without it, this link takes as long as one of 400 ms does with it.
+// The whole exchange takes longer than the timeout of 1,000 ms, but each step takes less. TLS is not simulated, so a
+// latency of 300 ms stands in for a real link whose handshake has more steps.
 test('a seed peer may take longer than the timeout, if each step is within it', async () => {
-  await simulateCluster({ ...calm, members: 1, latency: 300 }, async (world) => {
+  await simulateCluster({ ...withoutFaults, members: 1, latency: 300 }, async (world) => {
+    // This host accepts connections, and never responds.
     await world.process('frozen', async () => void createServer().listen(2380))
 
     await world.process('joining', async () => {
@@ -29,7 +32,7 @@ test.each(simulatedEngines)('a %s leader that stops waits for its distant succes
   const record = (line: string): void => void lines.push(line)
   const log = { debug: record, info: record, warn: record, error: record }
 
-  await simulateCluster({ ...calm, members: 0, latency: 150 }, async (world) => {
+  await simulateCluster({ ...withoutFaults, members: 0, latency: 150 }, async (world) => {
     const members = memberConfigs(3, engine).map(async (config) =>
       world.process(config.name, async () => {
         const server = await startServer(config, log)

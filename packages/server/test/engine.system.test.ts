@@ -4,8 +4,12 @@ import { expect, test } from 'vitest'
 import { runHere } from './fixtures/processes.ts'
 import { RealCluster } from './fixtures/real-cluster.ts'
 
+// These tests run the server with Multi-Paxos and PBFT. `RealCluster` has real members in this process, numbered from
+// 1. `cluster.ask(n, method, request)` calls the API of member n, and a response with a `header` is a success.
+// `cluster.plan()` reserves a name and ports for another member, and `runHere` runs a `synod` command.
+
 const key = Buffer.from('k').toString('base64')
-const value = (text: string): string => Buffer.from(text).toString('base64')
+const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
 // Goal: a cluster runs with either engine and reports which, and a member refuses a directory that the other engine has
 // written. Method: three members on real disks and sockets; writes and reads at each; `synod status`; a member that is
@@ -15,9 +19,9 @@ test('Multi-Paxos behind the server, and a directory that remembers its engine',
   try {
     // Each member reads what the previous one wrote.
     for (const number of [1, 2, 3]) {
-      await cluster.ask(number, 'KV/Put', { key, value: value(`by ${number}`) })
+      await cluster.ask(number, 'KV/Put', { key, value: base64(`by ${number}`) })
       const { kvs } = await cluster.ask((number % 3) + 1, 'KV/Range', { key })
-      expect(kvs).toMatchObject([{ value: value(`by ${number}`) }])
+      expect(kvs).toMatchObject([{ value: base64(`by ${number}`) }])
     }
 
     const endpoints = [1, 2, 3].map((number) => cluster.member(number).url).join(',')
@@ -28,7 +32,7 @@ test('Multi-Paxos behind the server, and a directory that remembers its engine',
 
     const leader = await cluster.leader()
     await cluster.member(leader).stop()
-    await cluster.ask((leader % 3) + 1, 'KV/Put', { key, value: value('without the leader') })
+    await cluster.ask((leader % 3) + 1, 'KV/Put', { key, value: base64('without the leader') })
 
     const { flags } = cluster.member(leader)
     await expect(cluster.member(leader).start({ ...flags, engine: 'raft' })).rejects.toThrow(
@@ -36,7 +40,7 @@ test('Multi-Paxos behind the server, and a directory that remembers its engine',
     )
     await cluster.member(leader).start({ ...flags, engine: 'multi-paxos' })
     const { kvs } = await cluster.ask(leader, 'KV/Range', { key })
-    expect(kvs).toMatchObject([{ value: value('without the leader') }])
+    expect(kvs).toMatchObject([{ value: base64('without the leader') }])
   } finally {
     await cluster.stop()
   }
@@ -61,9 +65,9 @@ test("an added member starts only with its cluster's engine", async () => {
 
     await added.start({ ...flags, engine: 'multi-paxos' })
     // A learner accepts no writes. It becomes a voter automatically.
-    await cluster.until(async () => 'header' in (await cluster.ask(2, 'KV/Put', { key, value: value('by it') })))
+    await cluster.until(async () => 'header' in (await cluster.ask(2, 'KV/Put', { key, value: base64('by it') })))
     const { kvs } = await cluster.ask(1, 'KV/Range', { key })
-    expect(kvs).toMatchObject([{ value: value('by it') }])
+    expect(kvs).toMatchObject([{ value: base64('by it') }])
   } finally {
     await cluster.stop()
   }
@@ -75,9 +79,9 @@ test('PBFT behind the server: writes and reads at each member, and without the p
   const cluster = await new RealCluster({ engine: 'pbft' }).start(4)
   try {
     for (const number of [1, 2, 3, 4]) {
-      await cluster.ask(number, 'KV/Put', { key, value: value(`by ${number}`) })
+      await cluster.ask(number, 'KV/Put', { key, value: base64(`by ${number}`) })
       const { kvs } = await cluster.ask((number % 4) + 1, 'KV/Range', { key })
-      expect(kvs).toMatchObject([{ value: value(`by ${number}`) }])
+      expect(kvs).toMatchObject([{ value: base64(`by ${number}`) }])
     }
 
     const endpoints = cluster.members.map(({ url }) => url).join(',')
@@ -101,12 +105,12 @@ test('PBFT behind the server: writes and reads at each member, and without the p
 
     await cluster.member(primary).stop()
     const other = (primary % 4) + 1
-    await cluster.ask(other, 'KV/Put', { key, value: value('without the primary') })
+    await cluster.ask(other, 'KV/Put', { key, value: base64('without the primary') })
     expect(await cluster.leader()).not.toBe(primary)
 
     await cluster.member(primary).start()
     const { kvs } = await cluster.ask(primary, 'KV/Range', { key })
-    expect(kvs).toMatchObject([{ value: value('without the primary') }])
+    expect(kvs).toMatchObject([{ value: base64('without the primary') }])
   } finally {
     await cluster.stop()
   }
@@ -118,7 +122,8 @@ test('a former primary finds a leader again though no client writes', async () =
   const cluster = await new RealCluster({ engine: 'pbft' }).start(4)
   try {
     const primary = await cluster.leader()
-    // A stop does not wait until the request for the next view is durable. Without it, the member leads again.
+    // A stop does not wait until the request for the next view is durable. If that is lost, the member leads again, so
+    // try a few times.
     for (let stops = 0; stops < 4 && (await cluster.leader()) === primary; stops++) {
       await cluster.member(primary).stop(5000)
       await cluster.member(primary).start()
@@ -137,7 +142,7 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
   const cluster = await new RealCluster({ engine: 'pbft', snapshotCount: 128 }).start(4)
   try {
     const puts = 150
-    for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: value(`number ${i}.`) })
+    for (let i = 1; i <= puts; i++) await cluster.ask(1, 'KV/Put', { key, value: base64(`number ${i}.`) })
 
     // Overwrite part of one record in member 4's journal.
     const damaged = cluster.member(4)
@@ -157,10 +162,10 @@ test('a PBFT member with a damaged journal is repaired, and votes again', async 
 
     // With member 2 down, every quorum needs the repaired member.
     await cluster.member(2).stop()
-    await cluster.until(async () => 'header' in (await cluster.ask(4, 'KV/Put', { key: value('other') })))
+    await cluster.until(async () => 'header' in (await cluster.ask(4, 'KV/Put', { key: base64('other') })))
     expect(await cluster.ask(4, 'KV/Range', { key })).toMatchObject({ kvs: [{ version: String(puts) }] })
 
-    // The hole is still there.
+    // The repair has not rewritten the damaged record, so an audit of the journal still reports it.
     await damaged.stop()
     const audited = await runHere(['audit', damaged.directory, '--signers-file', damaged.flags.signersFile ?? ''])
     expect(audited).toMatchObject({ code: 0, stderr: expect.stringMatching(/ has records that cannot be read/) })

@@ -66,7 +66,7 @@ async function findLeader(members: readonly Member[]): Promise<number> {
 }
 
 /** A put has an unknown outcome if the leader changes meanwhile, so it is repeated until it is acknowledged. */
-async function putSurely(client: Client, key: string, value: string): Promise<void> {
+async function putUntilAcknowledged(client: Client, key: string, value: string): Promise<void> {
   await expect.poll(async () => client.put(key, value)).toHaveProperty('revision')
 }
 
@@ -75,10 +75,13 @@ test('acknowledged writes survive a kill of the leader, and a kill of all member
   const members = await planMembers()
   const client = connectTo(members)
   const servers = await startAll(members, folder.path)
-  await putSurely(client, 'before', 'the kill')
+  await putUntilAcknowledged(client, 'before', 'the kill')
 
+  // Kill the leader, and write through the other two.
   await servers[await findLeader(members)]?.kill()
-  await putSurely(client, 'after', 'the kill')
+  await putUntilAcknowledged(client, 'after', 'the kill')
+
+  // Kill those too, and restart all three.
   await killAll(servers)
   const restarted = await startAll(members, folder.path)
 

@@ -4,8 +4,8 @@ import { EtcdClient } from './fixtures/etcd-client.ts'
 import { RealNode } from './fixtures/real-node.ts'
 import type { Json } from './conformance/transcript.ts'
 
-// Goal: a real member saves incremental snapshots, deletes many keys in steps, and recovers all of it. The server wraps
-// the store, and a wrapper that dropped these features would go unnoticed: everything would work, only slowly.
+// Goal: a real member saves incremental snapshots, deletes many keys in steps, and recovers all of it. Both are
+// optional features of the store. If the server failed to pass them on, everything would still work, only slowly.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -22,7 +22,7 @@ test('a real member saves incremental snapshots, and recovers everything after a
     const incrementFiles = (): string[] =>
       readdirSync(node.config.directory).filter((name) => name.startsWith('increment-'))
 
-    // Write until there are many keys and at least one incremental snapshot.
+    // Write until there is an incremental snapshot, and more keys than the 2,000 that one step deletes.
     let keys = 0
     while (keys < 2100 || incrementFiles().length === 0) {
       expect(await client.call('KV/Txn', putBatch(keys))).not.toHaveProperty('error')
@@ -35,6 +35,7 @@ test('a real member saves incremental snapshots, and recovers everything after a
     expect(await client.call('KV/DeleteRange', everything)).toMatchObject({ deleted: String(keys) })
 
     await node.restart()
+    // A count of 0 is left out of the response.
     expect(await client.call('KV/Range', { ...everything, countOnly: true })).not.toHaveProperty('count')
   } finally {
     client.close()

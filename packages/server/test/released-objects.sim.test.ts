@@ -38,7 +38,10 @@ test('worlds, journals and faulty replicas are instances of the exported classes
   expect(LyingPbft.prototype).toBeInstanceOf(Pbft)
 })
 
-/** Runs a short simulation of the subject without faults, and returns its member `a`. */
+/**
+ * Runs a short simulation without faults, and returns its member `a`. A subject is a system that the simulator can
+ * test. Its `play` receives the simulated world, which the wrapper below keeps.
+ */
 function memberOf<Message, Durable, Node>(
   subject: Subject<Member<Message, Durable, StoreContext>, Node>,
 ): Member<Message, Durable, StoreContext> | undefined {
@@ -64,6 +67,7 @@ test('the members of a subject have their released names', () => {
 
   for (const member of [raft, multiPaxos, pbft]) {
     expect(member).toBeInstanceOf(Member)
+    // The values are those of a healthy member. What matters is that the old names can still be read.
     expect([member?.standing.stranded, member?.departing, member?.hasRoom()]).toEqual([false, false, true])
     expect(member?.applyLoop.applied).toBeGreaterThan(0)
   }
@@ -73,6 +77,7 @@ test('the members of a subject have their released names', () => {
 })
 
 test('the engines of a model have their released names', () => {
+  // The engines are only constructed, so incomplete bounds and a stub of their environment are enough.
   const bounds = { servers: 3, rounds: 1, alpha: 2, proposals: 1, reads: 0, change: 0, begin: 0 }
   const env = { self: 'a' } as never
 

@@ -1,5 +1,6 @@
-// Goal: a type that has gained members serves two kinds of programs: earlier ones that build its values without those
-// members, and later ones that read them. Method: small programs of both kinds, which must compile and run.
+// Goal: a type that has gained fields since a release serves two kinds of programs: earlier ones that build its values
+// without those fields, and later ones that read them. Method: small programs of both kinds, which must compile and
+// run.
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import type { RunningServer } from '@synod/server'
 import type { World } from '@synod/server/testing'
@@ -27,6 +28,7 @@ const context: CommandContext = {
 }
 
 describe('a test double of a database', () => {
+  /** A database as an earlier program would mock it, without `version` and `transaction`. It records its statements. */
   function doubleOf(statements: string[]): Database {
     return {
       prepare<Row>(sql: string): Statement<Row> {
@@ -72,6 +74,7 @@ describe('a test double of a database', () => {
 })
 
 test('a delegated proof-of-stake node runs on a state without `locked`', () => {
+  // A chain with a single producer, whose clock is at the time of its first block.
   const { genesis } = defaultDelegatedProofOfStakeOptions
   const options = { ...defaultDelegatedProofOfStakeOptions, producers: 1, genesis: { ...genesis, schedule: ['a'] } }
   const env = {
@@ -83,12 +86,14 @@ test('a delegated proof-of-stake node runs on a state without `locked`', () => {
   } as unknown as DelegatedProofOfStakeEnvironment
   const node = new DelegatedProofOfStake(env, ['a'], options)
 
+  // A state from before the field `locked` existed.
   const { locked: _, ...earlier } = node.state
   const state: DelegatedProofOfStakeState = earlier
   node.state = state
   node.start()
 
   expect(state.produced.height).toBe(1)
+  // A later program can still use the field as a number.
   expect(state.locked + 1).toBeGreaterThan(0)
 })
 
@@ -96,7 +101,7 @@ test('an engine with neither `status` nor `standing` is refused with a reason', 
   expect(() => withStatus({} as LogEngine<unknown, unknown, unknown>)).toThrow('an engine needs the field `status`')
 })
 
-/** True if an object without the members `Later` has the type, and reading them does not give `undefined`. */
+/** True if an object without the fields `Later` still has the type, although those fields are not typed as optional. */
 type Serves<Type, Later extends keyof Type> =
   Omit<Type, Later> extends Type ? (undefined extends Type[Later] ? false : true) : false
 

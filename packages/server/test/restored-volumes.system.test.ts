@@ -8,6 +8,7 @@ import type { RealMember } from './fixtures/real-cluster.ts'
 
 // Goal: an operator who restores the wrong or older files is told what to do. Method: real members, whose files are
 // copied and put back.
+// `cluster.ask(n, method, request)` calls the API of member n, and a response with a `header` is a success.
 
 async function startCluster(members: number, flags: Partial<StartOptions> = {}): Promise<RealCluster> {
   const cluster = new RealCluster({ journalSegmentBytes: 256 * 1024, ...flags })
@@ -19,14 +20,14 @@ async function put(cluster: RealCluster, name: string): Promise<void> {
   await cluster.until(async () => 'header' in (await cluster.ask(1, 'KV/Put', { key: btoa(name) })))
 }
 
-/** Does what a supervisor would do. A member halts once, when it learns that it was reverted. */
+/** Restarts a member that has halted, as a supervisor would. It halts once, when it learns that its files are older. */
 async function restartIfHalted(member: RealMember): Promise<void> {
   if (member.halted === undefined) return
   member.halted = undefined
   await member.start()
 }
 
-/** Copies each member's directory at another time, and later starts all members from those copies. */
+/** Copies the members' directories one after the other, with writes in between. Then restarts all from those copies. */
 async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
   const { members } = cluster
   await put(cluster, 'kept')
@@ -36,7 +37,7 @@ async function restoreUnevenCopies(cluster: RealCluster): Promise<void> {
     cpSync(member.directory, `${member.directory}.copy`, { recursive: true })
     await member.start()
     await put(cluster, 'later')
-    await cluster.until(async () => members.every((other) => other.running) && (await hasAllKeys(cluster)))
+    await cluster.until(async () => members.every((other) => other.running) && (await allServeReads(cluster)))
   }
 
   await Promise.all(members.map(async (member) => member.stop()))
@@ -67,6 +68,7 @@ test('restored volumes need the flag, which doctor names, and then continue at a
 
   const { count, header } = await cluster.ask(1, 'KV/Range', { key: btoa('kept') })
   expect(count).toBe('1')
+  // The recovery raises the revision by a billion, so that no revision of a lost write is used again.
   expect(Number(Object(header).revision)).toBeGreaterThan(1_000_000_000)
 })
 
@@ -88,7 +90,7 @@ test('doctor names a disaster recovery as the way out for restored PBFT volumes'
 })
 
 /** Whether every member serves a linearizable read, and so has met its peers. */
-async function hasAllKeys(cluster: RealCluster): Promise<boolean> {
+async function allServeReads(cluster: RealCluster): Promise<boolean> {
   const responses = await Promise.all(
     cluster.members.map(async (_, i) => cluster.ask(i + 1, 'KV/Range', { key: btoa('later') })),
   )

@@ -11,6 +11,8 @@ import { main, Running, temporaryFolder, type RunOptions } from './fixtures/proc
 // Goal: a side job (logs, the audit log, backups, certificate reloads) never keeps a member with data from starting,
 // serving or stopping, and neither does SIGHUP. Method: real processes, with the jobs' files in a directory that is
 // missing or in which system calls hang.
+// `HangingMount` is such a directory for the processes that get its `env`, so it is passed as their options. A
+// process's `said(pattern)` waits until it has logged that.
 
 const longTimeout = { timeout: 30_000 }
 
@@ -63,16 +65,19 @@ class SingleMember {
     return launch('sh', ['-c', 'exec "$@" >>"$0" 2>&1', file, ...this.command, ...flags], options)
   }
 
-  /** The value is too large to be synced on the main thread, so the put needs a thread of the pool. */
-  async takesWrites(): Promise<void> {
+  /**
+   * Waits until a put succeeds. Its value is too large to be synced on the main thread, so it needs a free pool thread.
+   */
+  async expectWrite(): Promise<void> {
     const body = JSON.stringify({ key: btoa('key'), value: btoa('v'.repeat(10_000)) })
     const put = async (): Promise<number> => (await askHttp(this.port, 'POST', '/v3/kv/put', body)).status
     await vi.waitFor(async () => assert((await put()) === 200, 'the put succeeds'), longTimeout)
   }
 
+  /** Runs the member once, so that later starts find its data. */
   async createData(flags: readonly string[] = []): Promise<void> {
     const member = this.start(flags)
-    await this.takesWrites()
+    await this.expectWrite()
     await stop(member)
   }
 }
@@ -82,7 +87,7 @@ async function stop(member: Running): Promise<number | null> {
   return (await member.ended()).code
 }
 
-/** Puts the files of the side jobs in the directory. They are more than libuv has threads by default. */
+/** Puts the files of the side jobs in the directory. There are more of them than the four threads in libuv's pool. */
 function sideJobFlags(directory: string): string[] {
   const logs = ['a', 'b', 'c', 'd'].map((name) => join(directory, `${name}.log`))
   return [
@@ -100,13 +105,14 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
     const tls = single.tlsFlags(writePair(mount.path, 'server', new TestAuthority().issue()))
     const output = join(mount.path, 'output')
     const member = single.startRedirected(output, [...sideJobFlags(mount.path), ...tls], mount)
-    await single.takesWrites()
+    await single.expectWrite()
 
     mount.hang('all')
+    // The compaction makes the member log a line. The signals make it reload its certificates and reopen its logs.
     await askHttp(single.port, 'POST', '/v3/kv/compaction', JSON.stringify({ revision: 2 }))
     for (let round = 0; round < 10; round++) {
       member.signal(round % 2 === 0 ? 'SIGHUP' : 'SIGUSR1')
-      await single.takesWrites()
+      await single.expectWrite()
     }
 
     mount.recover()
@@ -127,7 +133,7 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
 
     const member = single.start(sideJobFlags(mount.path), mount)
 
-    await single.takesWrites()
+    await single.expectWrite()
     await member.said(/a\.log cannot be written \(a write has not finished/)
     expect(await stop(member)).toBe(0)
     expect(member.stderr).toContain('stopping without waiting for --backup-dir')
@@ -137,9 +143,10 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
     const single = await SingleMember.create()
     const mount = new HangingMount(single.folder)
     single.start([])
-    await single.takesWrites()
+    await single.expectWrite()
     mount.hang('writes')
 
+    // The second start fails because the first member is still running, and it cannot even write its error.
     const second = single.startRedirected(join(mount.path, 'output'), [], mount)
 
     expect((await second.ended()).code).toBe(1)
@@ -148,6 +155,8 @@ describe.runIf(canUse('gcc'))('with a mount that hangs', () => {
   test.each(['all', 'writes'] as const)('replicate() applies commands while backups wait: %s', async (calls) => {
     const folder = newFolder()
     const mount = new HangingMount(folder)
+    // This program starts six backups into the mount, applies commands, prints "written", and then waits for the
+    // backups.
     const program = join(import.meta.dirname, 'fixtures/backing-up.ts')
     const args = [join(folder, 'data'), mount.path, String(await freePorts(1))]
     mount.hang(calls)
@@ -165,6 +174,7 @@ test('only a new member refuses to start without its mount, and one with data us
   const single = await SingleMember.create()
   const mount = join(single.folder, 'mount')
   const exported = join(single.folder, 'exported')
+  // The link leads nowhere until its target is created below.
   symlinkSync(exported, mount)
   expect(await single.start(sideJobFlags(mount)).ended()).toMatchObject({
     code: 1,
@@ -173,7 +183,7 @@ test('only a new member refuses to start without its mount, and one with data us
   await single.createData()
 
   const member = single.start(sideJobFlags(mount))
-  await single.takesWrites()
+  await single.expectWrite()
   await member.said(/the backup failed/)
   await member.said(/a\.log cannot be written \(ENOENT.*serves clients/)
   mkdirSync(exported)
@@ -191,7 +201,7 @@ test('a member with data starts with an expired certificate, and loads its renew
   await single.createData()
 
   const member = single.start(tls)
-  await single.takesWrites()
+  await single.expectWrite()
   await member.said(/--cert-file .* expired on/)
   writePair(single.folder, 'server', authority.issue())
   member.signal('SIGHUP')
@@ -211,13 +221,13 @@ test('without a terminal, SIGHUP reopens the log file, and the member keeps serv
   const single = await SingleMember.create()
   const log = join(single.folder, 'log')
   const member = single.start([`--log-outputs=${log}`])
-  await single.takesWrites()
+  await single.expectWrite()
   renameSync(log, `${log}.1`)
 
   member.signal('SIGHUP')
 
   await expect.poll(() => readdirSync(single.folder), longTimeout).toContain('log')
-  await single.takesWrites()
+  await single.expectWrite()
   expect(await stop(member)).toBe(0)
   expect(readFileSync(log, 'utf8')).toContain('"stopped"')
 })
@@ -225,6 +235,7 @@ test('without a terminal, SIGHUP reopens the log file, and the member keeps serv
 test.runIf(canUse('script'))('with a terminal, SIGHUP stops the member', async () => {
   const single = await SingleMember.create()
   const command = `echo pid $$; exec ${single.command.map((word) => `'${word}'`).join(' ')}`
+  // `script` runs the command in a pseudo-terminal.
   const terminal = launch('script', ['--quiet', '--return', '--command', command, '/dev/null'])
   const [, pid] = await terminal.said(/pid (\d+)\s/)
   await terminal.said(/serves clients/)

@@ -8,6 +8,8 @@ import { RealCluster } from './fixtures/real-cluster.ts'
 
 // Goal: a member can restart with different settings, by accident or because it has moved. Mistakes can be corrected,
 // and members with data keep working. Method: real members.
+// `cluster.ask(n, method, request)` calls the API of member n, and `member.plan()` gives a member new ports. `run` runs
+// a `synod` command to its end, and `synod` starts one in the background.
 
 const key = Buffer.from('key').toString('base64')
 const value = Buffer.from('value').toString('base64')
@@ -51,6 +53,7 @@ describe('members with data', () => {
     await cluster.ask(1, 'KV/Put', { key, value })
     const { name, directory, flags } = cluster.member(1)
     using folder = temporaryFolder()
+    // Copy everything but the running member's lock.
     cpSync(directory, folder.path, { recursive: true, filter: (path) => !path.includes('.lock') })
 
     const port = await freePorts(2)

@@ -13,9 +13,11 @@ import { until } from './fixtures/until.ts'
 // Goal: members that were restored from one file form a cluster; a member whose restore was forgotten is refused, since two
 // such members could decide without the restored state. Method: three members, of which one is restored too late.
 
+/** A snapshot that etcd has saved. Its key "changed" has version 2. */
 const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../testdata/snapshots/etcd-3.5.db.gz')))
 
 test('only restored members take part in a restored cluster', async () => {
+  // The three peer ports come first, and then the three client ports.
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const file = join(folder.path, 'etcd.db')
@@ -59,6 +61,7 @@ test('only restored members take part in a restored cluster', async () => {
   onTestFinished(() => client.close())
   const key = Buffer.from('changed').toString('base64')
   const readKey = async (): Promise<string> => JSON.stringify(await client.call('KV/Range', { key }))
+  // Retry until a leader has been elected.
   let response = await readKey()
   while (response.includes('error')) response = await readKey()
   expect(JSON.parse(response)).toMatchObject({ kvs: [{ key, version: '2', modRevision: expect.any(String) }] })

@@ -5,7 +5,10 @@ import type { Running } from './fixtures/processes.ts'
 
 // Goal: the log of a leader that is stopped says whether another member took over. Method: members in processes.
 
-/** Returns the leader first. The election timeout is long, so that a busy machine does not cause another election. */
+/**
+ * Starts three members, and returns their processes with the leader first. The election timeout is long, so that a busy
+ * machine does not cause another election.
+ */
 async function startMembers(): Promise<[Running, ...Running[]]> {
   const folder = temporaryFolder()
   const port = await freePorts(6)

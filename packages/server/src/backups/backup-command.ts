@@ -3,7 +3,7 @@ import { Socket } from 'node:net'
 import { startTimeout } from 'synod/internal/runtime'
 import { hasProcessGroups, killProcessTree } from '../base/process-tree.ts'
 
-/** The end of the command's error output is kept for the log. */
+/** This many characters from the end of the command's error output are kept for the log. */
 const outputMax = 1000
 /** How long the error output may take to arrive after a failed command has exited. */
 const outputMs = 200
@@ -43,10 +43,12 @@ export async function runBackupCommand(
     const timer = startTimeout(() => kill(`did not finish within ${timeoutMs / 1000} s`), timeoutMs)
     signal.addEventListener('abort', abort)
 
+    /** Called when the command has ended. `failure` is undefined if it has succeeded. */
     const settle = (failure: string | undefined): void => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
-      // A background process, such as a shared SSH connection, may keep the pipe open and still write to it.
+      // A background process, such as a shared SSH connection, may keep the pipe open. That must not keep the member's
+      // process alive.
       if (child.stderr instanceof Socket) child.stderr.unref()
       problem ??= failure
       if (problem === undefined) {

@@ -16,6 +16,7 @@ export function checkBackupDirectory(directory: string): void {
 
 export interface Backup {
   readonly name: string
+  /** When the backup began, in milliseconds since the epoch. */
   readonly time: number
   readonly revision: number
 }
@@ -28,6 +29,7 @@ export interface Backup {
 export class BackupDirectory {
   readonly path: string
   private readonly pending: string
+  /** The beginning of the names of this member's files. */
   private readonly prefix: string
   private readonly now: () => number
   /** The file that is being written. */
@@ -56,7 +58,7 @@ export class BackupDirectory {
     return this.list(this.path)
   }
 
-  /** The verified files whose command has failed or is still running, newest first. */
+  /** The verified files whose `--backup-command` has failed or is still running, newest first. */
   async staged(): Promise<Backup[]> {
     return this.list(this.pending).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return []
@@ -84,8 +86,9 @@ export class BackupDirectory {
   }
 
   /**
-   * A cluster that has lost its data and started again has the same ID, and its backups must not replace the old ones.
-   * If a backup is ahead of `revision`, moves all of them to a subdirectory that is never pruned, and returns its path.
+   * Protects the backups of a cluster that has lost its data and started again under the same ID. That shows when a
+   * saved backup has a higher revision than the new one's `revision`. All saved backups then move to a subdirectory
+   * that is never pruned, and its path is returned. Otherwise this returns undefined.
    */
   async setAsideIfAhead(revision: number): Promise<string | undefined> {
     const backups = await this.list(this.path)
@@ -100,7 +103,7 @@ export class BackupDirectory {
     return earlier
   }
 
-  /** Keeps `keep` backups, one of which is `newest`. */
+  /** Deletes the oldest backups so that `keep` remain. The one named `newest` always remains. */
   async prune(newest: string, keep: number): Promise<void> {
     await this.deleteOthers(this.path, newest, keep - 1)
   }

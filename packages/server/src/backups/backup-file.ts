@@ -6,11 +6,13 @@ import { setImmediate as nextTick } from 'node:timers/promises'
 import { startTimeout } from 'synod/internal/runtime'
 import type { StoreDatabase } from '../snapshots/store-database.ts'
 
-/** The work of one tick. Requests are served in between. */
+/** The bytes that are encoded in one tick of the event loop. Requests are served in between. */
 const pieceBytes = 256 * 1024
-/** One large sync at the end would delay the journal's syncs on the same disk. */
+/**
+ * The file is synced after this many bytes. One large sync at the end would delay the journal's syncs on the same disk.
+ */
 const syncBytes = 16 * 1024 * 1024
-/** Compaction frees no memory while a backup reads the store, so a disk that hangs must not keep it open. */
+/** A backup that makes no progress for this long releases the store, in which compaction frees no memory meanwhile. */
 const stalledMs = 60_000
 
 export interface SavedFile {
@@ -47,6 +49,7 @@ async function writeDatabase(
   reserve: (bytes: number) => Promise<void>,
   signal: AbortSignal,
 ): Promise<SavedFile> {
+  // The watchdog closes the database if a step takes too long. `checkProgress` then fails, and otherwise restarts it.
   const state = { isClosed: false }
   const close = (): void => {
     if (!state.isClosed) database.close()
@@ -78,6 +81,7 @@ async function writeDatabase(
       checkProgress()
     }
 
+    // The checksum covers the database. The digest, for `verifyBackup`, also covers the checksum.
     const checksum = hash.copy().digest()
     await file.writeFile(checksum)
     const digest = hash.update(checksum).digest('hex')
@@ -90,15 +94,15 @@ async function writeDatabase(
 
 /** Returns about `pieceBytes` of the database, or nothing at its end. */
 function nextPiece(database: StoreDatabase): Uint8Array {
-  const pages: Uint8Array[] = []
+  const chunks: Uint8Array[] = []
   let length = 0
   while (length < pieceBytes) {
-    const page = database.next()
-    if (page === undefined) break
-    pages.push(page)
-    length += page.length
+    const chunk = database.next()
+    if (chunk === undefined) break
+    chunks.push(chunk)
+    length += chunk.length
   }
-  return Buffer.concat(pages)
+  return Buffer.concat(chunks)
 }
 
 /** Reads the file back, and throws unless it has exactly the bytes that were written. */

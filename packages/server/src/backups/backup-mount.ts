@@ -27,6 +27,7 @@ export class BackupMount {
     const remembered = await this.remembered()
     if (current === remembered) return
 
+    // If the remembered mount has gone, the path now belongs to a file system that is mounted further up.
     if (remembered !== undefined && isBelow(remembered, current)) {
       throw new Error(
         `${remembered} is not mounted, so --backup-dir ${this.directory} would be on another disk: ` +
@@ -34,7 +35,7 @@ export class BackupMount {
       )
     }
 
-    // The member cannot run without the file system of its own data.
+    // The data directory's file system need not be remembered: if that is missing, the member does not run at all.
     const isOnDataDisk = current === (await this.mountPointOf(this.dataDirectory))
     if (!isOnDataDisk) await this.remember(current)
   }
@@ -50,6 +51,7 @@ export class BackupMount {
     return top
   }
 
+  /** Public only so that tests can simulate mounts. */
   async deviceOf(path: string): Promise<number> {
     return (await stat(path)).dev
   }

@@ -5,7 +5,7 @@ import type { Store } from 'synod/internal/store'
 import { size } from '../base/size.ts'
 import type { BackupDirectory } from './backup-directory.ts'
 
-/** The journal's part of the disk space that the manual asks for. On a small disk, half of the disk is reserved. */
+/** The disk space that is reserved for the journal. On a small disk, half of the disk is reserved instead. */
 const journalBytes = 512 * 1024 * 1024
 
 interface StoredData {
@@ -25,8 +25,9 @@ interface Disk {
 }
 
 /**
- * Keeps backups from taking the disk space that the member needs, by deleting the oldest ones early. The reserve follows
- * the store's size and not its quota, because many disks are smaller than the quota would need.
+ * Keeps backups from taking the disk space that the member needs, by deleting the oldest ones early. The space that is
+ * reserved for the member depends on the store's current size. It does not depend on the quota, because many disks are
+ * smaller than a full store would need.
  */
 export class BackupSpace {
   private readonly backups: BackupDirectory
@@ -56,7 +57,7 @@ export class BackupSpace {
     )
   }
 
-  /** Gives space back to a store that has grown since the last backup. */
+  /** Deletes old backups if they share a disk with the member's data, and the store has grown to need their space. */
   async release(): Promise<void> {
     const dataDisk = await this.diskOf(this.data.directory)
     if (dataDisk.freeBytes >= this.allowanceOn(dataDisk)) return
@@ -65,11 +66,12 @@ export class BackupSpace {
     if (missing <= 0 || !sharesSpace(await this.diskOf(this.backups.path), dataDisk)) return
 
     const files = await this.expendable()
-    // If something else has filled the disk, deleting small backups would only add a second loss.
+    // Delete only if that frees at least half of what is missing. Otherwise something else has filled the disk, and the
+    // backups would be lost in vain.
     if (bytesOf(files) >= missing / 2) await this.delete(files, missing)
   }
 
-  /** Some network file systems report no size. They count as unlimited. */
+  /** The disk that holds a path. Some network file systems report no size, and count as unlimited. */
   async diskOf(path: string): Promise<Disk> {
     const { bavail, blocks, bsize } = await statfs(path)
     const { dev: device } = await stat(path)
@@ -81,7 +83,10 @@ export class BackupSpace {
     return 3 * this.data.store().sizeBytes + Math.min(journalBytes, totalBytes / 2)
   }
 
-  /** The space that must stay free for the member. Its next snapshot needs some even if the allowance is used up. */
+  /**
+   * The space that must stay free for the member: the part of its allowance that it does not use yet, but at least a
+   * third of the allowance, for its next snapshot.
+   */
   private async neededOn(disk: Disk): Promise<number> {
     const { directory } = this.data
     const files = await withSizes(directory, await readdir(directory))
@@ -90,8 +95,8 @@ export class BackupSpace {
   }
 
   /**
-   * The backups that may be deleted early, oldest first. The newest is always kept, and so are all if the cluster may
-   * have lost data.
+   * The backups that may be deleted early, oldest first. The newest is always kept. All are kept if the newest has a
+   * higher revision than the store, because the cluster may then have lost data.
    */
   private async expendable(): Promise<SizedFile[]> {
     const [newest, ...older] = await this.backups.saved()
@@ -110,7 +115,10 @@ export class BackupSpace {
   }
 }
 
-/** Btrfs subvolumes and ZFS datasets are separate devices, but report the free space of their common pool. */
+/**
+ * Whether two disks draw on the same free space. Btrfs subvolumes and ZFS datasets are separate devices in one pool, so
+ * disks that report nearly the same free space count as shared too.
+ */
 function sharesSpace(first: Disk, second: Disk): boolean {
   return first.device === second.device || Math.abs(first.freeBytes - second.freeBytes) < 1024 * 1024
 }

@@ -22,13 +22,14 @@ import { ScheduledBackups } from './scheduled-backups.ts'
 
 // Goal: backups are saved on schedule, can be restored, and a failure never costs a good one. Method: one node, a real
 // directory, and a clock that the test sets.
+// `startedNode()` is a member's API and store without a disk or peers, and `runHere` runs a `synod` command.
 
 const minute = 60_000
 const hour = 60 * minute
 const start = Date.UTC(2030, 0, 1)
-const patiently = { timeout: 60_000 }
+const longTimeout = { timeout: 60_000 }
 
-function folder(): string {
+function newFolder(): string {
   const path = mkdtempSync(join(tmpdir(), 'synod-backups-'))
   onTestFinished(() => rmSync(path, { recursive: true, force: true }))
   return path
@@ -36,8 +37,8 @@ function folder(): string {
 
 /** A node that saves a backup every hour and keeps two, on a clock that the test sets. The clock starts at 00:00. */
 class BackupFixture {
-  readonly directory = folder()
-  readonly data = folder()
+  readonly directory = newFolder()
+  readonly data = newFolder()
   readonly warnings: string[] = []
   keep = 2
   readonly errors: string[] = []
@@ -68,7 +69,7 @@ class BackupFixture {
     return this.backups
   }
 
-  /** Sets the clock and lets a due backup finish. Returns the hour and minute of each backup. */
+  /** Sets the clock to `ms` after 00:00, and lets a due backup finish. Returns the time of each backup as HHMM. */
   async at(ms: number): Promise<string[]> {
     this.now = start + ms
     await this.backups.check()
@@ -113,6 +114,7 @@ test('a backup succeeds if its directory cannot be synced, and fails on an I/O e
     })
   }
 
+  // EINVAL means that the file system does not support syncing a directory.
   failDirectorySyncs('EINVAL')
   expect(await fixture.at(0)).toEqual(['0000'])
   expect(fixture.errors).toEqual([])
@@ -137,6 +139,7 @@ test('no backup is written to the disk below a missing mount, unless the operato
   expect(readdirSync(fixture.directory)).toEqual([])
   expect(fixture.errors).toEqual([expect.stringContaining(`${fixture.directory} is not mounted`)])
 
+  // The operator agrees by deleting the record of the mount.
   rmSync(join(fixture.data, 'backup-mount'))
   expect(await fixture.at(2 * hour)).toEqual(['0200'])
 })
@@ -181,8 +184,15 @@ test('a backup from a clock that was behind outlasts those with older data', asy
   expect(await fixture.at(12 * hour)).toEqual(['0000', '1200'])
 })
 
-/** Three backups on a disk that has space for `capacity.backups` of them, besides the member's data if it is shared. */
-async function onSmallDisk(isShared: boolean): Promise<{ fixture: BackupFixture; capacity: { backups: number } }> {
+/**
+ * Saves three backups, and then simulates a disk that has space for `capacity.backups` of them, at first 3.5. With
+ * `isShared`, the disk also holds the member's data, and the space that is reserved for that.
+ */
+async function onSmallDisk({
+  isShared,
+}: {
+  isShared: boolean
+}): Promise<{ fixture: BackupFixture; capacity: { backups: number } }> {
   const fixture = new BackupFixture(await startedNode())
   fixture.keep = 10
   fixture.restart()
@@ -206,7 +216,7 @@ async function onSmallDisk(isShared: boolean): Promise<{ fixture: BackupFixture;
 test.for([true, false])(
   'the oldest backup is deleted early if a new one does not fit (data disk: %s)',
   async (isShared) => {
-    const { fixture } = await onSmallDisk(isShared)
+    const { fixture } = await onSmallDisk({ isShared })
 
     expect(await fixture.at(3 * hour)).toEqual(['0100', '0200', '0300'])
     expect([fixture.warnings, fixture.errors]).toEqual([[expect.stringContaining('early to free disk space')], []])
@@ -214,7 +224,7 @@ test.for([true, false])(
 )
 
 test('backups give space back to the member, but never the newest one, and not in vain', async () => {
-  const { fixture, capacity } = await onSmallDisk(true)
+  const { fixture, capacity } = await onSmallDisk({ isShared: true })
 
   // Something else has filled the disk, so deleting backups would not help.
   capacity.backups = -100
@@ -228,9 +238,10 @@ test('backups give space back to the member, but never the newest one, and not i
 
 test('a command has finished when it exits, even if a background process keeps its output open', async () => {
   const { signal } = new AbortController()
+  // `$BACKUP_FILE` is a temporary folder here, so this loop runs in the background until the test ends.
   const background = '(while [ -d "$BACKUP_FILE" ]; do sleep 1; done) &'
-  await runBackupCommand(background, folder(), hour, signal)
-  await expect(runBackupCommand(`${background} echo no >&2; exit 3`, folder(), hour, signal)).rejects.toThrow(
+  await runBackupCommand(background, newFolder(), hour, signal)
+  await expect(runBackupCommand(`${background} echo no >&2; exit 3`, newFolder(), hour, signal)).rejects.toThrow(
     'code 3: no',
   )
 })
@@ -264,7 +275,7 @@ test('without a quorum, or with corrupt data, a backup fails, deletes nothing an
 })
 
 test('the command receives each file, and while it fails only the newest file waits', async () => {
-  const remote = folder()
+  const remote = newFolder()
   const fixture = new BackupFixture(await startedNode(), `cp "$BACKUP_FILE" '${remote}'`)
   expect(await fixture.backups.files()).toEqual([])
 
@@ -289,15 +300,19 @@ test('the command receives each file, and while it fails only the newest file wa
 })
 
 test('a command is killed when it takes too long', async () => {
-  const never = new AbortController().signal
-  await expect(runBackupCommand('sleep 600; true', '', 1, never)).rejects.toThrow('did not finish within 0.001 s')
+  const neverAborted = new AbortController().signal
+  const timeoutMs = 1
+
+  await expect(runBackupCommand('sleep 600; true', '', timeoutMs, neverAborted)).rejects.toThrow(
+    'did not finish within 0.001 s',
+  )
 })
 
 test('a command is killed when the member stops', async () => {
-  const started = join(folder(), 'started')
+  const started = join(newFolder(), 'started')
   const fixture = new BackupFixture(await startedNode(), `touch '${started}'; sleep 600; true`)
   const done = fixture.at(0)
-  await expect.poll(() => existsSync(started), patiently).toBe(true)
+  await expect.poll(() => existsSync(started), longTimeout).toBe(true)
   await fixture.backups.stop()
   expect([await done, fixture.errors]).toEqual([[], []])
 })
@@ -305,7 +320,7 @@ test('a command is killed when the member stops', async () => {
 test('a large backup can be restored, and verification notices a changed byte', async () => {
   const node = await startedNode()
   for (const key of ['a', 'b', 'c']) await runHere(['put', key, 'v'.repeat(200_000), '--endpoints', node.url])
-  const path = join(folder(), 'backup.db')
+  const path = join(newFolder(), 'backup.db')
   const { signal } = new AbortController()
 
   const saved = await saveBackup(
@@ -314,6 +329,7 @@ test('a large backup can be restored, and verification notices a changed byte', 
     async () => {},
     signal,
   )
+  // The backup has released the store, so compaction can free memory again.
   expect(node.etcd.member.store.log.pinned).toBe(false)
   await verifyBackup(path, saved, signal)
 
@@ -337,25 +353,25 @@ test('wrong settings are refused with their flag', () => {
   ] as const)
     expect(() => configFor('m1', options)).toThrow(message)
 
-  const file = join(folder(), 'file')
+  const file = join(newFolder(), 'file')
   writeFileSync(file, '')
   expect(() => checkBackupDirectory(file)).toThrow(`--backup-dir ${file} cannot be written`)
 })
 
 test('a real member saves a backup by itself, and reports its time', async () => {
-  const backupDir = join(folder(), 'new')
+  const backupDir = join(newFolder(), 'new')
   const node = await new RealNode({ backupDir, backupInterval: '1s' }).start()
   onTestFinished(async () => node.stop())
   const lastSuccess = async (): Promise<number> =>
     readMetrics((await askHttp(node.port, 'GET', '/metrics')).text).value('synod_backup_last_success_timestamp_seconds')
-  await expect.poll(lastSuccess, patiently).toBeGreaterThan(0)
+  await expect.poll(lastSuccess, longTimeout).toBeGreaterThan(0)
 
   await node.halt()
   expect(readdirSync(backupDir)).toContainEqual(expect.stringMatching(/^m1-.*\.db$/))
 })
 
 test('a member with data starts although its backup directory cannot be created', async () => {
-  const mount = folder()
+  const mount = newFolder()
   const node = await new RealNode({ backupDir: join(mount, 'backups') }).start()
   onTestFinished(async () => node.stop())
   await node.halt()
@@ -364,18 +380,19 @@ test('a member with data starts although its backup directory cannot be created'
 
   await node.restart()
 
-  await expect.poll(() => node.complaints.join(), patiently).toContain('the backup failed')
+  await expect.poll(() => node.complaints.join(), longTimeout).toContain('the backup failed')
 })
 
 test('a directory that hangs is reported, gets one operation at a time, and does not hold up a stop', async () => {
   const fixture = new BackupFixture(await startedNode())
+  // The check of the mount never returns.
   using device = vi.spyOn(BackupMount.prototype, 'deviceOf').mockReturnValue(new Promise(() => {}))
   using listing = vi.spyOn(BackupDirectory.prototype, 'staged')
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
 
   void fixture.backups.check()
-  await expect.poll(() => device.mock.calls, patiently).toHaveLength(1)
+  await expect.poll(() => device.mock.calls, longTimeout).toHaveLength(1)
   const ended: unknown[] = []
   void fixture.backups.files().then(() => ended.push('files'))
   await vi.advanceTimersByTimeAsync(minute)

@@ -23,6 +23,7 @@ const closingMs = 2000
 /** How long a caller waits for a fresh list of the files. */
 const listingMs = 1000
 
+/** A pending backup is verified, but its `--backup-command` has not succeeded. */
 type ListedBackup = Backup & { readonly isPending?: true }
 
 /**
@@ -47,13 +48,16 @@ export class ScheduledBackups {
   private timer: NodeJS.Timeout | undefined
   /** All work on the directory goes through here, so a mount that hangs occupies only one thread. */
   private readonly fileWork = new OneAtATime()
-  // Each of these four is the pending run of its task, so that no task overlaps itself.
+  // Each of these four is set while its task runs, so that no task overlaps itself: waiting for the others at a stop
+  // (which stays set), saving a backup, freeing disk space, and listing the files.
   private stopped: Promise<void> | undefined
-  private running: Promise<void> | undefined
+  private backingUp: Promise<void> | undefined
   private releasing: Promise<void> | undefined
   private listing: Promise<void> | undefined
+  /** The result of the last listing. */
   private listed: ListedBackup[] = []
   private isReleaseFailing = false
+  /** How long to wait if the next attempt fails. */
   private retryMs = minute
   /** The next backup is due `waitMs` after `since`. Undefined until the directory has been read. */
   private next: { readonly since: number; readonly waitMs: number } | undefined
@@ -89,7 +93,7 @@ export class ScheduledBackups {
   }
 
   private async awaitTasks(): Promise<void> {
-    const hasEnded = await finishesWithin(closingMs, Promise.all([this.running, this.releasing]))
+    const hasEnded = await finishesWithin(closingMs, Promise.all([this.backingUp, this.releasing]))
     if (!hasEnded) this.log.warn(`stopping without waiting for --backup-dir ${this.directory.path}`)
   }
 
@@ -118,14 +122,14 @@ export class ScheduledBackups {
   /** Frees disk space if the member needs it, and saves a backup if one is due. Never rejects. */
   async check(): Promise<void> {
     this.beginTasks()
-    await Promise.all([this.releasing, this.running])
+    await Promise.all([this.releasing, this.backingUp])
   }
 
   private beginTasks(): void {
     if (this.stopping.signal.aborted) return
 
     this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined))
-    this.running ??= this.backUpIfDue().finally(() => (this.running = undefined))
+    this.backingUp ??= this.backUpIfDue().finally(() => (this.backingUp = undefined))
   }
 
   private async releaseSpace(): Promise<void> {
@@ -145,6 +149,7 @@ export class ScheduledBackups {
     const { intervalMs } = this.settings
     const began = this.now()
     try {
+      // The first run derives the schedule from the existing files. Without a backup, one is due at once.
       if (this.next === undefined) {
         await this.prepareDirectory()
         this.lastSuccess = (await this.fileWork.run(async () => this.directory.newestTime(began))) ?? 0
@@ -152,7 +157,7 @@ export class ScheduledBackups {
         this.next = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
       }
 
-      // If the clock has been set back, the wait ends early rather than late.
+      // Nothing is due during the wait. If the clock was set back to before the wait began, a backup is due at once.
       if (began >= this.next.since && began < this.next.since + this.next.waitMs) return
 
       await this.backUp(began)
@@ -177,7 +182,9 @@ export class ScheduledBackups {
     this.log.error(`the backup failed, and is retried in ${waitMs / 1000} s: ${messageOf(error)}`, { lastSuccess })
   }
 
-  /** Creates the directory, unless its mount is missing. A mount that hangs is reported, and awaited. */
+  /**
+   * Creates the directory. Rejects if its mount is missing. If the mount hangs, this logs an error and keeps waiting.
+   */
   private async prepareDirectory(): Promise<void> {
     const prepared = this.fileWork.run(async () => {
       await this.mount.check()
@@ -236,7 +243,10 @@ export class ScheduledBackups {
     }
   }
 
-  /** A linearizable read. A member that is cut off would otherwise replace good backups with copies of an old state. */
+  /**
+   * Opens the store's current state after a linearizable read. Without that read, a member that is cut off from the
+   * others would replace good backups with copies of an old state.
+   */
   private async readState(): Promise<StoreDatabase> {
     const { member } = this
     const { signal } = this.stopping
@@ -253,7 +263,7 @@ export class ScheduledBackups {
         if (member.isRolledBack) return fail('this member is being repaired')
         if (member.store.alarms.corrupt) return fail('the CORRUPT alarm is active')
         signal.removeEventListener('abort', abort)
-        // The member calls this, and an exception would stop it.
+        // This callback runs inside the member, which an exception would halt.
         try {
           resolve(new StoreDatabase(member.store))
         } catch (error) {

@@ -2,7 +2,10 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { isOpenToAll, isOpenToOthers } from './file-modes.ts'
 
 test('the file mode determines who has access', () => {
-  const files = [0o600, 0o640, 0o666].map((mode) => ({ mode }))
+  const ownerOnly = { mode: 0o600 }
+  const withGroup = { mode: 0o640 }
+  const withAllUsers = { mode: 0o666 }
+  const files = [ownerOnly, withGroup, withAllUsers]
 
   expect(files.map(isOpenToOthers)).toEqual([false, true, true])
   expect(files.map(isOpenToAll)).toEqual([false, false, true])

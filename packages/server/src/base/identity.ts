@@ -25,7 +25,7 @@ export function peerUrlsOf({ peerUrl, otherPeerUrls = [] }: Pick<FirstMember, 'p
 /** The initial members and their IDs. Every initial member computes the same result. */
 export interface ClusterIdentity {
   readonly id: bigint
-  /** 16 hexadecimal digits: `Hello.cluster`. */
+  /** The same ID as 16 hexadecimal digits. Members send it to each other when they connect (`Hello.cluster`). */
   readonly text: string
   /** In the order of their ids. */
   readonly members: readonly FirstMember[]
@@ -35,7 +35,8 @@ export interface ClusterIdentity {
  * Derives the IDs from `--initial-cluster` and `--initial-cluster-token`, regardless of the list's order and the
  * members' names. A member's ID depends on its peer URLs and the token, so clusters with different tokens share no ID
  * even on the same addresses. The cluster ID depends on the member IDs, on the public keys if members sign messages,
- * and on the engine unless it is Raft, so that members with different engines reject each other.
+ * and on the engine unless it is Raft, so that members with different engines reject each other. `signers` has the
+ * public keys by member name.
  */
 export function identify(
   members: readonly Omit<FirstMember, 'id' | 'node'>[],
@@ -64,13 +65,13 @@ export function memberWithKey(publicKey: string): NodeId {
   return hexadecimal(digest('synod signer', publicKey))
 }
 
-/** The first this many hexadecimal digits of a cluster ID depend only on its initial members, even after a restore. */
+/** The number of leading digits of a cluster ID that identify its initial members. A restore does not change them. */
 const digitsOfMembers = 8
 
 /**
  * Derives the ID of a restored cluster. The first half identifies its members, as in `identify`, and the second half
- * the snapshot. The cluster therefore rejects members that were restored from another file or not at all, and members
- * of the original cluster.
+ * the restored data, which the strings in `state` describe (for example, a snapshot's digest). The cluster therefore
+ * rejects members that were restored from another file or not at all, and members of the original cluster.
  */
 export function restoredCluster({ text }: ClusterIdentity, ...state: readonly string[]): string {
   return text.slice(0, digitsOfMembers) + hexadecimal(digest('synod restored', ...state)).slice(digitsOfMembers)

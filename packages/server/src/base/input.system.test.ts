@@ -8,7 +8,7 @@ import { NotText, readText } from './input.ts'
 // Goal: input is read exactly, or rejected with the error's position. Method: small files, intact and damaged.
 
 /** Writes a temporary file, and returns its path. */
-function file(content: string | Uint8Array): string {
+function fileWith(content: string | Uint8Array): string {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
   const path = join(folder.path, 'text')
@@ -19,7 +19,7 @@ function file(content: string | Uint8Array): string {
 describe('text', () => {
   test.each(['', 'plain', 'ä ö ü, €, 𝄞\n\u{10FFFF}', 'a \uFEFF inside', 'x'.repeat(3_000_000)])(
     'is read as it is',
-    (text) => expect(readText(file(text))).toBe(text),
+    (text) => expect(readText(fileWith(text))).toBe(text),
   )
 
   test('may begin with a byte-order mark, also of UTF-16', () => {
@@ -27,22 +27,22 @@ describe('text', () => {
     const littleEndian = Buffer.from(`\uFEFF${text}`, 'utf16le')
     const bigEndian = Buffer.from(littleEndian).swap16()
 
-    expect(readText(file(`\uFEFF${text}`))).toBe(text)
-    expect(readText(file(littleEndian))).toBe(text)
-    expect(readText(file(bigEndian))).toBe(text)
+    expect(readText(fileWith(`\uFEFF${text}`))).toBe(text)
+    expect(readText(fileWith(littleEndian))).toBe(text)
+    expect(readText(fileWith(bigEndian))).toBe(text)
   })
 
   test('may be UTF-16 without a mark, as PowerShell and some editors write it', () => {
-    expect(readText(file(Buffer.from('name: a', 'utf16le')))).toBe('name: a')
-    expect(readText(file(Buffer.from('name: a', 'utf16le').swap16()))).toBe('name: a')
+    expect(readText(fileWith(Buffer.from('name: a', 'utf16le')))).toBe('name: a')
+    expect(readText(fileWith(Buffer.from('name: a', 'utf16le').swap16()))).toBe('name: a')
   })
 
   test('in UTF-16 is rejected if it ends with half a character', () => {
     const valid = Buffer.from('\uFEFFä €, 𝄞\r\n', 'utf16le')
     const halfOfSurrogatePair = Buffer.from([0, 0xd8])
 
-    expect(() => readText(file(valid.subarray(0, -1)))).toThrow(NotText)
-    expect(() => readText(file(Buffer.concat([valid, halfOfSurrogatePair])))).toThrow('expected UTF-16')
+    expect(() => readText(fileWith(valid.subarray(0, -1)))).toThrow(NotText)
+    expect(() => readText(fileWith(Buffer.concat([valid, halfOfSurrogatePair])))).toThrow('expected UTF-16')
   })
 
   // The error gives the position of the first invalid character.
@@ -55,7 +55,7 @@ describe('text', () => {
     { what: 'a byte that continues nothing', bytes: [0x61, 0x80], line: 1, byte: '0x80', offset: 1 },
     { what: 'a byte that never occurs', bytes: [0x0a, 0xff, 0xfe], line: 2, byte: '0xff', offset: 1 },
   ])('that is not UTF-8 is rejected: $what', ({ bytes, line, byte, offset }) => {
-    const read = (): string => readText(file(Uint8Array.from(bytes)))
+    const read = (): string => readText(fileWith(Uint8Array.from(bytes)))
 
     expect(read).toThrow(NotText)
     expect(read).toThrow(`line ${line}: expected UTF-8, found the byte ${byte} at offset ${offset} of the file`)
@@ -63,8 +63,9 @@ describe('text', () => {
 })
 
 test('conversion is not suggested for a binary file', () => {
-  expect(() => readText(file(Uint8Array.of(0x41, 0x80, 0)))).toThrow('this is not a text file')
-  expect(() => readText(file(Uint8Array.of(0x41, 0x80, 0x41)))).toThrow('convert it')
+  // Neither file is UTF-8, because of the byte 0x80. Only the first has a zero byte, which marks it as binary.
+  expect(() => readText(fileWith(Uint8Array.of(0x41, 0x80, 0)))).toThrow('this is not a text file')
+  expect(() => readText(fileWith(Uint8Array.of(0x41, 0x80, 0x41)))).toThrow('convert it')
 })
 
 test('a directory is rejected', () => {

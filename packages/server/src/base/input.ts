@@ -19,7 +19,7 @@ export class NotText extends UsageError {}
  */
 export class UnavailableFile extends CommandError {}
 
-/** A size limit, and what to do with larger input. */
+/** A size limit, and the advice that the error message gives if the input is larger. */
 export interface InputLimit {
   readonly bytes?: number
   readonly advice?: string
@@ -39,13 +39,14 @@ export function readBytes(file: string, name: string = file, limit: InputLimit =
       const { size } = fstatSync(descriptor)
       input.checkSize(size)
 
-      // A regular file is read in one piece. Pipes and devices report no size.
+      // The first read takes all of a regular file. Pipes and devices report the size 0, and are read in chunks.
       let length = size || chunkBytes
       for (;;) {
         const chunk = Buffer.allocUnsafe(length)
         const count = readSync(descriptor, chunk)
         if (count === 0) return input.bytes()
 
+        // Copy a partly filled chunk, so that its unused space can be freed.
         input.add(count === length ? chunk : Buffer.from(chunk.subarray(0, count)))
         length = chunkBytes
       }
@@ -100,6 +101,7 @@ class Input {
     this.limit = limit
   }
 
+  /** Returns the error to throw for a failed read. An error of the size limit is passed on unchanged. */
   unreadable(error: unknown): UsageError {
     if (error instanceof UsageError) return error
     return new UsageError(`${this.name} cannot be read: ${messageOf(error)}`, { cause: error })
@@ -131,9 +133,9 @@ class Input {
  * is removed. Other encodings are not guessed, because two different values could decode to the same one.
  */
 export function decodeText(bytes: Buffer, name: string): string {
-  const mark = bytes.length < 2 ? undefined : bytes.readUInt16BE(0)
-  const isLittleEndian = mark === 0xfffe || (bytes[0] !== 0 && bytes[1] === 0)
-  const isBigEndian = mark === 0xfeff || (bytes[0] === 0 && bytes[1] !== 0 && bytes.length > 1)
+  const firstTwoBytes = bytes.length < 2 ? undefined : bytes.readUInt16BE(0)
+  const isLittleEndian = firstTwoBytes === 0xfffe || (bytes[0] !== 0 && bytes[1] === 0)
+  const isBigEndian = firstTwoBytes === 0xfeff || (bytes[0] === 0 && bytes[1] !== 0 && bytes.length > 1)
   if (isLittleEndian) return decodeUtf16(bytes, name)
   if (isBigEndian) return decodeUtf16(swapped(bytes), name)
   if (isUtf8(bytes)) return bytes.toString('utf8').replace(/^\uFEFF/, '')

@@ -15,7 +15,7 @@ export interface Memory {
 }
 
 export function memoryHere(): Memory {
-  // Without a limit, this is 0 or more than the machine has.
+  // The container's memory limit. If there is none, Node.js reports 0, or more than the machine has.
   const constrained = process.constrainedMemory() || Infinity
   return { heapBytes: getHeapStatistics().heap_size_limit, machineBytes: Math.min(totalmem(), constrained) }
 }
@@ -26,8 +26,9 @@ export function memoryHere(): Memory {
 const heapBesideStore = 160 * mebibyte
 
 /**
- * The store may use half of the available heap, because a member that receives a snapshot holds both the old store and
- * the new one. At startup it holds only one.
+ * The most heap that the store may use, in bytes. That is half of what remains beside `heapBesideStore`, because a
+ * member that receives a snapshot holds both the old store and the new one. On a very small heap, it is an eighth of
+ * the total.
  */
 export function storeHeapMax({ heapBytes }: Memory): number {
   return Math.floor(Math.max(heapBytes / 8, (heapBytes - heapBesideStore) / 2))

@@ -15,7 +15,7 @@ export function isExecutable(): boolean {
   return assets() !== undefined
 }
 
-/** Bun and Deno may lack the module. */
+/** Returns the API for assets, or undefined outside the single executable. Bun and Deno may lack that module. */
 function assets(): typeof Sea | undefined {
   const sea = process.getBuiltinModule('node:sea') as typeof Sea | undefined
   return sea?.isSea() === true ? sea : undefined
@@ -44,8 +44,8 @@ export function packageFilesIn(folder: string): string[] {
 const retained = new Map<string, string>()
 
 /**
- * Keeps a bundled program in memory with the files that it requires, so that a thread can start without them. The
- * result is one script: a table of CommonJS modules by path, and a small `require` that runs them.
+ * Keeps a bundled program in memory with the files that it requires, so that a thread can start even if those files are
+ * gone. It stores them as one script: a table of CommonJS modules by path, and a small `require` that runs them.
  */
 export function retainThreadProgram(file: URL): void {
   const name = basename(file.pathname)
@@ -71,9 +71,12 @@ export function retainThreadProgram(file: URL): void {
   )
 }
 
-/** Returns what `new Worker` needs to run one of this package's programs. The URL still ends with the file's name. */
+/**
+ * Returns the URL that `new Worker` needs to run one of this package's programs: a `data:` URL if the program is
+ * retained or is an asset, and otherwise the file itself. In both cases, the URL ends with the file's name.
+ */
 export function threadProgram(file: URL): URL {
   const name = basename(file.pathname)
-  const starter = retained.get(name) ?? assets()?.getAsset(`threads/${name}`, 'utf8')
-  return starter === undefined ? file : new URL(`data:text/javascript,${encodeURIComponent(starter)}#/${name}`)
+  const script = retained.get(name) ?? assets()?.getAsset(`threads/${name}`, 'utf8')
+  return script === undefined ? file : new URL(`data:text/javascript,${encodeURIComponent(script)}#/${name}`)
 }

@@ -4,16 +4,17 @@ import { join } from 'node:path'
 /** The exit code of taskkill for a process that has already exited. */
 const noSuchProcess = 128
 
-/** Windows has none. There, the option `detached` of `spawn` would open a console window instead. */
+/** Whether this system has process groups. On Windows, `spawn`'s option `detached` opens a console window instead. */
 export function hasProcessGroups(): boolean {
   return process.platform !== 'win32'
 }
 
-/** Kills a process and its descendants, if they still run. Where there are process groups, it must lead its own. */
+/** Kills a process and its descendants, if they still run. Except on Windows, it must have been spawned `detached`. */
 export function killProcessTree(pid: number): void {
   if (!hasProcessGroups()) return killWithTaskkill(pid)
 
   try {
+    // A negative PID addresses the whole process group.
     process.kill(-pid, 'SIGKILL')
   } catch (error) {
     // ESRCH: the whole group has already exited.

@@ -1,14 +1,18 @@
 import { expect, test, vi } from 'vitest'
 import { continuedLines, exportCommand, invocation, quoted } from './shell.ts'
 
+// Goal: the commands that Synod prints can be pasted into the user's shell. Method: pretend to be on another platform.
+
 test('printed commands use npx, except in the single executable', () => {
   expect(invocation()).toBe('npx synod')
 
+  // Node.js calls a single executable application "SEA".
   using builtin = vi.spyOn(process, 'getBuiltinModule')
   builtin.mockReturnValue({ isSea: () => true })
   expect(invocation()).toBe('synod')
 })
 
+// Each case is a word, and how it must be written for cmd.exe.
 test.each([
   ['--data-dir=data/m1', '--data-dir=data/m1'],
   ['', '""'],

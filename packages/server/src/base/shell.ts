@@ -20,7 +20,7 @@ export function quoted(word: string): string {
 /** The command that sets an environment variable. */
 export function exportCommand(name: string, value: string): string {
   if (!isForCmd()) return `export ${name}=${quoted(value)}`
-  // Quotes would become part of the value.
+  // In cmd.exe, quotes would become part of the value, so each special character is escaped with ^ instead.
   return `set ${name}=${value.replaceAll(/["%&()<>^|]/g, '^$&')}`
 }
 
@@ -30,7 +30,7 @@ export function continuedLines(lines: readonly string[]): string {
   return lines.join(` ${continuation}\n    `)
 }
 
-/** A word with control characters is written as `$'…'`. */
+/** Leaves a plain word as it is, and puts others in single quotes. One with control characters is written as `$'…'`. */
 function quotedForPosix(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word
   if (printable(word) === word) return `'${word.replaceAll("'", String.raw`'\''`)}'`
@@ -49,7 +49,10 @@ function quotedForCmd(word: string): string {
   return printable(word).replaceAll(/%|[^%]+/g, (part) => (part === '%' ? '^%' : inDoubleQuotes(part)))
 }
 
-/** A program splits its own command line, and takes backslashes for escapes if a quote follows them. */
+/**
+ * On Windows, each program splits its own command line, and treats backslashes as escapes if a quote follows them. So
+ * those backslashes are doubled, also before the closing quote, and so is each quote in the text.
+ */
 function inDoubleQuotes(text: string): string {
   const escaped = text.replaceAll(/\\+(?="|$)/g, '$&$&').replaceAll('"', '""')
   return `"${escaped}"`

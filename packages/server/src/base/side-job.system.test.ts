@@ -16,6 +16,7 @@ import { AuditFile } from '../observe/request-log/audit-file.ts'
 
 // Goal: an exception in work that only observes a member is reported, and the member keeps serving. Method: make parts
 // of a real member throw.
+// `node` is one real member in this process, and `node.complaints` has the warnings and errors that it has logged.
 
 const folder = temporaryFolder()
 const node = new RealNode({ auditLogFile: join(folder.path, 'audit'), auditLogReads: true })
@@ -38,6 +39,7 @@ test('requests succeed while side jobs throw, and each job reports its error', a
   vi.spyOn(LeaderLog.prototype, 'check').mockImplementation(bug)
   vi.spyOn(RequestRates.prototype, 'record').mockImplementation(bug)
 
+  // Three requests: a valid put, an invalid one, and a stream. Each fails to get its audit record.
   expect((await post('/v3/kv/put', '{"key":"aw=="}')).status).toBe(200)
   expect((await post('/v3/kv/put')).text).toContain('key is not provided')
   expect((await post('/v3/maintenance/snapshot')).text).toContain('"blob"')
@@ -65,6 +67,7 @@ test('an exception while keys are counted fails only the load report', async () 
   expect((await post('/v3/maintenance/load', '{"stored":true}')).text).toContain('in the load report: a bug')
 })
 
+// The first logger throws, and the second returns a rejected promise. Only the first failure causes a warning.
 test.for([bug, (): unknown => Promise.reject(new Error('a bug'))])(
   'a failing logger causes a process warning (%#)',
   async (info) => {

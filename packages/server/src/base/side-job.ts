@@ -12,7 +12,7 @@ export class SideJob {
   private readonly log: Logger
   private quietUntil = -Infinity
 
-  /** `name` completes "internal error in". */
+  /** `name` appears in the log, as in "internal error in the audit log". */
   constructor(name: string, log: Logger) {
     this.name = name
     this.log = log

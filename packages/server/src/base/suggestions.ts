@@ -1,7 +1,7 @@
 /** The known word that is most similar to a misspelled one. Returns undefined if none is similar enough. */
 export function closest(word: string, known: Iterable<string>): string | undefined {
   let best: string | undefined
-  // A suggestion may differ in 40% of the letters, and in a short word in two.
+  // A suggestion may differ in 40% of the letters, and in a short word in two. Start at the first distance beyond that.
   let bestDistance = Math.max(2, Math.ceil(word.length * 0.4)) + 1
   for (const candidate of known) {
     const changes = distance(word.toLowerCase(), candidate.toLowerCase())

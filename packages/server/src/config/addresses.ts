@@ -9,7 +9,7 @@ export interface Address {
   readonly secure: boolean
   /** The normalized form, `http://host:port`. */
   readonly url: string
-  /** The text has `http://` or `https://`; otherwise the scheme was assumed. */
+  /** Whether the operator wrote the scheme. If false, the text was only `host:port`, and the scheme was assumed. */
   readonly explicit: boolean
   /** The file of a Unix domain socket. `host` is then `localhost`, and `port` is 0. */
   readonly path?: string
@@ -45,7 +45,9 @@ export function parseAddresses(text: string, flag: string, assumed: Scheme = 'ht
   return text.split(',').map((entry) => parseAddress(entry.trim(), flag, assumed))
 }
 
-/** The limit of macOS. Linux allows four bytes more, and Node.js 20 silently truncates a longer path. */
+/**
+ * The longest path of a Unix domain socket on macOS. Linux allows four bytes more. Node.js 20 truncates longer ones.
+ */
 const socketPathBytesMax = 103
 
 /** Whether the URL is that of a Unix domain socket. */
@@ -53,7 +55,7 @@ export function isSocketUrl(url: string): boolean {
   return /^unixs?:/.test(url)
 }
 
-/** The first of a member's client URLs that is not a Unix domain socket, which the commands cannot connect to. */
+/** The first of a member's client URLs that is not a Unix domain socket. Synod's commands cannot connect to those. */
 export function networkAddressIn(clientUrls: readonly string[]): Address | undefined {
   const url = clientUrls.find((entry) => !isSocketUrl(entry))
   return url === undefined ? undefined : parseAddress(url, 'member list')
@@ -77,7 +79,7 @@ export function parseClientAddresses(text: string, flag: string): readonly Addre
   })
 }
 
-/** Why listening failed, by system error code. */
+/** Why an address cannot be listened on, by system error code. In a message, the text follows the address. */
 export const whyUnusable: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'is not an address of this machine',
   EACCES: 'may not be used by this user',

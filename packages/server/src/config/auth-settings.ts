@@ -6,7 +6,7 @@ import { integerIn, isYes, parseTime } from './options.ts'
 import { settingTable, type ValuesOf } from './setting-table.ts'
 import type { TlsOptions } from './tls-settings.ts'
 
-/** etcd's flags, with its defaults. */
+/** The flags for login tokens and passwords. They have etcd's names and defaults. `fallback` is a flag's default. */
 export const authSettings = settingTable([
   {
     flag: '--auth-token',
@@ -63,7 +63,8 @@ export function authSettingsOf(options: AuthOptions): AuthSettings {
   }
 }
 
-const methods = /^(?:[RPEH]S(?:256|384|512)|EdDSA)$/
+/** The JWT algorithms: RS, PS, ES or HS with a hash size, such as RS256, and EdDSA. */
+const signingMethods = /^(?:[RPEH]S(?:256|384|512)|EdDSA)$/
 
 /** Reads the `name=value` options that follow `jwt` in `--auth-token`. */
 function parseJwtOptions(pairs: readonly string[]): Map<string, string> {
@@ -90,7 +91,7 @@ function jwtSettings(text: string): JwtSettings | undefined {
 
   const options = parseJwtOptions(pairs)
   const method = options.get('sign-method') ?? ''
-  if (!methods.test(method))
+  if (!signingMethods.test(method))
     throw new UsageError(
       `--auth-token: sign-method=${method}: expected EdDSA, or RS, PS, ES or HS followed by 256, 384 or 512`,
     )
@@ -102,11 +103,13 @@ function jwtSettings(text: string): JwtSettings | undefined {
       ttlMs: parseTtl(options.get('ttl')),
     }
   } catch (error) {
+    // Add the flag to the message, but keep the class: a service manager retries only if a file was unavailable.
     const message = `--auth-token: ${messageOf(error)}`
     throw error instanceof UnavailableFile ? new UnavailableFile(message) : new UsageError(message)
   }
 }
 
+/** Parses the lifetime of a JWT to milliseconds. */
 function parseTtl(text: string = '5m'): number {
   const time = parseTime(text)
   if (time < 1000) throw new UsageError(`ttl ${text}: at least 1s is expected`)

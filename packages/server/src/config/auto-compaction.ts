@@ -7,11 +7,11 @@ export type AutoCompaction =
   | { readonly mode: 'periodic'; readonly periodMs: number }
   | { readonly mode: 'revision'; readonly revisions: number }
 
-/** Released programs pass the mode as any string. */
+/** Typed as strings, not as a union, because programs written for released versions pass the mode as any string. */
 const modes: readonly string[] = ['periodic', 'revision']
 
-const hour = 3_600_000
-const shortestPeriod = 1000
+const hourMs = 3_600_000
+const shortestPeriodMs = 1000
 
 /** etcd's flags, with its defaults. */
 export const compactionSettings = settingTable([
@@ -34,8 +34,9 @@ export const compactionSettings = settingTable([
 /** Returns undefined if automatic compaction is off. Throws a `UsageError` that names the flag. */
 export function autoCompaction(mode: string, retention: string): AutoCompaction | undefined {
   const flag = `--auto-compaction-retention ${retention}`
+  // Undefined unless the retention is a plain number, as opposed to a duration such as 10m.
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined
-  if (count !== undefined && !Number.isSafeInteger(count * hour)) throw new UsageError(`${flag} is too large`)
+  if (count !== undefined && !Number.isSafeInteger(count * hourMs)) throw new UsageError(`${flag} is too large`)
 
   if (mode === 'revision') {
     if (count === undefined)
@@ -44,13 +45,13 @@ export function autoCompaction(mode: string, retention: string): AutoCompaction 
   }
 
   // In periodic mode, a plain number counts hours.
-  const periodMs = count === undefined ? timeOf(retention, flag) : count * hour
+  const periodMs = count === undefined ? parsePeriod(retention, flag) : count * hourMs
   if (periodMs === 0) return undefined
-  if (periodMs < shortestPeriod) throw new UsageError(`${flag}: at least 1s is expected, or 0 for no compaction`)
+  if (periodMs < shortestPeriodMs) throw new UsageError(`${flag}: at least 1s is expected, or 0 for no compaction`)
   return { mode: 'periodic', periodMs }
 }
 
-function timeOf(text: string, flag: string): number {
+function parsePeriod(text: string, flag: string): number {
   try {
     return parseTime(text)
   } catch (error) {

@@ -48,10 +48,12 @@ export type BackupOptions = ValuesOf<typeof backupSettings>
 export function backupSettingsOf(options: BackupOptions, dataDirectory: string): BackupSettings | undefined {
   const { backupDir, backupInterval, backupKeep, backupCommand: command } = options
   if (backupDir === undefined) {
-    if ((backupInterval ?? backupKeep ?? command) === undefined) return undefined
+    const hasOtherBackupFlags = (backupInterval ?? backupKeep ?? command) !== undefined
+    if (!hasOtherBackupFlags) return undefined
     throw new UsageError('--backup-interval, --backup-keep and --backup-command need --backup-dir')
   }
 
+  // A shell does not expand ~ in `--backup-dir=~/x`, so that would create a directory named ~.
   if (backupDir === '' || /^~(?:\/|$)/.test(backupDir))
     throw new UsageError(`--backup-dir ${JSON.stringify(backupDir)}: expected the path of a directory, without ~`)
   const directory = resolve(backupDir)
@@ -70,6 +72,7 @@ export function backupSettingsOf(options: BackupOptions, dataDirectory: string):
   }
 }
 
+/** Parses `--backup-interval` to milliseconds. */
 function intervalOf(text: string): number {
   try {
     const interval = parseTime(text)

@@ -9,7 +9,10 @@ import type { StartOptions } from './start-settings.ts'
 // An engine that tolerates Byzantine faults needs signing keys, and rules out or limits some other settings. Each check
 // throws a `UsageError` that names the flag.
 
-/** Checks the settings of an engine whose members sign their messages. Their links must be authenticated too. */
+/**
+ * Checks the settings for an engine whose members sign their messages: the number of members, authenticated peer
+ * connections, and the keys. Returns undefined for the other engines.
+ */
 export function resolveSigning(options: StartOptions, cluster: ClusterIdentity): SigningSettings | undefined {
   const { engine, signingKeyFile, signersFile, insecurePeers } = options
   const { isByzantine, initialMembers } = faultModels[engine]
@@ -20,7 +23,7 @@ export function resolveSigning(options: StartOptions, cluster: ClusterIdentity):
 
   const { length } = cluster.members
   const { min, max } = initialMembers
-  // A cluster that was forced from one member grows back one member at a time.
+  // A cluster that `--force-new-cluster` has reduced to one member grows back one member at a time.
   const mayBeSmaller = options.initialClusterState === 'existing' || isYes(options.forceNewCluster)
   const least = mayBeSmaller ? 1 : min
   if (length < least || length > max)
@@ -50,6 +53,7 @@ export function checkLeaderPriority({ leaderPriority = 0, engine }: StartOptions
   )
 }
 
+/** In Byzantine mode, the store has a fixed size limit (its "budget"). Throws if the quota is above it. */
 export function mustFitBudget(quotaBytes: number, engine: EngineName): void {
   const { storeBytes } = budgetLimits
   if (!faultModels[engine].isByzantine || quotaBytes <= storeBytes) return

@@ -7,10 +7,13 @@ import type { ServerConfig } from './server-config.ts'
 
 const mebibyte = 1024 * 1024
 
-/** Proxies add forwarding and tracing headers to a token that may itself be several kilobytes long. */
+/** The limit for a request's headers. Proxies add forwarding and tracing headers to a token of several kilobytes. */
 export const headerBytesMax: number = 64 * 1024
 
-/** How far a message may exceed the request limit at the transport. As in etcd, so that clients get etcd's error. */
+/**
+ * The transport accepts messages that exceed `--max-request-bytes` by this much, as in etcd. A request that is slightly
+ * too large then gets etcd's own error instead of the transport's.
+ */
 const transportAllowance = 512 * 1024
 
 /** The limits of HTTP/2 on a client port, where they differ from the library's defaults. */
@@ -26,7 +29,7 @@ export function clientLimits(
   }
 }
 
-/** One budget for all client ports, over gRPC and JSON. It is smaller on a machine with little memory. */
+/** The memory that client connections may hold, shared by gRPC and JSON on all ports. Less on a small machine. */
 export function clientMemoryBudget(): MemoryBudget {
   const totalBytesMax = Math.min(512 * mebibyte, memoryHere().machineBytes / 16)
   return new MemoryBudget({ totalBytesMax, connectionBytesMax: Math.min(64 * mebibyte, totalBytesMax / 4) })

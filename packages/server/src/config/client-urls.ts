@@ -12,6 +12,7 @@ export function resolveClients(
   const clientAddresses = clientListeners(listenClientUrls, '--listen-client-urls', warnings)
   const httpAddresses = httpUrls === undefined ? [] : clientListeners(httpUrls, '--listen-client-http-urls', warnings)
 
+  // Port 0 stands for any free port, so it never conflicts.
   const shared = httpAddresses.find(({ url, port }) => port !== 0 && clientAddresses.some((other) => other.url === url))
   if (shared !== undefined)
     throw new UsageError(`--listen-client-http-urls: ${shared.url} is also in --listen-client-urls: use another port`)
@@ -26,7 +27,8 @@ export function resolveClients(
     return { clientAddresses, httpAddresses, advertisedClientUrls: advertised.map(({ url }) => url) }
   }
 
-  // The member advertises the addresses that it listens on, so clients must be able to connect to them.
+  // Without --advertise-client-urls, the member advertises its listening addresses, so clients must be able to use
+  // them.
   const wildcard = clientAddresses.find(isWildcard)
   if (wildcard !== undefined) {
     throw new UsageError(
@@ -56,7 +58,10 @@ function clientListeners(text: string, flag: string, warnings: string[]): readon
   return addresses
 }
 
-/** etcd serves both schemes on one port. A firewall then cannot keep out the plaintext clients, which skip mTLS. */
+/**
+ * Throws if one port is listed with both http:// and https://. etcd allows that, but a firewall then cannot keep out
+ * the plaintext clients, which need no certificate.
+ */
 function mustHaveOneScheme(addresses: readonly Address[], flag: string): void {
   const both = addresses.find(
     ({ host, port, secure }) =>

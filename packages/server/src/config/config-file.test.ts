@@ -15,7 +15,10 @@ import { addSettings } from './options.ts'
 // Goal: flags, environment variables and the file use the same names, in that order of precedence, and no setting is
 // silently ignored. Method: parse the options of `synod start` without starting anything.
 
-/** What `synod start` would be started with. */
+/**
+ * The options that `synod start` would get from a configuration file with this text, these arguments and these
+ * variables. In the result, `ignored` has the warnings about etcd's flags that have no effect.
+ */
 function settings({
   file,
   args = [],
@@ -180,6 +183,7 @@ describe('a configuration file', () => {
     )
   })
 
+  // Each case is the text of a file, and a part of its error.
   const refused: [string, string][] = [
     ['electoin-timeout: 2000\n', 'electoin-timeout is unknown: did you mean election-timeout?'],
     ['config-file: other.yaml\n', 'config-file is unknown'],

@@ -18,7 +18,7 @@ const tlsSections: Readonly<Record<string, (name: string) => string>> = {
   'peer-transport-security': (name) => (name.startsWith('allowed-') ? `peer-cert-${name}` : `peer-${name}`),
 }
 
-/** The keys that such a section may contain. Others, such as `name`, must not be read from there. */
+/** Matches the keys that such a section may contain, besides `allowed-…`. Others, such as `name`, are errors there. */
 const tlsKeyPattern = /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/
 
 /** The candidates to suggest for an unknown key. */
@@ -31,7 +31,8 @@ const neverInFiles: ReadonlySet<string> = new Set(['config-file', 'help'])
  * Applies a YAML or JSON configuration file. Its keys are the flag names without the dashes, and a key without a value
  * sets nothing. Flags and environment variables take precedence. Returns every error with its line, so that
  * `resolveConfig` can report them together with conflicts between settings. An unknown key is always an error: a member
- * that silently starts with a default is worse than one that does not start.
+ * that silently starts with a default is worse than one that does not start. `overridden` in the result has a message
+ * for each setting of the file that an environment variable overrides.
  */
 export function applyConfigFile(command: Command, file: string): SettingLines & { readonly overridden: string[] } {
   const settings = new SettingsFile(command, readText(file, `--config-file ${file}`))
@@ -68,6 +69,7 @@ class SettingsFile {
   private readonly options: ReadonlyMap<string, Option>
   private readonly text: string
   private readonly document: Document
+  /** Converts an offset in the text to its line. Parameters named `at` are such offsets. */
   private readonly counter = new LineCounter()
 
   constructor(command: Command, text: string) {
@@ -88,12 +90,12 @@ class SettingsFile {
     for (const { pos, code, message } of [...errors, ...warnings]) {
       const problem =
         code === 'MULTIPLE_DOCS' ? 'a second YAML document begins, but a file configures only one member' : message
-      this.fault(pos[0], problem + this.invisibleAt(pos[0]))
+      this.addFault(pos[0], problem + this.invisibleCharacterNote(pos[0]))
     }
 
     if (!this.isReadable || contents === null) return
     if (isMap(contents)) this.readTopLevel(contents)
-    else this.fault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
+    else this.addFault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
   }
 
   /** Reads the top level of the file: settings, and the sections in which etcd groups some of them. */
@@ -117,7 +119,7 @@ class SettingsFile {
   private readTlsSection(section: string, node: Node | null | undefined, at: number): void {
     if (isNothing(node)) return
     if (!isMap(node)) {
-      this.fault(at, `${section}: expected one setting per line, such as cert-file: server.crt`)
+      this.addFault(at, `${section}: expected one setting per line, such as cert-file: server.crt`)
       return
     }
 
@@ -128,7 +130,7 @@ class SettingsFile {
         this.readSetting(tlsSections[section]?.(name) ?? name, written, this.resolveAlias(value), offsetOf(key))
       } else {
         const expected = 'cert-file, key-file, trusted-ca-file or client-cert-auth'
-        this.fault(offsetOf(key), `${written} is unknown: expected ${expected}`)
+        this.addFault(offsetOf(key), `${written} is unknown: expected ${expected}`)
       }
     }
   }
@@ -136,7 +138,7 @@ class SettingsFile {
   private readSocketOptions(node: Node | null | undefined, at: number): void {
     if (isNothing(node)) return
     if (!isMap<Node, Node | null>(node)) {
-      this.fault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
+      this.addFault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
       return
     }
 
@@ -144,7 +146,10 @@ class SettingsFile {
       this.readSetting(`socket-${String(key)}`, `socket-options.${String(key)}`, value, offsetOf(key))
   }
 
-  /** A token or endpoints turn discovery on. Without them, the rest of this section has no effect in etcd either. */
+  /**
+   * Reads the keys that turn etcd's discovery on, `token` and `endpoints`, at any depth of the section. The other keys
+   * are skipped: without those two, they have no effect in etcd either.
+   */
   private readDiscovery(node: Node | null | undefined): void {
     if (!isMap<Node, Node | null>(node)) return
 
@@ -171,7 +176,7 @@ class SettingsFile {
       // A key without a value is treated as absent.
       if (text === undefined) return
       if (earlierLine !== undefined) {
-        this.fault(at, `${written} is already set in line ${earlierLine}: remove one of them`)
+        this.addFault(at, `${written} is already set in line ${earlierLine}: remove one of them`)
         return
       }
 
@@ -184,16 +189,19 @@ class SettingsFile {
     } catch (error) {
       if (!(error instanceof InvalidArgumentError || error instanceof UsageError)) throw error
       const problem = error.message.startsWith(`${written}: `) ? error.message : `${written}: ${error.message}`
-      this.fault(at, problem, flag)
+      this.addFault(at, problem, flag)
     }
   }
 
-  private fault(offset: number, problem: string, flag?: string): void {
+  private addFault(offset: number, problem: string, flag?: string): void {
     this.faults.push({ line: this.counter.linePos(offset).line, says: problem, flag })
   }
 
-  /** A line that looks right and is wrong was often copied from a web page, with an invisible character. */
-  private invisibleAt(offset: number): string {
+  /**
+   * Returns an addition to an error message if the line has an invisible character, and otherwise ''. A line that looks
+   * right but is wrong was often copied from a web page.
+   */
+  private invisibleCharacterNote(offset: number): string {
     const line = this.text.split('\n')[this.counter.linePos(offset).line - 1] ?? ''
     const [stray] = /(?! )[\p{Zs}\p{Cf}]/u.exec(line) ?? []
     return stray === undefined ? '' : `; the line has ${describeCharacter(stray)}`
@@ -202,8 +210,8 @@ class SettingsFile {
   private reportUnknown(at: number, name: string, written: string): void {
     const suggestion = closest(name, settingNames)
     if (suggestion === undefined)
-      this.fault(at, `${written} is unknown: keys must be flag names, see \`synod start --help\``)
-    else this.fault(at, `${written} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
+      this.addFault(at, `${written} is unknown: keys must be flag names, see \`synod start --help\``)
+    else this.addFault(at, `${written} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
   }
 }
 

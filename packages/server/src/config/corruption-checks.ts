@@ -47,7 +47,10 @@ export function corruptionCheckSettingsOf(
   return settings
 }
 
-/** A plain number is in nanoseconds, as in etcd's configuration files. */
+/**
+ * Parses `--corrupt-check-time` to milliseconds, or to `Infinity` for 0. A plain number is in nanoseconds, as in etcd's
+ * configuration files.
+ */
 function intervalOf(text: string = defaultInterval): number {
   try {
     const interval = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)

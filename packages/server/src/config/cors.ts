@@ -12,12 +12,13 @@ export const corsSettings = settingTable([
 
 /** Returns the origins as browsers send them. Throws a `UsageError` that names the flag. */
 export function corsOriginsOf(text: string = '', warnings: string[]): string[] {
-  const origins = text.split(',').flatMap((one) => (one.trim() === '' ? [] : originOf(one.trim())))
+  const origins = text.split(',').flatMap((entry) => (entry.trim() === '' ? [] : originOf(entry.trim())))
   if (origins.includes('*'))
     warnings.push('--cors * lets every web page send requests to this member, from any browser that can reach it')
   return origins
 }
 
+/** Normalizes one entry of `--cors`. Throws if it has a path, or a wildcard inside a URL. */
 function originOf(text: string): string {
   if (text === '*') return text
   const url = URL.canParse(text) ? new URL(text) : undefined

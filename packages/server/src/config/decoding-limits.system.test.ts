@@ -22,6 +22,7 @@ const nested = (outer: number, inner: number): Uint8Array =>
   encode('TxnRequest', { success: times(outer, { requestTxn: { failure: times(inner, {}) } }) })
 
 test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limit in the list %s', (list) => {
+  // One more than the default of --max-txn-ops.
   const message = encode('TxnRequest', { [list]: times(129, {}) })
 
   expect(decodeTxn({ maxTxnOps: 129 }, message)[list]).toHaveLength(129)
@@ -30,13 +31,18 @@ test.for(['compare', 'success', 'failure'] as const)('decoding stops at the limi
 })
 
 test('nested transactions count toward both limits', () => {
-  // The limits are --max-txn-ops, which counts 4 + 4 here, and the total of 4 + 4 × 4 operations.
-  expect(readTxnWithin(nested(4, 4), 8, 20).success).toHaveLength(4)
-  expect(() => readTxnWithin(nested(4, 4), 7, 20)).toThrow('exceeds --max-txn-ops')
-  expect(() => readTxnWithin(nested(4, 4), 8, 19)).toThrow('allows 19 operations')
+  const message = nested(4, 4)
+  // --max-txn-ops counts the outer list plus one inner list. The total counts every operation.
+  const maxTxnOps = 4 + 4
+  const total = 4 + 4 * 4
+
+  expect(readTxnWithin(message, maxTxnOps, total).success).toHaveLength(4)
+  expect(() => readTxnWithin(message, maxTxnOps - 1, total)).toThrow('exceeds --max-txn-ops')
+  expect(() => readTxnWithin(message, maxTxnOps, total - 1)).toThrow('allows 19 operations')
 })
 
 test('each message of a JSON stream has its own limit on values', () => {
+  // Each array has three values, including itself. The object has more, before its malformed end `!`.
   const text = new JsonReader('[1,2] [1,2] {"a":1,"b":[1,!', { arrayLengthMax: 2, valuesMax: 3 })
 
   expect([text.next()?.kind, text.next()?.kind]).toEqual(['array', 'array'])
@@ -64,6 +70,7 @@ test('long lists are rejected over gRPC and JSON, in calls and in streams', asyn
     headers: { 'synod-outcome': 'rejected' },
   })
 
+  // The 3,000 empty requests before the long list must not count toward its limit.
   const watch = `${'{}'.repeat(3000)}{"create_request":{"filters":[${'0,'.repeat(1025)}!`
   expect((await askHttp(port, 'POST', '/v3/watch', watch)).text).toContain('has more than 1024 elements')
 })

@@ -3,12 +3,16 @@ import { listLengthMax, readTxnWithin } from 'synod/internal/wire'
 import { memoryHere } from '../base/memory.ts'
 import type { ServerConfig } from './server-config.ts'
 
-// An element of two bytes in a request can take hundreds on the heap, so a limit on a request's size is not enough.
+// Limits the number of elements in a client's request. An element of two bytes in the request can take hundreds on the
+// heap once it is decoded, so a limit on the request's size is not enough.
 
 export type TxnSettings = Pick<ServerConfig, 'maxTxnOps'>
 
 const { heapBytes } = memoryHere()
-/** A transaction is decoded several times: to be checked, logged and applied. */
+/**
+ * The most operations in a transaction, including nested ones. Each is allowed 2 KiB of heap, because a transaction is
+ * decoded several times: to be checked, logged and applied.
+ */
 const totalOperationsMax = Math.floor(heapBytes / 2048)
 
 /** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
@@ -23,6 +27,7 @@ export interface JsonLimits {
   readonly valuesMax: number
 }
 
+/** A JSON message may have one value for each KiB of the heap limit. */
 export function jsonLimits({ maxTxnOps }: TxnSettings): JsonLimits {
   return { arrayLengthMax: Math.max(maxTxnOps, listLengthMax), valuesMax: Math.floor(heapBytes / 1024) }
 }

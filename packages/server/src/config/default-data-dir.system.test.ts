@@ -5,7 +5,9 @@ import { folderWith, recorded } from '../../test/fixtures/etcd-files.ts'
 import { freePorts } from '../../test/fixtures/ports.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
 
-// Goal: in the container image, data is never silently kept in another place than the operator has configured.
+// Goal: in the container image, data is never silently kept in another place than the operator has configured. Method:
+// run commands with SYNOD_DEFAULT_DATA_DIR, which the image sets. `folderWith` creates a temporary folder with the
+// given files. A directory has a member's data if it has the file `identity`.
 
 /** Writes a configuration file that sets this data directory, and returns the flag that names the file. */
 async function configFlag(directory: string): Promise<string> {
@@ -18,13 +20,13 @@ test("the image's directory is used unless a configuration file names another", 
   const volume = folderWith({})
   const configured = folderWith({})
   const restore = ['snapshot', 'restore', join(folderWith({ db: recorded('3.7-saved.db') }), 'db')]
-  const used = (): boolean[] => [volume, configured].map((directory) => existsSync(join(directory, 'identity')))
+  const hasData = (directory: string): boolean => existsSync(join(directory, 'identity'))
 
   await runHere([...restore, await configFlag(configured)], { SYNOD_DEFAULT_DATA_DIR: volume })
-  expect(used()).toEqual([false, true])
+  expect([hasData(volume), hasData(configured)]).toEqual([false, true])
 
   await runHere(restore, { SYNOD_DEFAULT_DATA_DIR: volume })
-  expect(used()).toEqual([true, true])
+  expect([hasData(volume), hasData(configured)]).toEqual([true, true])
 })
 
 test("a member does not start empty while its data is in the image's directory", async () => {

@@ -6,7 +6,10 @@ import { defaultDataDirVariable, environmentName } from './options.ts'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Applies the container image's default. Unlike `SYNOD_DATA_DIR`, it yields to a configuration file. */
+/**
+ * Makes `SYNOD_DEFAULT_DATA_DIR`, which the container image sets, the default of `--data-dir`. Unlike `SYNOD_DATA_DIR`,
+ * it has a lower precedence than the configuration file.
+ */
 export function applyDefaultDataDir(command: Command, environment: Environment): void {
   const directory = environment[defaultDataDirVariable] ?? ''
   const takesDataDir = command.options.some(({ envVar }) => envVar === environmentName('--data-dir'))
@@ -16,12 +19,16 @@ export function applyDefaultDataDir(command: Command, environment: Environment):
   if (source === 'default') command.setOptionValueWithSource('dataDir', directory, 'default')
 }
 
-/** The image of build d088bcb2 ignored the file's `data-dir`. Such a member must not start empty after an upgrade. */
+/**
+ * Throws if the configuration file names a data directory without data, while the image's default directory has data.
+ * The image of build d088bcb2 ignored the file's `data-dir`, and such a member must not start empty after an upgrade.
+ */
 export function checkAbandonedDataDir(command: Command, environment: Environment): void {
   const directory = environment[defaultDataDirVariable] ?? ''
   if (directory === '' || command.getOptionValueSource('dataDir') !== 'config') return
 
   const configured = String(command.getOptionValue('dataDir'))
+  // A directory has a member's data if it has the file `identity`.
   if (!existsSync(join(directory, 'identity')) || existsSync(join(configured, 'identity'))) return
   throw new UsageError(
     `the configuration file sets data-dir to ${configured}, which has no data, but ${directory} has a member's data. ` +

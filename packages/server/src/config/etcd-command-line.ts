@@ -36,6 +36,7 @@ export function translateCommandLine(command: Command, args: readonly string[], 
   const flags = readFlags(args, options)
   const { variables, warnings } = readVariables(environment, options)
 
+  // A flag on the command line takes precedence over its variable.
   const shadowed = variables.filter((variable) => flags.some(({ flag }) => flag === variable.flag))
   const given = withoutResets([...variables.filter((variable) => !shadowed.includes(variable)), ...flags])
 
@@ -58,10 +59,12 @@ function withoutResets(given: readonly Given[]): Given[] {
   return given.filter(({ flag }, i) => !given.slice(i).some((later) => later.flag === flag && later.value === ''))
 }
 
+/** Splits the command line into flags and their values. `options` are the known flags, by their long names. */
 function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>): Given[] {
   const rest = [...args]
   const flags: Given[] = []
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    // Matches `-name`, `--name` and `--name=attached`.
     const [, name, attached] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? []
     if (name === undefined) {
       const advice = /^(gateway|grpc-proxy)$/.test(word) ? 'Synod has no proxy' : 'see `synod etcd --help`'
@@ -70,6 +73,7 @@ function readFlags(args: readonly string[], options: ReadonlyMap<string, Option>
 
     const flag = `--${name}`
     const option = options.get(flag)
+    // In commander, `required` and `optional` describe the flag's value. An optional one must not begin with a dash.
     const takesNext = option?.required === true || (option?.optional === true && rest[0]?.startsWith('-') === false)
     const value = attached ?? (takesNext ? rest.shift() : undefined)
 
@@ -87,6 +91,7 @@ function unknownFlag(name: string, options: ReadonlyMap<string, Option>): UsageE
   )
 }
 
+/** Finds the variables that set a flag, and warns about the other `ETCD_*` and `SYNOD_*` variables. */
 function readVariables(
   environment: Environment,
   options: ReadonlyMap<string, Option>,
@@ -123,10 +128,12 @@ function variableOf(flag: string): string {
   return isEtcdFlag(flag) ? environmentName(flag).replace('SYNOD_', 'ETCD_') : environmentName(flag)
 }
 
+/** Writes a setting as commander expects it: `--flag=value`, or `--flag` or `--no-flag` for a boolean. */
 function argumentFor({ flag, value, source }: Given, option: Option | undefined): string {
   if (value === undefined) return flag
   if (option !== undefined && takesValue(option)) {
-    if (source !== flag) checkVariable(source, value, option)
+    const isFromVariable = source !== flag
+    if (isFromVariable) checkVariable(source, value, option)
     return `${flag}=${value}`
   }
 
@@ -135,7 +142,7 @@ function argumentFor({ flag, value, source }: Given, option: Option | undefined)
   return isOn ? flag : flag.replace('--', '--no-')
 }
 
-/** commander would name the flag in its error, but the operator has set a variable. */
+/** Validates a variable's value early, so that the error names the variable. commander's error would name the flag. */
 function checkVariable(name: string, value: string, option: Option): void {
   try {
     option.parseArg?.(value, undefined)
@@ -145,6 +152,7 @@ function checkVariable(name: string, value: string, option: Option): void {
   }
 }
 
+/** Returns one warning that lists the ignored settings, or no warning if there are none. */
 function ignoring(ignored: readonly Given[], why: string): string[] {
   return ignored.length === 0 ? [] : [`ignoring ${ignored.map(({ source }) => source).join(', ')}: ${why}`]
 }

@@ -15,7 +15,7 @@ import { environmentName, parseTime, yesOrNo } from './options.ts'
  * - `ignored`: any value is accepted, since ignoring it is harmless. A warning is logged at startup.
  *
  * Any other value is refused with the reason in `why`: a member that only looks configured is worse than one that does
- * not start.
+ * not start. If a flag has both `accepted` and `ignored`, only the values that are not accepted cause the warning.
  */
 export type Treatment = Alias | { readonly gates: true } | Unsupported
 
@@ -28,6 +28,7 @@ type Unsupported =
   | { readonly accepted?: readonly string[]; readonly why: string }
   | { readonly accepted?: readonly string[]; readonly ignored: string }
 
+// Reasons that several flags share.
 const noDatabase = 'Synod does not use a bbolt database'
 const noDiscovery = 'discovery is not supported: list the members in --initial-cluster'
 const noWalLimit = 'journal files are kept for as long as they are needed, and then reused'
@@ -52,7 +53,7 @@ function boolean(text: string): boolean {
   return isOn
 }
 
-/** Adds each flag's `--experimental-` name. */
+/** Returns the same treatments, and each of them again under the flag's `--experimental-` name. */
 function withExperimentalNames(treatments: Readonly<Record<string, Treatment>>): Record<string, Treatment> {
   const named = Object.entries(treatments)
   return Object.fromEntries([
@@ -122,12 +123,12 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     accepted: ['false'],
     ignored: 'the operating system chooses the source address of connections to peers',
   },
-  // Only in the section client-transport-security of a file.
+  // etcd has this one only as a key in the section client-transport-security of its configuration file.
   '--skip-client-san-verification': { accepted: ['false'], ignored: 'client certificates need no address in them' },
-  // Only in a file.
+  // etcd has these two only as keys in its configuration file.
   '--experimental-snapshot-catch-up-entries': { ignored: keptEntries },
   '--grpc-additional-server-options': { why: 'it is only for Go programs that embed etcd' },
-  // Only in etcd 3.4.
+  // These three exist only in etcd 3.4.
   '--debug': { accepted: ['false'], ignored: 'use --log-level debug' },
   '--log-package-levels': { ignored: 'use --log-level' },
   '--log-output': { alias: '--log-outputs' },
@@ -241,6 +242,7 @@ export function takeEtcdFlags(command: Command): string[] {
     const given: unknown = command.getOptionValue(option.attributeName())
     if (given === undefined) continue
 
+    // A flag without a value stands for true.
     const text = typeof given === 'string' ? given : 'true'
     for (const use of usesOf(flag, treatment, text)) {
       if ('alias' in use.treatment) copyAlias(command, option, use.treatment.alias, converted(use.treatment, use))
@@ -257,6 +259,7 @@ interface Use {
   readonly text: string
 }
 
+/** Returns the one use of an ordinary flag, or a use for each gate that `--feature-gates` lists. */
 function usesOf(setting: string, treatment: Treatment, text: string): Use[] {
   return 'gates' in treatment ? text.split(',').flatMap(usesOfGate) : [{ setting, treatment, text }]
 }
@@ -282,7 +285,7 @@ function converted({ convert }: Alias, { setting, text }: Use): string | number 
   }
 }
 
-/** Throws a `UsageError` if the value is refused. */
+/** Returns no warning for an accepted value, and one for an ignored value. Throws a `UsageError` for a refused one. */
 function warningsOf(treatment: Unsupported, { setting, text }: Use): string[] {
   if (isAccepted(treatment.accepted, text)) return []
   if ('ignored' in treatment) return [`${setting} has no effect: ${treatment.ignored}`]
@@ -290,7 +293,7 @@ function warningsOf(treatment: Unsupported, { setting, text }: Use): string[] {
 }
 
 function isAccepted(accepted: readonly string[] = [], text: string): boolean {
-  // There are many ways to write a yes; `1` may also be a number.
+  // Compare booleans such as `yes` or `T` as `true` and `false`. Digits stay as they are, because `1` may be a number.
   const normalized = /^\d+$/.test(text) ? text : String(yesOrNo(text) ?? text)
   return accepted.includes(text) || accepted.includes(normalized)
 }
@@ -318,7 +321,7 @@ export function isWithoutEffect(flag: string, text: string): boolean {
   return Object.hasOwn(etcdFlags, flag) && ownFlagOf(flag) === flag && refusalOfEtcdFlag(flag, text) === undefined
 }
 
-/** Synod's name for a flag of etcd's, if it has another one. */
+/** Synod's name for an etcd flag that is an alias. Returns any other flag unchanged. */
 export function ownFlagOf(flag: string): string {
   const treatment = Object.hasOwn(etcdFlags, flag) ? etcdFlags[flag] : undefined
   return treatment !== undefined && 'alias' in treatment ? treatment.alias : flag
@@ -332,7 +335,7 @@ function copyAlias(command: Command, alias: Option, flag: string, value: string 
   const key = option.attributeName()
   const aliasSource = command.getOptionValueSource(alias.attributeName())
   const flagSource = command.getOptionValueSource(key)
-  // etcd accepts a feature gate together with its flag, if they agree.
+  // Two different values from the same source are a conflict. Equal ones are accepted, as in etcd.
   if (aliasSource === flagSource && command.getOptionValue(key) !== value)
     throw new UsageError(`${alias.long} and ${flag} are the same setting: give one of them`)
 

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest'
 import { runHere } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
-// Goal: no variable of etcd or etcdctl is ignored silently. Method: the commands, with such variables in their
-// environment, and with another error so that they never start a member.
+// Goal: no variable of etcd or etcdctl is ignored silently. Method: `runHere` runs a `synod` command with the given
+// environment. Each command also has another error, so that it never starts a member. Exit code 2 is a usage error.
 
 /** Conflicts with the default election timeout, so that no member starts. */
-const failing = '--heartbeat-interval=900'
+const invalidHeartbeat = '--heartbeat-interval=900'
 
-test.each([`start ${failing}`, 'cluster dev --engine=pbft', 'snapshot restore missing.db'])(
+test.each([`start ${invalidHeartbeat}`, 'cluster dev --engine=pbft', 'snapshot restore missing.db'])(
   '%s refuses a variable that would have changed the member',
   async (command) => {
     const { code, stderr } = await runHere(command.split(' '), { ETCD_DATA_DIR: '/var/lib/etcd' })
@@ -24,7 +24,7 @@ test('doctor reports the variables that a start would refuse', async () => {
 })
 
 test('variables that are overridden, have no effect, or come from Kubernetes do not stop a start', async () => {
-  const { stderr } = await runHere(['start', '--name=a', failing], {
+  const { stderr } = await runHere(['start', '--name=a', invalidHeartbeat], {
     ETCD_NAME: 'b',
     ETCD_MAX_WALS: '5',
     ETCD_CLIENT_CERT_AUTH: 'false',
@@ -34,6 +34,7 @@ test('variables that are overridden, have no effect, or come from Kubernetes do 
     ETCD_PORT: 'tcp://10.0.0.7:2379',
   })
 
+  // The only error is the one about the heartbeat interval.
   expect(stderr).toMatch(/^synod: --election-timeout[^\n]*\n$/)
 })
 

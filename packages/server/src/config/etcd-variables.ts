@@ -4,8 +4,8 @@ import { UsageError } from '../base/exit.ts'
 import { environmentName, isServiceLink, takesValue, yesOrNo } from './options.ts'
 import { startSettings } from './start-settings.ts'
 
-// Synod does not read the environment variables of etcd and etcdctl, and says so. No message contains a value, which
-// may be a password.
+// Except for `synod etcd`, Synod's commands do not read the environment variables of etcd and etcdctl. These checks
+// tell the user which ones are ignored. No message contains a variable's value, which may be a password.
 
 type Environment = Readonly<Record<string, string | undefined>>
 
@@ -35,7 +35,10 @@ export function checkEtcdVariables(
   return { warnings, errors: [error] }
 }
 
-/** Whether the variable sets something that is not set otherwise, to another value than the default. */
+/**
+ * Whether ignoring the variable would make the member run differently than the operator intends. That is so if it names
+ * a setting that is not given in another way, and its value is not the default. Logging settings do not count.
+ */
 function wouldChangeMember(command: Command, { flag, value }: Variable): boolean {
   const isSetting = Object.hasOwn(etcdFlags, flag) || startSettings.some((setting) => setting.flag === flag)
   if (!isSetting || isWithoutEffect(flag, value) || flag.startsWith('--log-')) return false
@@ -43,8 +46,8 @@ function wouldChangeMember(command: Command, { flag, value }: Variable): boolean
   const option = optionOf(command, ownFlagOf(flag))
   if (option === undefined || isGiven(command, option)) return false
 
-  const fallback: unknown = command.getOptionValue(option.attributeName())
-  return takesValue(option) ? String(fallback) !== value : yesOrNo(value) !== false
+  const defaultValue: unknown = command.getOptionValue(option.attributeName())
+  return takesValue(option) ? String(defaultValue) !== value : yesOrNo(value) !== false
 }
 
 /**
@@ -58,7 +61,8 @@ export function checkEtcdctlVariables(command: Command, environment: Environment
   })
 
   const endpoints = unread.find(({ flag }) => flag === '--endpoints')
-  // Without endpoints, doctor and `snapshot save --data-dir` use local files, and connect to nothing.
+  // Two commands use local files and connect to nothing: doctor, which is recognized by its option --config-file, and
+  // `snapshot save --data-dir`.
   const connects = optionOf(command, '--config-file') === undefined && command.getOptionValue('dataDir') === undefined
   const isElsewhere = endpoints !== undefined && !/^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/.test(endpoints.value)
   if (connects && isElsewhere) {
@@ -88,6 +92,7 @@ function optionOf(command: Command, flag: string): Option | undefined {
   return command.options.find(({ long }) => long === flag)
 }
 
+/** Whether the user has set the option: by a flag, a `SYNOD_*` variable or the configuration file. */
 function isGiven(command: Command, option: Option): boolean {
   return (command.getOptionValueSource(option.attributeName()) ?? 'default') !== 'default'
 }

@@ -24,11 +24,12 @@ type PeerAddresses = readonly [Address, ...Address[]]
 type InitialMember = Omit<FirstMember, 'id' | 'node'>
 
 /**
- * Resolves the cluster and this member's peer addresses. `side` has the peer port's TLS settings, unless they failed.
+ * Resolves the cluster and this member's peer addresses. `peerPort.tls` is undefined if the port has no certificate.
+ * `peerPort` itself is undefined if its TLS flags have an error, and the checks that depend on them are then skipped.
  */
 export function resolvePeers(
   options: StartOptions,
-  side: { readonly tls: TlsSettings | undefined } | undefined,
+  peerPort: { readonly tls: TlsSettings | undefined } | undefined,
   warnings: string[],
   checks: SettingChecks,
 ): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self' | 'hasDefaultPeerUrl'> {
@@ -36,7 +37,7 @@ export function resolvePeers(
   checks.run(() => mustAgree(advertised, self))
 
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
-  if (side !== undefined) checks.run(() => checkPeerTls(options, side.tls, listening, cluster, self, warnings))
+  if (peerPort !== undefined) checks.run(() => checkPeerTls(options, peerPort.tls, listening, cluster, self, warnings))
 
   const [peerAddress, ...otherPeerAddresses] = listening
   const hasDefaultPeerUrl = advertised === undefined && options.initialCluster === undefined
@@ -60,6 +61,7 @@ function resolveInitialMembers(
       ? undefined
       : peerAddressesIn(options.initialAdvertisePeerUrls, '--initial-advertise-peer-urls')
 
+  // Without --initial-cluster, this member is the only one.
   const members =
     initialCluster === undefined
       ? [initialMember(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
@@ -81,7 +83,8 @@ function resolveInitialMembers(
 /** Checks that `--initial-advertise-peer-urls` lists the same URLs as `--initial-cluster` does for this member. */
 function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): void {
   const listed = peerUrlsOf(self)
-  // A name that was repeated by mistake must not leave the cluster with fewer members.
+  // A member with several URLs must confirm them. Otherwise a name that was repeated by mistake would silently leave
+  // the cluster with fewer members.
   if (advertised === undefined && listed.length > 1) {
     throw new UsageError(
       `--initial-cluster: ${self.name} appears twice: if it has several peer URLs, also list them in --initial-advertise-peer-urls`,

@@ -14,6 +14,7 @@ import { UnavailableFile } from '../base/input.ts'
 const folder = temporaryFolder()
 afterAll(() => folder[Symbol.dispose]())
 
+/** Writes the private key as NAME.key, and the public key in three formats as NAME.pub, NAME.der and NAME.jwk. */
 function writePair(name: string, { publicKey, privateKey }: { publicKey: KeyObject; privateKey: KeyObject }): void {
   const files = {
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
@@ -33,7 +34,7 @@ const secrets = { empty: '', blank: '\n'.repeat(40), short: 'secret', secret: ra
 for (const [name, content] of Object.entries(secrets)) writeFileSync(join(folder.path, name), content)
 
 /** The value of `--auth-token`, with the key files' full paths. */
-const flag = (options: string): string => `jwt,sign-method=${options.replaceAll('-key=', `-key=${folder.path}/`)}`
+const authToken = (options: string): string => `jwt,sign-method=${options.replaceAll('-key=', `-key=${folder.path}/`)}`
 
 test.each([
   'HS256,priv-key=secret',
@@ -43,12 +44,14 @@ test.each([
   'ES256,priv-key=ec.key,pub-key=ec.pub',
   'EdDSA,priv-key=ed.key,pub-key=ed.pub',
 ])('%s is accepted, and the member reads its own tokens', (options) => {
-  const { jwt: settings } = authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
+  const { jwt: settings } = authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: authToken(options) })
   const jwt = settings && new Jwt(settings)
+  const authRevision = 1
+  const now = 0
 
-  const token = jwt?.make('root', 1, 0) ?? ''
+  const token = jwt?.make('root', authRevision, now) ?? ''
 
-  expect(jwt?.read(token, 0)).toMatchObject({ username: 'root' })
+  expect(jwt?.read(token, now)).toMatchObject({ username: 'root' })
 })
 
 test.each([
@@ -68,13 +71,13 @@ test.each([
   ['RS256,priv-key=missing', 'cannot be read'],
   ['RS256,ttl', 'expected an option as name=value'],
 ])('%s is refused: %s', (options, message) => {
-  const read = (): unknown => authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: flag(options) })
+  const read = (): unknown => authSettingsOf({ authTokenTtl: 300, bcryptCost: 10, authToken: authToken(options) })
 
   expect(read).toThrow(message === 'cannot be read' ? UnavailableFile : UsageError)
   expect(read).toThrow(message)
 })
 
 test('doctor reports the same fault', async () => {
-  const args = ['--data-dir', join(folder.path, 'data'), '--auth-token', flag('HS256,priv-key=empty')]
+  const args = ['--data-dir', join(folder.path, 'data'), '--auth-token', authToken('HS256,priv-key=empty')]
   expect(await runHere(['doctor', ...args])).toMatchObject({ code: 1, stdout: expect.stringContaining('is empty') })
 })

@@ -12,7 +12,9 @@ interface JwtKeys {
 const secretBytesMin = 32
 /** RFC 7518, §3.3. */
 const rsaBitsMin = 2048
+/** The elliptic curve that each ES method needs. */
 const curves: Readonly<Record<string, string>> = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' }
+/** The standard names of the curves, by the names that OpenSSL reports. */
 const opensslCurves: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' }
 
 const makeSecret = 'create a secret with: openssl rand -base64 64'
@@ -52,13 +54,17 @@ function readSecret(file: string): KeyObject {
     throw new UsageError(`priv-key ${file} ${fault}, so anyone could forge tokens: ${makeSecret}`)
   }
 
-  if (bytes.every((byte) => byte <= 0x20)) refuse('is empty')
+  const isBlank = bytes.every((byte) => byte <= 0x20)
+  if (isBlank) refuse('is empty')
   if (isPublic(bytes)) refuse('is a public key or a certificate')
   if (bytes.length < secretBytesMin) refuse(`has only ${bytes.length} of the required ${secretBytesMin} bytes`)
   return createSecretKey(bytes)
 }
 
-/** Recognizes PEM, OpenSSH, JWK and DER. A file that also has a private key is still a secret. */
+/**
+ * Whether the file is a public key or a certificate, in PEM, OpenSSH, JWK or DER. A file that also has a private key is
+ * still a secret. In a JWK, "kty" marks any key, and "d" or "k" holds its private part.
+ */
 function isPublic(bytes: Buffer): boolean {
   const text = bytes.toString('latin1')
   if (/PRIVATE KEY-----|"[dk]"\s*:/.test(text)) return false
@@ -101,9 +107,10 @@ function unmetNeed(method: string, key: KeyObject): string | undefined {
     return curveOf(key) === curves[method] ? undefined : `an EC key on curve ${curves[method]}`
 
   // An RSA-PSS key may be restricted to one hash and a minimum salt length. JWT's salt is as long as the hash.
-  const bits = Number(method.slice(2))
-  const { hashAlgorithm = `sha${bits}`, mgf1HashAlgorithm = hashAlgorithm, saltLength = 0 } = details
-  const fitsPss = hashAlgorithm === `sha${bits}` && mgf1HashAlgorithm === hashAlgorithm && saltLength <= bits / 8
+  const hashBits = Number(method.slice('RS'.length))
+  const { hashAlgorithm = `sha${hashBits}`, mgf1HashAlgorithm = hashAlgorithm, saltLength = 0 } = details
+  const fitsPss =
+    hashAlgorithm === `sha${hashBits}` && mgf1HashAlgorithm === hashAlgorithm && saltLength <= hashBits / 8
   const isRsa = type === 'rsa' || (type === 'rsa-pss' && method.startsWith('PS') && fitsPss)
   return isRsa && (details.modulusLength ?? 0) >= rsaBitsMin ? undefined : `an RSA key of at least ${rsaBitsMin} bits`
 }

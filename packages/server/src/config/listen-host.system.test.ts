@@ -2,8 +2,9 @@ import { expect, test } from 'vitest'
 import { configFor } from '../../test/fixtures/one-node.ts'
 import { listenHost } from './listen-host.ts'
 
-// Goal: 0.0.0.0 and localhost mean what they do in Go, unless that collides with another address. An empty host stands
-// for both IP families. `npm run deployment:check` really connects over IPv6, in a network namespace of its own.
+// Goal: as in etcd, 0.0.0.0 covers IPv6 too and localhost is 127.0.0.1, unless that collides with another address on
+// the same port. Method: compute the hosts to listen on, where '' stands for both IP families. Nothing listens here:
+// `npm run deployment:check` really connects over IPv6.
 
 test.each([
   { hosts: ['0.0.0.0'], expected: [''] },

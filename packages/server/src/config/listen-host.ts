@@ -2,8 +2,9 @@ import type { Address } from './addresses.ts'
 import { peerAddressesOf, type ServerConfig } from './server-config.ts'
 
 /**
- * The host to listen on. As in Go, 0.0.0.0 includes IPv6, and localhost is 127.0.0.1, where Node.js would prefer ::1.
- * Neither applies if it could collide with another of the member's addresses.
+ * The host to pass to Node.js when listening on an address. Two hosts are translated to behave as in etcd: 0.0.0.0 also
+ * covers IPv6, and localhost is 127.0.0.1, where Node.js would prefer ::1. A host stays as it is if its translation
+ * could collide with another of the member's addresses on the same port.
  */
 export function listenHost({ host, port }: Address, config: ServerConfig): string {
   const { clientAddresses, httpAddresses, metricsAddresses } = config

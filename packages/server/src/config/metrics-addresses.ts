@@ -5,8 +5,8 @@ import { UsageError } from '../base/exit.ts'
 const flag = '--listen-metrics-urls'
 
 /**
- * Parses `--listen-metrics-urls`. HTTPS URLs use the client port's certificate (`hasCertificate`). `others` are the
- * client and peer addresses.
+ * Parses `--listen-metrics-urls`. HTTPS URLs use the client port's certificate, and `hasCertificate` says whether there
+ * is one. `others` are the client and peer addresses, which a metrics URL must not repeat.
  */
 export function metricsAddresses(
   text: string | undefined,
@@ -28,6 +28,7 @@ export function metricsAddresses(
       throw new UsageError(`${flag}: ${url} is already used for clients or peers: choose another port`)
     }
 
+    // Plaintext that other machines can reach must be asked for by writing http://.
     if (secure || isLoopback(address)) continue
     if (!address.explicit) {
       throw new UsageError(

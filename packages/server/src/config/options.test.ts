@@ -38,6 +38,7 @@ describe('the environment', () => {
   })
 
   test('similar variables that are mistakes are rejected', () => {
+    // Kubernetes would have written tcp://host:port.
     expect(() => settings([], { SYNOD_CLIENT_PORT: '2379' })).toThrow(UsageError)
   })
 

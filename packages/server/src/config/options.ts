@@ -11,8 +11,10 @@ export interface Setting {
   readonly flag: string
   /** One letter, as in `-w`. */
   readonly short?: string
+  /** The name of the flag's value in the help. A flag without one is a boolean. */
   readonly argument?: string
   readonly description: string
+  /** The default value. */
   readonly fallback?: string | number
   readonly parse?: (text: string) => string | number
   readonly choices?: readonly string[]
@@ -174,7 +176,8 @@ function detachUnusedVariable(option: Option, environment: Environment): void {
 
   const isOn = yesOrNo(value)
   if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
-  // commander treats any value as true, so keep the variable on only the flag or its negation.
+  // A boolean has two options, `--flag` and `--no-flag` (`negate`), that read the same variable.
+  // commander sets an option if its variable has any value, so detach the option that contradicts the value.
   if (isOn === negate) delete option.envVar
 }
 
@@ -186,8 +189,9 @@ export function coversEnvironment(environment: Environment, root: Command): bool
 }
 
 /**
- * Kubernetes describes every service of a namespace to its pods in variables that begin with the service's name:
- * `SYNOD_CLIENT_PORT=tcp://10.0.0.7:2379` describes the service `synod-client`.
+ * Whether Kubernetes has set this variable, rather than the operator. It describes every service of a namespace to its
+ * pods in variables that begin with the service's name: `SYNOD_CLIENT_PORT=tcp://10.0.0.7:2379` describes the service
+ * `synod-client`.
  */
 export function isServiceLink(name: string, value: string): boolean {
   if (/_SERVICE_(HOST|PORT(_\w+)?)$/.test(name) || /_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name))

@@ -54,6 +54,7 @@ test('one port cannot serve both TLS and plaintext', () => {
 })
 
 describe('identity', () => {
+  // `identify(members, token)` derives the cluster's ID (`text`) and each member's ID (`node`).
   const members = [
     { name: 'a', peerUrl: 'http://10.0.0.1:2380' },
     { name: 'b', peerUrl: 'http://10.0.0.2:2380' },
@@ -191,6 +192,7 @@ describe('settings', () => {
   })
 
   const https = { listenClientUrls: 'https://127.0.0.1:2379' }
+  // Each case is the options that differ from the defaults, and a part of the error.
   const withTls: [Partial<StartOptions>, string | RegExp][] = [
     [{ ...https, certFile: 's.crt' }, '--cert-file is given without --key-file'],
     [{ ...https, keyFile: 's.key' }, '--key-file is given without --cert-file'],

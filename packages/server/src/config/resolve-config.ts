@@ -38,6 +38,7 @@ type Options = StartOptions & StartValues
  */
 export function resolveConfig(given: StartOptions): ServerConfig {
   const options = withDefaults<Options>(startSettings, given)
+  // The command line has already found some problems with etcd's settings: `ignored` has warnings, and `unread` errors.
   const warnings = [...(options.ignored ?? [])]
 
   // A check that fails records its error and returns undefined, so that one start reports all errors.
@@ -96,7 +97,7 @@ type Network = ReturnType<typeof resolveClients> &
 
 /** Resolves all addresses and their TLS settings. Returns undefined if an error prevents checking them together. */
 function resolveNetwork(options: Options, checks: SettingChecks, warnings: string[]): Network | undefined {
-  // The wrappers distinguish a port without a certificate from a failed check.
+  // A port without a certificate gives `{ tls: undefined }`, whereas a failed check gives undefined.
   const clientSide = checks.run(() => ({ tls: clientTls(options, checks) }))
   const peerSide = checks.run(() => ({ tls: peerTls(options, checks) }))
   const autoTls = autoTlsOf(options, checks, warnings)
@@ -116,9 +117,10 @@ function resolveNetwork(options: Options, checks: SettingChecks, warnings: strin
   const taken = [...clientAddresses, ...httpAddresses, ...peerAddresses]
   const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, taken, warnings)
 
-  const withClientCertificate = [...clientAddresses, ...httpAddresses, ...metrics]
+  // All of these addresses use the certificate of the client port.
+  const clientPortAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
   if (autoTls.clients === undefined)
-    checks.run(() => mustBeUsed(tls.clients, withClientCertificate, '--listen-client-urls'))
+    checks.run(() => mustBeUsed(tls.clients, clientPortAddresses, '--listen-client-urls'))
 
   return { ...clients, ...peers, metricsAddresses: metrics, tls, autoTls }
 }
@@ -154,7 +156,7 @@ function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void 
   )
 }
 
-/** A plain number is in nanoseconds, as in etcd's configuration files. */
+/** Parses the flag's value to milliseconds. A plain number is in nanoseconds, as in etcd's configuration files. */
 export function progressInterval(text: string): number {
   const flag = `--watch-progress-notify-interval ${text}`
   try {
@@ -174,7 +176,9 @@ function mustDiffer(clientAddresses: readonly Address[], peerAddresses: readonly
   )
 }
 
-/** Checks the length of the metadata that the member publishes, which includes its disk ID. */
+/**
+ * Checks that the metadata which the member publishes (its "contact") is not too long. Zeros stand in for its disk ID.
+ */
 function mustFitContact(self: FirstMember, clientUrls: readonly string[]): void {
   const { length } = writeContact({ name: self.name, peerUrls: peerUrlsOf(self), clientUrls, disk: '0'.repeat(64) })
   if (length <= contactLengthMax) return

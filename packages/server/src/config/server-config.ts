@@ -47,10 +47,13 @@ export interface ServerConfig extends CopiedSettings {
   readonly tls: { readonly clients: TlsSettings | undefined; readonly peers: TlsSettings | undefined }
   /** The ports that have no certificate file, and create a self-signed certificate. */
   readonly autoTls: AutoTls
+  /** The cluster's ID and its initial members, derived from the flags. */
   readonly cluster: ClusterIdentity
+  /** This member's entry among them. */
   readonly self: FirstMember
   /** No setting names this member's peer URL, so `self` has the default one. */
   readonly hasDefaultPeerUrl: boolean
+  /** `--initial-cluster-state`: whether this is an initial member, or was added to a running cluster. */
   readonly state: 'new' | 'existing'
   /** If true, the member leaves its cluster and forms a new one with its data. */
   readonly forceNewCluster: boolean
@@ -60,12 +63,14 @@ export interface ServerConfig extends CopiedSettings {
   readonly signing: SigningSettings | undefined
   /** Set only by `cluster dev`, to make this member violate the protocol. */
   readonly attack?: Attack
+  /** If true, an etcd client's request to add a voter gets its response only once the new member votes. */
   readonly strictAdd: boolean
   readonly quotaBytes: number
   /** How much of V8's heap the store may use. Above it, writes are rejected as if the quota were exceeded. */
   readonly storeHeapBytes: number
   /** Undefined if automatic compaction is off. */
   readonly autoCompaction: AutoCompaction | undefined
+  /** The number of log entries between snapshots. */
   readonly snapshotEntries: number
   /** In milliseconds. */
   readonly watchProgressInterval: number

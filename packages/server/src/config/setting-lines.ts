@@ -65,10 +65,10 @@ export class SettingChecks {
     const { settingLines } = this
     const faults = settingLines?.faults ?? []
 
-    // A message that names a flag whose line is invalid is probably only a consequence, and is not reported.
-    const doubtful = new Set(faults.map(({ flag }) => flag))
+    // Leave out a message about a flag whose line in the file has an error: it is probably only a consequence of that.
+    const flagsWithFaults = new Set(faults.map(({ flag }) => flag))
     const others = [...this.messages]
-      .filter((message) => !flagsIn(message).some((flag) => doubtful.has(flag)))
+      .filter((message) => !flagsIn(message).some((flag) => flagsWithFaults.has(flag)))
       .map((message) => this.withLines(message))
 
     if (settingLines !== undefined && faults.length > 0) return errorInFile(settingLines.file, faults, others)
@@ -76,7 +76,7 @@ export class SettingChecks {
     return new UsageError(others.length === 1 ? others.join('') : listErrors('the settings have', others))
   }
 
-  /** Adds the lines of the flags that the message names. */
+  /** Appends to a message the line numbers at which the configuration file sets the flags that the message names. */
   private withLines(message: string): string {
     const { settingLines } = this
     const lines = flagsIn(message).flatMap((flag) => {

@@ -13,7 +13,10 @@ export type SettingTable<Values> = readonly Setting[] & {
 
 type HasDefault = { readonly fallback: unknown }
 
-/** Declares a table. The field of a row without a `fallback` is optional. */
+/**
+ * Declares a table. It returns the rows unchanged, and exists only to compute their type: a required field for each row
+ * with a default (`fallback`), and an optional field for each other row.
+ */
 export function settingTable<const Rows extends readonly Setting[]>(
   rows: Rows,
 ): SettingTable<
@@ -27,7 +30,10 @@ export function settingTable<const Rows extends readonly Setting[]>(
 /** The fields of a table, with the defaults filled in. */
 export type ValuesOf<Table> = Table extends { readonly fields?: infer Values } ? Values : never
 
-/** The fields of a union of tables. The compiler infers a parameter that fits a union of functions as an intersection. */
+/**
+ * The fields of all tables in a union, as one type. Each table becomes a function of its fields. The only parameter
+ * type that fits all those functions is the intersection of the fields, which the compiler then infers.
+ */
 export type MergedValues<Tables> = (Tables extends unknown ? (values: ValuesOf<Tables>) => void : never) extends (
   values: infer Merged,
 ) => void

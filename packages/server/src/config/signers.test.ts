@@ -8,8 +8,8 @@ import { readSigningKey } from '../tls/certificates/signing-keys.ts'
 import { keysOf } from '../member/member-keys.ts'
 import { resolveSigners, signersIn } from './signers.ts'
 
-// Goal: key files are read in the forms in which people save them, and mistakes are reported. Method: the keys of four
-// members.
+// Goal: PBFT's key files are read in the forms in which people save them, and mistakes are reported. Method: the keys
+// of four members. A signers file lists each member's name and public key.
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-signers-'))
 const names = ['m1', 'm2', 'm3', 'm4']
@@ -27,6 +27,7 @@ function idOf(name: string): string {
   return cluster.members.find((member) => member.name === name)?.node ?? ''
 }
 
+/** Writes a file, and returns its path. */
 function file(name: string, text: string): string {
   const path = join(directory, name)
   writeFileSync(path, text)
@@ -51,6 +52,8 @@ test.each([
   expect(readSigningKey(keys, idOf('m2')).type).toBe('private')
 })
 
+// Members have "moved" if their addresses have changed since the first start. Their IDs stay, but the settings, which
+// derive IDs from addresses, then give other ones.
 test('after a move, a configured key does not count for the member that had the address before', () => {
   const signing = resolveSigners(
     { signingKeyFile: keyFileOf('m2'), signersFile: file('moved', lines.join('\n')) },

@@ -32,8 +32,8 @@ export interface SigningSettings {
 }
 
 /**
- * Reads one line for each member: its name and its public key in base64, which is the body of the key's PEM file. Text
- * after `#` is a comment.
+ * Reads a signers file, and returns the public keys by member name. The file has one line for each member: its name and
+ * its public key in base64, which is the body of the key's PEM file. Text after `#` is a comment.
  */
 export function signersIn(file: string): ReadonlyMap<string, string> {
   const signers = new Map<string, string>()
@@ -41,19 +41,19 @@ export function signersIn(file: string): ReadonlyMap<string, string> {
   const lines = decodeText(readStartupFile(file, setting), setting).split(/\r\n?|\n/)
 
   for (const [i, line] of lines.entries()) {
-    const at = `--signers-file ${file}: line ${i + 1}`
+    const where = `--signers-file ${file}: line ${i + 1}`
     const [name, key, ...more] = line.replace(/#.*/, '').trim().split(/\s+/)
     if (name === undefined || name === '') continue
 
     if (key === undefined || more.length > 0)
-      throw new UsageError(`${at}: expected a member's name and its public key, separated by a space`)
-    if (signers.has(name)) throw new UsageError(`${at}: ${name} appears twice`)
+      throw new UsageError(`${where}: expected a member's name and its public key, separated by a space`)
+    if (signers.has(name)) throw new UsageError(`${where}: ${name} appears twice`)
 
-    const normalizedKey = signerText(publicKey(key, at))
+    const normalizedKey = signerText(publicKey(key, where))
     const twin = [...signers.keys()].find((other) => signers.get(other) === normalizedKey)
     // Signatures do not name their signer, so each vote of one member would also count for the other.
     if (twin !== undefined)
-      throw new UsageError(`${at}: ${name} has the same key as ${twin}: each member needs its own`)
+      throw new UsageError(`${where}: ${name} has the same key as ${twin}: each member needs its own`)
     signers.set(name, normalizedKey)
   }
   return signers
@@ -64,15 +64,15 @@ export function signerText(key: KeyObject): string {
   return key.export({ type: 'spki', format: 'der' }).toString('base64')
 }
 
-/** The inverse of `signerText`. Throws a `UsageError` that begins with `at`. */
-export function publicKey(text: string, at: string): KeyObject {
+/** The inverse of `signerText`. Throws a `UsageError` that begins with `where`. */
+export function publicKey(text: string, where: string): KeyObject {
   try {
     const key = createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })
     if (key.asymmetricKeyType === 'ed25519') return key
-    throw new UsageError(`${at}: the key is of type ${key.asymmetricKeyType}, but must be Ed25519`)
+    throw new UsageError(`${where}: the key is of type ${key.asymmetricKeyType}, but must be Ed25519`)
   } catch (error) {
     if (error instanceof UsageError) throw error
-    throw new UsageError(`${at}: expected a public key in base64: ${messageOf(error)}`)
+    throw new UsageError(`${where}: expected a public key in base64: ${messageOf(error)}`)
   }
 }
 

@@ -13,8 +13,9 @@ import { settingTable, withDefaults, type MergedValues } from './setting-table.t
 import { signingSettings } from './signers.ts'
 import { tlsSettings } from './tls-settings.ts'
 
-// The settings of `synod start`. They have etcd's names where the meaning is the same. Settings with checks of their
-// own, such as those for TLS, are declared beside these checks.
+// The settings of `synod start`. They have etcd's names where the meaning is the same. In each row, `argument` names
+// the flag's value in the help, and `fallback` is its default. Settings that need their own checks, such as those for
+// TLS, are declared in the files with those checks.
 
 export const parseRevisionBump: (text: string) => number = integerIn(1, 1_000_000_000_000)
 
@@ -36,7 +37,7 @@ function parseLogLevel(text: string): string {
   throw new InvalidArgumentError(`Allowed choices are ${logLevels.join(', ')}.`)
 }
 
-const snapshotCount = 100_000
+const defaultSnapshotCount = 100_000
 
 export const defaultClusterToken = 'synod-cluster'
 
@@ -207,9 +208,9 @@ const journalSettings = settingTable([
   {
     flag: '--snapshot-count',
     argument: 'entries',
-    fallback: snapshotCount,
+    fallback: defaultSnapshotCount,
     // As in etcd, 0 stands for the default.
-    parse: (text: string) => integerIn(0, 1_000_000_000)(text) || snapshotCount,
+    parse: (text: string) => integerIn(0, 1_000_000_000)(text) || defaultSnapshotCount,
     description: 'Number of log entries between snapshots. Each snapshot lets the member truncate its journal',
   },
   {
@@ -382,7 +383,7 @@ export type StartValues = MergedValues<(typeof groups)[keyof typeof groups][numb
 
 export const startDefaults: StartValues = withDefaults(startSettings, {})
 
-/** Released programs may read these fields of `StartOptions` without checking for undefined. */
+/** These fields of `StartOptions` stay required: programs written for released versions do not check for undefined. */
 type RequiredOption =
   | 'name'
   | 'listenClientUrls'

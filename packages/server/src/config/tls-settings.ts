@@ -26,6 +26,7 @@ export interface TlsSettings {
    * The other side's certificate must have one of these names. If undefined, any certificate from the CA is accepted.
    */
   readonly allowedNames: readonly string[] | undefined
+  /** Like `allowedNames`, which are common names, but for the host names in the certificate. */
   readonly allowedHosts: readonly string[] | undefined
   /** Certificate revocation lists for the other side's certificate. */
   readonly revocations?: NamedFile | undefined
@@ -39,7 +40,7 @@ export interface TlsSettings {
 
 const versions: Readonly<Record<string, TlsVersion>> = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' }
 
-/** etcd's flags. */
+/** The TLS flags. They have the same names as in etcd. */
 export const tlsSettings = settingTable([
   {
     flag: '--cert-file',
@@ -143,8 +144,8 @@ export const tlsSettings = settingTable([
 export type TlsOptions = Partial<ValuesOf<typeof tlsSettings>>
 
 /**
- * Returns the TLS settings for the client port, or undefined without a certificate. Throws a `UsageError` that names
- * the flag.
+ * Returns the TLS settings for the client port, or undefined without a certificate. An error that leaves no usable
+ * result is thrown as a `UsageError`. Others are added to `checks`, so that one start reports as many as possible.
  */
 export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettings | undefined {
   const { certFile, keyFile, clientCertAuth, trustedCaFile, clientCertAllowedCn, clientCertAllowedHostname } = options
@@ -157,13 +158,13 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
     '--client-cert-allowed-hostname': clientCertAllowedHostname,
   }
   const { clientCrlFile } = options
-  const needAuthority = { ...nameFlags, '--client-crl-file': clientCrlFile }
+  const flagsThatNeedCa = { ...nameFlags, '--client-crl-file': clientCrlFile }
 
   if (pair === undefined) {
-    refuseWithout('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...needAuthority })
+    refuseWithout('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...flagsThatNeedCa })
     return undefined
   }
-  if (trustedCaFile === undefined) refuseWithout('--trusted-ca-file', needAuthority)
+  if (trustedCaFile === undefined) refuseWithout('--trusted-ca-file', flagsThatNeedCa)
 
   return {
     ...pair,
@@ -227,7 +228,9 @@ export interface AutoTls {
   readonly peers: TlsProtocol | undefined
 }
 
-/** As in etcd, a certificate file takes precedence. */
+/**
+ * Finds the ports for which `--auto-tls` or `--peer-auto-tls` applies. As in etcd, a certificate file takes precedence.
+ */
 export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: string[]): AutoTls {
   const protocolFor = (flag: string, isOn: boolean, file: string | undefined): TlsProtocol | undefined => {
     if (!isOn) return undefined
@@ -243,6 +246,7 @@ export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: 
 
 type FileSetting = readonly [flag: string, path: string | undefined]
 
+/** Returns a certificate with its key, or undefined if neither is given. Throws if only one of them is. */
 function bothOrNone(
   [certificateFlag, certificate]: FileSetting,
   [keyFlag, key]: FileSetting,
@@ -267,6 +271,7 @@ function refuseWithout(missing: string, flags: Flags): void {
   if (given !== undefined) throw new UsageError(`${given} is given without ${missing}, and would protect nothing`)
 }
 
+/** Parses the allowed common names or host names, of which only one list may be given. `flags` is for the error. */
 function allowLists(
   flags: Flags,
   names: string | undefined,
@@ -281,6 +286,7 @@ function splitList(text: string | undefined): readonly string[] | undefined {
   return text?.split(',').map((name) => name.trim())
 }
 
+/** Stands in for the result of `protocolOf` after it has reported an error, so that the other checks can go on. */
 const defaultProtocol = { minVersion: 'TLSv1.2', maxVersion: undefined, ciphers: undefined, curves: undefined } as const
 
 function protocolOf(options: TlsOptions): TlsProtocol {
@@ -300,7 +306,7 @@ function protocolOf(options: TlsOptions): TlsProtocol {
   }
 }
 
-/** Maps Go's names, which etcd's flag takes, to OpenSSL's. */
+/** The key exchange groups. Maps Go's names, which etcd's flag takes, to OpenSSL's. */
 const groups: Readonly<Record<string, string>> = {
   X25519MLKEM768: 'X25519MLKEM768',
   SecP256r1MLKEM768: 'SecP256r1MLKEM768',

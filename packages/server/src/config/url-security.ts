@@ -25,7 +25,10 @@ export function mustBeUsed(tls: TlsSettings | undefined, addresses: readonly Add
   }
 }
 
-/** Checks the peer URLs against the certificates. Unauthenticated peers beyond loopback need `--insecure-peers`. */
+/**
+ * Checks the peer URLs against the peer port's certificates (`tls`, undefined if it has none). Throws a `UsageError` if
+ * they do not match, or if other machines could connect without authentication and `--insecure-peers` is not set.
+ */
 export function checkPeerTls(
   options: StartOptions,
   tls: TlsSettings | undefined,
@@ -52,8 +55,8 @@ export function checkPeerTls(
     return
   }
 
-  // With --insecure-peers, a cluster can move to TLS member by member: all have certificates before the first one
-  // requires them.
+  // --insecure-peers allows certificates together with http:// URLs. A cluster needs that to move to TLS member by
+  // member: all get their certificates before the first one switches to https://.
   if (!allowsInsecure || tls === undefined) mustBeUsed(tls, [peerAddress, ...clusterAddresses], '--listen-peer-urls')
   if (!allowsInsecure && tls !== undefined && !peerAddress.secure) {
     throw new UsageError(
@@ -62,7 +65,7 @@ export function checkPeerTls(
     )
   }
 
-  // Without certificates of its own, this member does not check the addresses of others.
+  // Look for plaintext beyond loopback. The other members' URLs are included only if this member has certificates.
   const remote = tls === undefined ? [] : clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
   for (const address of [...listening, ...remote]) {
     if (address.secure || isLoopback(address)) continue
@@ -81,7 +84,9 @@ export function checkPeerTls(
   }
 }
 
-/** Self-signed certificates authenticate nobody, so they need the same opt-in as plaintext. */
+/**
+ * Checks `--peer-auto-tls`. Its certificates authenticate nobody, so beyond loopback it needs `--insecure-peers` too.
+ */
 function checkAutoTls(
   { engine, insecurePeers }: StartOptions,
   addresses: readonly Address[],

@@ -22,15 +22,16 @@ export interface ConnectionQuotas {
  */
 export function connectionQuotas(wanted: number | undefined, fileLimit: number, log: Logger): ConnectionQuotas {
   const reserve = fileLimit === 0 ? reserveMax : Math.min(reserveMax, Math.ceil(fileLimit / 2))
-  const left = fileLimit === 0 ? Number.POSITIVE_INFINITY : fileLimit - reserve
-  if (wanted !== undefined && wanted > left) {
+  const available = fileLimit === 0 ? Number.POSITIVE_INFINITY : fileLimit - reserve
+  if (wanted !== undefined && wanted > available) {
     log.warn(
       `--max-client-connections ${wanted}: the open file limit is ${fileLimit} and the member reserves ${reserve}, ` +
-        `so it accepts only ${left} connections. Raise the limit with LimitNOFILE= in the unit or ulimit -n in a shell`,
+        `so it accepts only ${available} connections. Raise the limit with LimitNOFILE= in the unit or ulimit -n in a shell`,
     )
   }
 
-  const usual = fileLimit === 0 ? connectionsIfUnknown : defaultLimits.connectionsMax
-  const max = Math.min(wanted ?? usual, left)
+  const defaultMax = fileLimit === 0 ? connectionsIfUnknown : defaultLimits.connectionsMax
+  const max = Math.min(wanted ?? defaultMax, available)
+  // The metrics ports get a quarter of the reserve.
   return { clients: { max, open: 0 }, metrics: { max: Math.ceil(reserve / 4), open: 0 } }
 }

@@ -125,6 +125,7 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
   const { directory, engine, bumpRevision = 0 } = config
   const data = await salvageOwnData(config)
 
+  // The new cluster has only this member, and an ID with a random half, so that the old members reject it.
   const { self, membership } = initialMemberIdentity(config)
   const alone = simpleMembership([self], { [self]: membership.contacts[self] ?? '' })
   const cluster = restoredCluster(config.cluster, randomUUID())
@@ -133,7 +134,8 @@ async function writeNewCluster(config: ServerConfig, log: Logger): Promise<void>
   rmSync(staging, { recursive: true, force: true })
   const backup = join(directory, 'snapshot-aside')
   try {
-    // A backup leaves out what only the old cluster understands: its alarms, and the term that may expire leases.
+    // Pass the data through a backup file. That leaves out what belongs only to the old cluster: its alarms, and the
+    // term of the leader that may expire leases.
     writeSnapshot(data.machine.store, backup)
     const { machine } = await readSnapshot(backup, {
       skipHashCheck: false,

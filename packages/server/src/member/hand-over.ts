@@ -4,11 +4,14 @@ import type { Member } from 'synod/internal/member'
 import type { ServerConfig } from '../config/server-config.ts'
 import { finishesWithin } from '../base/output/finishes-within.ts'
 
-/** Twice the interval at which the other members' event logs look for a new leader. */
+/**
+ * How long to stay connected after the transfer: twice the interval at which the others' event logs look for a leader.
+ */
 const stayMs = 200
 
 interface StoppingMember {
   readonly assembled: { readonly member: Pick<Member<unknown, unknown, unknown>, 'status' | 'leadership'> }
+  /** Asks for the transfer, and waits for at most `graceMs`, or until `giveUp` resolves. */
   handOver(graceMs: number, giveUp: Promise<unknown>): Promise<void>
 }
 
@@ -28,15 +31,17 @@ export async function handOver(
   const deadline = performance.now() + graceMs
   const needsSuccessor = member.status.leading && member.status.membership.voters.length > 1
 
-  // Give up on the transfer `resignAfter` after the clients have gone, which allows for round trips to the others.
+  // `resignAfter` is an election timeout plus the time for round trips to the others. Give up on the transfer that long
+  // after the clients have gone.
   const { resignAfter } = member.leadership
   const noSuccessor = drained.then(async () => sleep(resignAfter, undefined, { ref: false }))
 
-  // The cluster commits nothing during the election, so the work of closing the clients' connections goes first.
+  // The cluster commits nothing during the election. To keep that short, first let the clients' connections close.
   if (needsSuccessor) await finishesWithin(Math.min(heartbeatInterval, graceMs / 10), drained)
   await running.handOver(Math.max(0, deadline - performance.now()), noSuccessor)
   if (!needsSuccessor) return
 
+  // This member has stepped down. Wait until it knows the new leader, for at most the time of those round trips.
   if (!member.status.leading) {
     const electedBy = Math.min(deadline, performance.now() + resignAfter - electionTimeout)
     while (member.status.leader === undefined && performance.now() < electedBy) await sleep(stayMs)

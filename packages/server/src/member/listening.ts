@@ -19,6 +19,7 @@ async function listen(
   const { host } = address
   try {
     const bound = await server.listen(listenHost(address, config), address.port)
+    // If port 0 was configured, put the port that the system has chosen into the URL.
     return address.port === bound.port ? address.url : address.url.replace(/:\d+$/, `:${bound.port}`)
   } catch (error) {
     const code = isError(error) && 'code' in error ? String(error.code) : ''
@@ -127,7 +128,10 @@ export async function checkListenAddresses(config: ServerConfig): Promise<void> 
   for (const address of peerAddressesOf(config)) await listen(trialListener, address, '--listen-peer-urls', config)
 }
 
-/** The client URLs that a member publishes. Only its own machine can use a socket, so other URLs come first. */
+/**
+ * The client URLs that a member publishes. Only its own machine can use a Unix domain socket, so sockets come last.
+ * Unless `--advertise-client-urls` names them, they are left out if there is any other URL.
+ */
 export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening: readonly string[]): string[] {
   const urls = advertisedClientUrls ?? listening
   const sockets = urls.filter(isSocketUrl)
@@ -137,7 +141,9 @@ export function advertisedUrls({ advertisedClientUrls }: ServerConfig, listening
   return omitsSockets ? networkUrls : [...networkUrls, ...sockets]
 }
 
-/** Closes the port again at once, because an open port would make the member look as if it were serving. */
+/**
+ * Only tests that an address can be used. It closes the port at once, or the member would look as if it were serving.
+ */
 const trialListener: Listener = {
   listen: async (host, port) => listenBriefly({ host, port }).then(() => ({ port })),
   listenOnSocket: async (path) => listenBriefly({ path }),

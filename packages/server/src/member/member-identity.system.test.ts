@@ -5,26 +5,31 @@ import { configFor } from '../../test/fixtures/one-node.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
 import { RealNode } from '../../test/fixtures/real-node.ts'
 
-// Goal: a removed member that the operator has added again does not exit as if all were well. Method: a one-member
-// cluster, and the removed member's message before and after its replacement is added.
+// Goal: a member's identity survives changes to its flags, and a removed member that the operator has added again does
+// not exit as if all were well. Method: `RealNode` is the real one-member cluster of m1. `configFor` resolves a
+// member's settings, and `runHere` runs a `synod` command.
+
 test('a removed member says that another one was added in its place, and what to do', async () => {
   const node = await new RealNode().start()
   onTestFinished(() => node.stop())
   const peerUrl = 'http://127.0.0.1:1'
   const { self } = node.config
+  // The settings of m2, which is not started. It asks m1 who is at its address now.
   const config = configFor('m2', {
     initialCluster: `m1=${self.peerUrl},m2=${peerUrl}`,
     initialClusterState: 'existing',
   })
   const removed: Halt = { code: 'removed', message: 'it was removed' }
+  const formerId = '00000000000000aa'
   const explained = async (id: string): Promise<Halt> => explainRemoval(config, undefined, id, removed)
 
   // Nobody has taken its place yet, so the reason stays as it is.
-  expect(await explained('00000000000000aa')).toBe(removed)
+  expect(await explained(formerId)).toBe(removed)
 
+  // Another member is added at its address. The command prints the new ID as its second word.
   const added = await runHere(['member', 'add', 'm2', '--peer-urls', peerUrl, '--learner', '--endpoints', node.url])
   const [, id = ''] = added.stdout.split(' ')
-  expect(await explained('00000000000000aa')).toMatchObject({
+  expect(await explained(formerId)).toMatchObject({
     code: 'incompatible',
     message: expect.stringContaining(`start member ${id} on an empty one, with the command that synod member add`),
   })
@@ -38,7 +43,7 @@ test('a member keeps its peer URL when the --initial-* flags are removed', async
   onTestFinished(() => node.stop())
   const { directory: dataDir, self } = node.config
 
-  // The new client URL shows that the member has published its metadata again.
+  // Restart without --initial-cluster. A new client URL will show that the member has published its metadata again.
   const advertiseClientUrls = `http://localhost:${node.port}`
   node.config = configFor('m1', {
     dataDir,

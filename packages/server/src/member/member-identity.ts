@@ -59,6 +59,7 @@ export async function identifyMember(
   const identity = await resolveIdentity(ports, {
     ...discoveryOf(config, tls),
     initial: config.state === 'new' ? initialMemberIdentity(config) : undefined,
+    // A member that was just added is a learner. If this one already votes, it has run before with another disk.
     checkJoin: (self, { learners }) => {
       if (!learners.includes(self)) throw new CommandError(explainJoinFailure({ code: 'other-disk', self }, config))
     },
@@ -75,13 +76,15 @@ export async function identifyMember(
     )
   }
 
+  // `voters` is set only if this start has joined the cluster.
   if (identity.voters !== undefined) log.info(`joining cluster ${identity.cluster} as member ${identity.self}`)
   return identity
 }
 
 /**
- * Whether the flags describe a different cluster from the one in the directory, because addresses have changed. As in
- * etcd, the `--initial-*` flags may be removed after the first start, which changes no address.
+ * Whether the flags describe different initial members than the data directory does, for example because addresses have
+ * changed. It is false for a member that joined later. It is also false if the `--initial-*` flags are missing: as in
+ * etcd, they may be removed after the first start.
  */
 export function hasOtherSettings(config: ServerConfig, { cluster }: MemberIdentity): boolean {
   return config.state === 'new' && !config.hasDefaultPeerUrl && !hasSameMembers(cluster, config.cluster.text)
@@ -97,7 +100,7 @@ export function discoveryOf(
     engine,
     tls,
     peerUrl: self.peerUrl,
-    // Agreement is counted by seeds, so a Byzantine member must not be asked twice.
+    // With PBFT, each URL's response counts as one vote for the membership, so each member is asked at only one URL.
     seeds: cluster.members
       .filter(({ peerUrl }) => peerUrl !== self.peerUrl)
       .flatMap((member) => (faultModels[engine].isByzantine ? member.peerUrl : peerUrlsOf(member))),

@@ -6,14 +6,15 @@ import { signerText } from '../config/signers.ts'
 import { keysOfSeedPeers, wrongKey } from './member-keys.ts'
 import { discoveryOf, initialMemberIdentity } from './member-identity.ts'
 
-// Goal: a Byzantine member that publishes another member's address cannot mislead a joining member. Method: the member
-// metadata that f + 1 honest members would then report.
+// Goal: members of a PBFT cluster are recognized by their keys, not by their addresses, which a Byzantine member
+// ("liar") can falsify. Method: members a and liar form the cluster, and member new joins. Nothing is started. A
+// "contact" is the metadata that a member publishes, and `introducers` are the contacts that a joining member is given.
 
 const url = (name: string): string => `http://${name}.test:2380`
 const keys = new Map(['a', 'liar', 'new'].map((name) => [name, generateKeyPairSync('ed25519').publicKey]))
 const keyOf = (name: string): KeyObject => keys.get(name) as KeyObject
 
-/** The settings of the member `name` in a cluster of `names`. */
+/** The settings of the member `name` in a cluster of `names`. The IDs depend on the cluster's `token`. */
 function settings(names: readonly string[], token: string, name: string) {
   const cluster = identify(
     names.map((memberName) => ({ name: memberName, peerUrl: url(memberName) })),
@@ -31,6 +32,7 @@ test('a joining member identifies an initial member by its original key, whateve
   const id = liar.self.node
   // The liar publishes the address of member a as its own.
   const introducers = { ...contacts, [id]: mergeContact(contacts[id], writeContact({ peerUrls: [url('a')] })) }
+  // With another token, the joining member's settings give other IDs, so it cannot look the liar's key up by ID.
   const { cluster, signing } = settings(['a', 'liar', 'new'], 'another token', 'new')
 
   const found = keysOfSeedPeers(introducers, cluster.members, signing.publicKeys)
@@ -46,11 +48,12 @@ test('a joining member recognizes its own ID by its key', () => {
 })
 
 test('a moved member refuses the directory of a member with another key', () => {
-  const first = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
+  // The directory belongs to member a. The settings below list a third member, which counts as a move.
+  const identityOfA = initialMemberIdentity(settings(['a', 'liar'], 'first', 'a'))
   const refusal = (name: string): string | undefined => {
     const moved = settings(['a', 'liar', 'new'], 'first', name)
     const signing = { ...moved.signing, keyFile: 'key', signersFile: 'signers' }
-    return wrongKey({ ...moved, signing, directory: 'data' }, first, first.membership)?.message
+    return wrongKey({ ...moved, signing, directory: 'data' }, identityOfA, identityOfA.membership)?.message
   }
 
   expect([refusal('a'), refusal('liar')]).toEqual([undefined, expect.stringMatching(/is not the key of the member/)])

@@ -10,7 +10,8 @@ import type { ServerConfig } from '../config/server-config.ts'
 import { publicKey, signerText, type SigningSettings } from '../config/signers.ts'
 
 // With `--engine pbft`, members sign their messages. This file finds the keys that a member starts with. A member has
-// "moved" if the initial members' addresses in its settings have changed since its first start.
+// "moved" if the initial members' addresses in its settings have changed since its first start. Only a member that was
+// added later has `introducers`: the metadata ("contacts") of its seed peers, by their IDs.
 
 /** This member's private key, and the public keys that it needs before it can read the rest from the membership. */
 export function keysOf(
@@ -20,7 +21,8 @@ export function keysOf(
 ): SigningKeys {
   const { cluster, self, introducers = {} } = identity
 
-  // The settings derive IDs from addresses. After a move, such an ID belongs to no member, or to the wrong one.
+  // IDs are derived from addresses. After a move, an ID from the settings belongs to no member, or to the wrong one, so
+  // the configured keys cannot be assigned by ID.
   const areIdsValid = hasSameMembers(cluster, settings.cluster.text)
   const privateKey = readSigningKey(signing, hasMoved(settings, identity) ? settings.self.node : self)
   const publicKeys = {
@@ -37,8 +39,8 @@ function hasMoved({ cluster }: Pick<ServerConfig, 'cluster'>, identity: MemberId
 }
 
 /**
- * Returns an error if the configured key is not this member's. After a move, only the membership can confirm the key,
- * and the member's peers would ignore any other.
+ * Returns an error if a member that has moved is configured with another key than the membership has for it. Its peers
+ * would ignore its messages. Without a move, `keysOf` has already checked the key.
  */
 export function wrongKey(
   settings: Pick<ServerConfig, 'cluster' | 'self' | 'signing' | 'directory'>,

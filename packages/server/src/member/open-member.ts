@@ -27,7 +27,7 @@ import { keysOf, wrongKey } from './member-keys.ts'
 import { addressBookOf, explainRemoval, hasOtherSettings, identifyMember } from './member-identity.ts'
 import { SlowLog } from '../observe/slow-log.ts'
 
-/** The member has halted, and will halt again unless the cause is fixed. */
+/** The member has halted, and will halt again unless the cause is fixed. If it was removed, the exit code is 0. */
 export class MemberHalted extends CommandError {
   readonly code: Halt['code']
   constructor(message: string, { code }: Halt) {
@@ -51,10 +51,12 @@ export async function openMember(
   const applyMeters = new ApplyMeters()
   const hooks = { ...observingHooks(applyMeters, new SlowLog(config, log)), recovered: () => logRecovery(machine, log) }
   const peers = new PeerWatch(config.heartbeatInterval, () => performance.now())
-  // While this set has an entry, the main thread must not block on the disk.
+  // Parts of the server add themselves to this set while their timers must run even if the disk hangs. Meanwhile, the
+  // disk is synced off the main thread.
   const needResponsiveness = new Set<object>()
 
   const self = withResolvers<NodeId>()
+  // The callbacks below set these. `ignoresForce` means that `--force-new-cluster` is given, but was applied earlier.
   const start = { ignoresForce: false, hasHalted: false }
   // Only a removal waits for `self`, because other halts may occur before the member knows its identity.
   const explainHalt = async (halt: Halt): Promise<Halt> =>
@@ -119,7 +121,9 @@ export async function openMember(
   }
 }
 
-/** Returns why a peer of Synod's first release is refused, or undefined while the cluster level still allows one. */
+/**
+ * Returns why a peer that runs Synod's first release is refused, or undefined while the cluster level still allows one.
+ */
 function refuseFirstRelease({ store }: ReplicatedStore): string | undefined {
   return store.level === 0
     ? undefined
@@ -139,6 +143,7 @@ function observingHooks(meters: ApplyMeters, slow: SlowLog): MemberHooks<StoreCo
   }
 }
 
+/** Called after a recovery has raised the store's revision. */
 function logRecovery({ store }: ReplicatedStore, log: Logger): void {
   log.warn(`the revision was raised to ${store.revision}, and all earlier revisions were compacted`)
 }
@@ -151,12 +156,15 @@ function metersOf(
   return { counters: member.counters, pending: () => member.proposals.outstanding, store, disk }
 }
 
-/** A store with a budget can fill it regardless of this member's quota, and a snapshot is larger than its data. */
+/**
+ * The largest snapshot that a member accepts from a peer. With PBFT, the store can grow to `budgetLimits.storeBytes`
+ * whatever this member's quota is, and a snapshot is larger than the data in it.
+ */
 const fetchBytesMax = 2 * budgetLimits.storeBytes + 2 ** 30
 
 interface Assembled {
   readonly member: MemberWithLeases<unknown, unknown, StoreContext>
-  /** Set when the engine starts. */
+  /** Whether the permissions read from disk may lack a change that was acknowledged. Set when the engine starts. */
   readonly restored: { readonly mayLackUsersChange: boolean }
 }
 
@@ -174,6 +182,7 @@ async function assemble(
     restored.mayLackUsersChange = mayLackUsersChange(member.status.repairing, undecided)
   }
 
+  // With PBFT, a raise of the cluster level is checked when it is committed, and the store asks for that verdict later.
   const raises = new RaiseFilter()
   machine.admitsRaise = (index, level) => raises.admits(index, level)
   const decided = (index: Index): void => {
@@ -199,7 +208,8 @@ async function assemble(
       acceptRevertedMajority: config.acceptRevertedMajority,
       segmentBytes: config.journalSegmentBytes,
       changes: { learners: config.maxLearners },
-      // A snapshot piece holds about 800 revisions, which take about as long as one tick's puts.
+      // Write one piece of a snapshot per tick. It holds about 800 revisions, which take about as long as a tick's
+      // puts.
       snapshots: { entries: config.snapshotEntries, piecesPerTurn: 1, fetchBytesMax },
       proposals: pendingLimits(config.engine),
     },
@@ -223,6 +233,7 @@ function checkDirectory(config: ServerConfig, identity: MemberIdentity, membersh
   const { contacts } = membership
   const { name: storedName } = readContact(contacts[self])
   const isTaken = Object.entries(contacts).some(([id, contact]) => id !== self && readContact(contact).name === name)
+  // A member may be renamed, but not to the name of another member.
   if (storedName !== '' && storedName !== name && isTaken) {
     throw new CommandError(
       `--data-dir ${directory} has the data of member ${storedName}, but --name is ${name}, which is another ` +
@@ -257,7 +268,7 @@ async function explainFailedStart(
   return new CommandError(`${flag}: ${error.message}`)
 }
 
-/** Enough for peers that start at the same time to connect and elect a leader. */
+/** How many election timeouts to wait: enough for peers that start at the same time to connect and elect a leader. */
 const electionTimeoutsMax = 15
 
 /** Waits for a member that has just started to reach a quorum. Returns false if it does not. */

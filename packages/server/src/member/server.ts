@@ -101,6 +101,8 @@ export async function startServer(
   const sources = { etcd, quota: quotas.clients, meters, traffic, web, grpc: counters, records, credentials }
   const metrics = new Exposition([...etcdMetrics(sources), ...synodMetrics(sources)])
 
+  // Stop the background tasks, let the clients' requests finish while leadership is handed over, and then close the
+  // files.
   const stop = async (graceMs: number): Promise<void> => {
     for (const task of [...tasks, etcd.watches, etcd.access, etcd.corruption]) task.stop()
     await etcd.passwords.close()
@@ -118,6 +120,7 @@ export async function startServer(
   }
 
   try {
+    // Do not listen for clients if the start of the corruption checks, or anything else, halts the member.
     const halt = await Promise.race([etcd.corruption.start(log, opened.halt), halted.promise])
     if (halt !== undefined) throw new MemberHalted(`${config.directory}: ${halt.message}`, halt)
 
@@ -143,7 +146,9 @@ export async function startServer(
   }
 }
 
-/** Tells the cluster how to reach this member. Its peer URLs are known already, unless they have changed. */
+/**
+ * Tells the cluster this member's name, client URLs and features. Its peer URLs are included only if they have changed.
+ */
 function publishMetadata(
   { identity, replica }: OpenedMember,
   config: ServerConfig,

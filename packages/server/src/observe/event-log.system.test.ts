@@ -10,12 +10,13 @@ import type { OneNode } from '../../test/fixtures/one-node.ts'
 import { runHere } from '../../test/fixtures/processes.ts'
 import { startedNode } from '../../test/fixtures/started-node.ts'
 
-// Goal: the default log level reports cluster events by name. Method: a node whose state the test changes.
+// Goal: the default log level reports cluster events by name. Method: a node without real peers. The test sets the
+// leader, term and membership directly in `node.replica`, and reads what the event log makes of them.
 
 interface LoggedNode {
   readonly node: OneNode
   readonly connections: Map<string, { connected: boolean }>
-  /** Lets this many milliseconds pass, and returns the new lines, each with its cause. */
+  /** Lets `ms` pass, with a check every `stepMs`, and returns the new lines, each with its cause. */
   readonly newLines: (ms?: number, stepMs?: number) => string[]
 }
 
@@ -153,6 +154,8 @@ test('a lost quorum is logged with the missing members, repeated, and its return
   connections.clear()
   node.replica.leader = undefined
   expect(newLines()).toEqual(['lost leader m1: m1 did not hear from a quorum'])
+
+  // The warning comes after three election timeouts of a second each, and is repeated after 30 seconds.
   expect(newLines(2900)).toEqual([])
   expect(newLines(30_000)).toEqual([expect.stringMatching(/^no quorum for 3.0 s: cannot reach b, c\. Writes/)])
 
@@ -196,6 +199,7 @@ test('compactions and alarms are logged', async () => {
   for (const words of ['put k v', 'compaction 2']) await runHere([...words.split(' '), '--endpoints', node.url])
   expect(newLines()).toEqual(['discarded the history before revision 2 (compaction)'])
 
+  // Alarm type 2 is CORRUPT.
   const alarm = { alarm: 2, member: BigInt(`0x${node.replica.self}`), quotaBytes: 0 }
   node.etcd.member.store.alarms.raise(alarm)
   expect(newLines()).toEqual(['alarm CORRUPT of member m1 was raised'])

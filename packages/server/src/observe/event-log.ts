@@ -14,9 +14,9 @@ import { SideJob } from '../base/side-job.ts'
 
 /** Polling keeps this work off the write path. */
 const intervalMs = 100
-/** Limits the lines about a member whose condition keeps changing. */
+/** Conditions, such as a full disk, are checked only this often, to limit the lines about one that keeps changing. */
 const conditionIntervalMs = 1000
-/** Lost connections are logged by the transport. */
+/** Conditions that are not logged here. The transport already logs lost connections. */
 const unlogged: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'unknown'])
 
 type Context = Pick<LocalMember, 'replica' | 'store' | 'identity'>
@@ -105,7 +105,9 @@ export class EventLog {
     for (const id of this.loggedConditions.keys()) if (!members.includes(id)) this.loggedConditions.delete(id)
   }
 
-  /** A member with a full or hung disk may be unable to write its own log. */
+  /**
+   * Logs changes in the other members' conditions. A member with a full or hung disk may be unable to log that itself.
+   */
   private logConditions(log: Logger, now: number): void {
     if (now - this.conditionsChecked < conditionIntervalMs) return
     this.conditionsChecked = now
@@ -145,7 +147,10 @@ export class EventLog {
     this.compacted = compacted
   }
 
-  /** A member publishes its name once it has joined. Until then, an added member is known by its address. */
+  /**
+   * How the log refers to a member: by its published name, else by its name in `--initial-cluster`, else by its peer
+   * URL, else by its ID. The memberships are searched in order.
+   */
   private titleOf(id: NodeId, ...memberships: readonly Membership[]): string {
     const contacts = memberships.map((membership) => readContact(membership.contacts[id]))
     return (
@@ -171,7 +176,7 @@ export class EventLog {
       if (!newIds.includes(id)) {
         log.info(`removed member ${title}`, fields)
       } else if (!oldIds.includes(id)) {
-        // A joining member is a learner only until it has caught up.
+        // A new voter is listed as a learner until it has caught up, and is marked as `joining` meanwhile.
         const role = isLearner && !after.joining.includes(id) ? 'learner' : 'voter'
         log.info(`added member ${title} as a ${role}`, fields)
       } else {
@@ -215,6 +220,7 @@ function changedRoleParts(old: Role, current: Role): string[] {
 
 function changedUserParts(old: User, current: User): string[] {
   const parts: string[] = []
+  // `since` is the auth revision at which the password was set.
   if (old.since !== current.since) parts.push('password')
   if (old.roles.join() !== current.roles.join()) parts.push('roles')
   return parts

@@ -3,10 +3,10 @@ import { spareVoters } from 'synod/internal/member'
 import type { PeerTraffic } from 'synod/internal/runtime'
 import type { Needs } from '../etcd/parts.ts'
 
-/** An election normally ends within this many election timeouts. */
+/** A missing quorum is logged only after this many election timeouts, within which an election normally ends. */
 const timeoutsUntilWarning = 3
 const reminderMs = 30_000
-/** Several times the interval between checks. */
+/** The shortest gap between checks that counts as a pause of the process. It is several times their usual interval. */
 const shortestPauseMs = 300
 
 export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
@@ -19,13 +19,14 @@ export class LeaderLog {
   private readonly etcd: Needs<'config' | 'member' | 'leader' | 'peers'>
   private readonly connections: Connections
   private readonly titleOf: (id: NodeId) => string
+  /** The leader at the last check. */
   private leader: NodeId | undefined
-  /** The last election. Its winner may be out of reach. */
+  /** The last known leader and its term. Unlike `leader`, this stays set while the leader is out of reach. */
   private elected: { readonly leader: NodeId; readonly term: number } | undefined
   /** Why the last leader was lost, until the next one is known. */
   private cause: string | undefined
-  private checked: number | undefined
-  /** The last time that this process did not run for an election timeout. */
+  private lastCheckAt: number | undefined
+  /** The last pause of this process that lasted at least an election timeout: how long it was, and when it ended. */
   private pause = { ms: 0, ended: -Infinity }
   /** Set while there is no quorum: since when, and when it was last logged. */
   private outage: { readonly began: number; warned: number | undefined } | undefined
@@ -39,8 +40,8 @@ export class LeaderLog {
   /** `now` is monotonic, in milliseconds. */
   check(log: Logger, now: number): void {
     // A long gap between two checks means that this process did not run.
-    const gap = now - (this.checked ?? now)
-    this.checked = now
+    const gap = now - (this.lastCheckAt ?? now)
+    this.lastCheckAt = now
     if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.pause = { ms: gap, ended: now }
 
     const { leader, term } = this.etcd.member.replica.status
@@ -60,8 +61,8 @@ export class LeaderLog {
       const title = `${terms.leader} ${this.titleOf(leader)}`
       const isBack = leader === this.elected?.leader && term === this.elected.term
       if (isBack)
-        log.info(`${this.isElected ? 'elected ' : ''}${title} is back, still in ${terms.term} ${term}`, fields)
-      else log.info(`${this.isElected ? 'elected' : 'new'} ${title} in ${terms.term} ${term}`, { ...fields, cause })
+        log.info(`${this.hasElections ? 'elected ' : ''}${title} is back, still in ${terms.term} ${term}`, fields)
+      else log.info(`${this.hasElections ? 'elected' : 'new'} ${title} in ${terms.term} ${term}`, { ...fields, cause })
     } else if (old !== undefined) {
       log.info(`lost ${terms.leader} ${this.titleOf(old)}`, { ...fields, cause })
     }
@@ -71,12 +72,12 @@ export class LeaderLog {
     this.cause = cause
   }
 
-  /** A PBFT primary is not elected: the members take turns. */
-  private get isElected(): boolean {
+  /** False for PBFT, whose primary is not elected: the members take turns. */
+  private get hasElections(): boolean {
     return !this.etcd.member.faultModel.isByzantine
   }
 
-  /** The engines do not say why they hold an election, so this reports what the member can see. */
+  /** Guesses why `old` is no longer the leader. The engines do not say why, so this reports what the member can see. */
   private causeOfLoss(old: NodeId, now: number): string {
     const { member, config, peers } = this.etcd
     const title = this.titleOf(old)
@@ -94,16 +95,18 @@ export class LeaderLog {
       return `${title} was silent for ${seconds(peers?.silence(old) ?? 0)}`
     }
 
-    if (this.isElected) return `${title} is reachable, but handed over leadership or was replaced`
+    if (this.hasElections) return `${title} is reachable, but handed over leadership or was replaced`
     // Without a quorum, the view that this member asks for never begins.
     if (member.replica.status.leader === undefined) return `${title} is reachable, but this member asked for a new view`
     return `${title} is reachable, but a view change replaced it`
   }
 
+  /** Logs a warning, with reminders, while this member has no quorum, and one line when the quorum is back. */
   private checkQuorum(log: Logger, now: number): void {
     const { member, leader, config } = this.etcd
     const { voters } = member.replica.status.membership
-    // A PBFT primary stays in place without a quorum. With other engines, only the leader needs to reach one.
+    // With Raft and Paxos, having a leader implies a quorum, because a leader without one steps down. A PBFT primary
+    // stays in place, so the connections must be counted even if there is one.
     const needsConnections = !leader.isPresent || member.faultModel.isByzantine
     const isCutOff = needsConnections && !this.isQuorum((id) => this.isConnected(id))
     if (voters.length <= 1 || (leader.isPresent && !isCutOff)) {
@@ -119,7 +122,7 @@ export class LeaderLog {
     this.outage.warned = now
 
     const missing = voters.filter((id) => !this.isConnected(id)).map((id) => this.titleOf(id))
-    const noLeader = this.isElected ? 'no leader has been elected' : 'the view change has not finished'
+    const noLeader = this.hasElections ? 'no leader has been elected' : 'the view change has not finished'
     const why = isCutOff ? `cannot reach ${missing.join(', ')}` : noLeader
     log.warn(`no quorum for ${seconds(now - began)}: ${why}. Writes and linearizable reads fail on this member`)
   }
@@ -133,7 +136,10 @@ export class LeaderLog {
     return id === this.etcd.member.identity.self || this.connections.get(id)?.connected === true
   }
 
-  /** Meaningful only between a leader and its followers, which exchange heartbeats. */
+  /**
+   * Whether nothing has arrived from this member for half an election timeout. That is meaningful only between a leader
+   * and its followers, which exchange heartbeats.
+   */
   private isSilent(id: NodeId): boolean {
     const { member, peers, config } = this.etcd
     return id !== member.identity.self && (peers?.silence(id) ?? 0) >= config.electionTimeout / 2

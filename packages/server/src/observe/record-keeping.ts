@@ -16,7 +16,8 @@ import { UserRateLimit } from './request-log/user-rate-limit.ts'
 
 /**
  * Throws a `CommandError` if backups or the audit log cannot be written, which reveals a wrong path. It blocks if a path
- * hangs. Call it only for a new member: the quorum may depend on one with data, and all members may share the mount.
+ * hangs. Call it only at a member's first start. A member that has data must start anyway: the quorum may depend on it,
+ * and a broken mount that all members share would keep them all down.
  */
 export function checkRecordPaths({ backups, auditLog }: ServerConfig): void {
   if (backups !== undefined) checkBackupDirectory(backups.directory)
@@ -63,6 +64,7 @@ export class RecordKeeping {
   stop(): void {
     this.events.stop()
     this.etcd.load.stop()
+    // `close` waits for this.
     void this.backups?.stop()
   }
 

@@ -91,6 +91,7 @@ test('failed requests are logged with their reason, except during shutdown', () 
   fixture.log.failed(new Unknown('no answer in time', { code: 'timeout' }))
   fixture.log.failed(new Rejected('no leader', { code: 'no-leader' }))
 
+  // The first is ignored, and the third is suppressed because it follows the second within a second.
   expect(fixture.warnings).toEqual([
     ['requests failed without an answer', { why: 'no answer in time', code: 'timeout', certain: false }],
   ])

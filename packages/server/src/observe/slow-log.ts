@@ -43,7 +43,10 @@ export class SlowLog {
     this.failures = new RateLimitedWarning(log, 'requests failed without an answer')
   }
 
-  /** Reports a batch of writes that this member proposed, and has just applied. */
+  /**
+   * Reports a batch of writes that this member proposed, and has just applied. The timings say when the batch got its
+   * first write (`opened`), when it was proposed, and when it was committed (`decided`).
+   */
   wrote({ opened, proposed, decided, operations, bytes }: CommandTimings): void {
     const now = this.clock()
     const ms = now - opened
@@ -61,7 +64,10 @@ export class SlowLog {
     }))
   }
 
-  /** Reads that shared one confirmation from the leader are reported together. */
+  /**
+   * Reports a batch of reads that has just been served. The timings say when it got its first read (`opened`), when the
+   * leader was asked for a read index, and when the leader confirmed that.
+   */
   served({ opened, asked, confirmed, reads }: ReadTimings): void {
     const now = this.clock()
     const ms = now - opened
@@ -75,19 +81,21 @@ export class SlowLog {
     }))
   }
 
+  /** Reports a request that consensus has failed. `certain` means that it was rejected, and so was not applied. */
   failed(error: Failure): void {
     if (error.detail.code === 'stopping') return
     const certain = error instanceof Rejected
     this.failures.warn(this.clock(), undefined, () => ({ why: error.message, code: error.detail.code, certain }))
   }
 
-  synced(time: Milliseconds): void {
+  /** Reports a sync of the journal that has just ended. */
+  synced(duration: Milliseconds): void {
     const now = this.clock()
     this.ended[this.next] = now
-    this.took[this.next] = time
+    this.took[this.next] = duration
     this.next = (this.next + 1) % rememberedSyncs
 
-    if (time >= this.syncThreshold) this.syncs.warn(now, time, () => ({}))
+    if (duration >= this.syncThreshold) this.syncs.warn(now, duration, () => ({}))
   }
 
   private longestSyncSince(since: Milliseconds): Milliseconds {

@@ -15,7 +15,7 @@ import type { Bucket } from './bbolt-writer.ts'
 
 const rowNames = { enabled: 'authEnabled', revision: 'authRevision' } as const
 
-/** The buckets for the current users and roles, sorted by name. */
+/** The three buckets for the current users and roles, sorted by name as `BboltWriter` needs them. */
 export function authBuckets({ enabled, revision, users, roles }: Users): Bucket[] {
   const revisionBytes = Buffer.alloc(8)
   revisionBytes.writeBigUInt64BE(BigInt(revision))
@@ -52,13 +52,15 @@ export function readAuthBuckets(file: BboltFile): Users | undefined {
     if (name === rowNames.revision && value.length === 8) auth.revision = Number(Buffer.from(value).readBigUInt64BE())
   }
 
-  // etcd keeps no revision per user. Using the current one invalidates credentials from before the import.
+  // Synod keeps for each user the auth revision since which its password is valid, and etcd does not. Using the current
+  // revision invalidates the tokens that were issued before the import.
   const since = auth.revision
   if (!Number.isSafeInteger(since)) return undefined
 
   try {
     for (const { value } of file.rows('authRoles')) {
       const role = decode('authpb.Role', value)
+      // The store keeps a permission's type in one byte.
       if (role.permissions.some(({ type }) => type < 0 || type > 0xff)) return undefined
       auth.roles.set(role.name, role)
     }

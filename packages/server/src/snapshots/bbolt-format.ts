@@ -1,14 +1,16 @@
-// The file format of bbolt, in which etcd keeps its data. A file is a tree of pages; all numbers are little-endian.
+// The file format of bbolt, in which etcd keeps its data. A database has named buckets, and each bucket is a B+ tree of
+// pages that maps keys to values. One such pair is a "row". All numbers are little-endian.
 //
-//     page      id (u64), kind (u16), count (u16), number of overflow pages (u32), then its elements
-//     branch    for each child: position of its first key (u32), the key's length (u32), page id (u64)
-//     leaf      for each row: kind (u32), position of its key (u32), lengths of key and value (u32 each)
+//     page      a head with id (u64), kind (u16), count (u16), number of overflow pages (u32), then `count` elements
+//     branch    an element for each child: position of its first key (u32), the key's length (u32), page id (u64)
+//     leaf      an element for each row: kind (u32), position of its key (u32), lengths of key and value (u32 each)
 //     bucket    the value of a row of kind 1: page id of its tree (u64), sequence (u64); id 0: a leaf page follows here
 //     meta      magic, version, page size, 0 (u32 each), root bucket, page id of the free list, number of pages,
 //               transaction (u64 each), FNV-1a of the bytes before (u64)
 //
-// Positions are relative to their element. The first two pages are meta pages, and the valid one with the newest
-// transaction is used.
+// Keys and values follow the elements, and a position is relative to its element. A page whose contents do not fit
+// continues in overflow pages, which have no head. The first two pages are meta pages, and the valid one with the
+// newest transaction is used.
 
 export const pageHeadBytes = 16
 export const elementBytes = 16

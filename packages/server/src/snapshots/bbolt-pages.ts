@@ -19,7 +19,7 @@ export const freeListPage = 2
 /** Follows the two meta pages and the free list. */
 export const rootPage = 3
 
-/** The number of pages that so many bytes occupy. All after the first are overflow pages. */
+/** The number of pages that this many bytes occupy. All after the first are overflow pages. */
 export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / pageBytes)
 }
@@ -46,7 +46,7 @@ export class Chunk {
     return this.length + bytes <= this.buffer.length
   }
 
-  /** Writes the head of a page, and returns the offset after it. */
+  /** Appends a page with `count` elements, and writes its head. Returns the offset of its first element. */
   addPage(id: number, kind: number, count: number, bytes: number): number {
     const { view, length: at } = this
     view.setBigUint64(at, BigInt(id), true)
@@ -58,7 +58,7 @@ export class Chunk {
     return at + pageHeadBytes
   }
 
-  /** Writes an element of fixed size for each row, followed by all keys and values. `kind` is the kind of the rows. */
+  /** Writes an element of fixed size for each row, followed by all keys and values. `kind` is 0 for ordinary rows. */
   addLeaf(id: number, rows: readonly SizedRow[], bytes: number, kind = 0): void {
     const { buffer, view } = this
     let element = this.addPage(id, pageKinds.leaf, rows.length, bytes)

@@ -16,12 +16,14 @@ import { SnapshotUnusable } from './snapshot-unusable.ts'
 /** The contents of a meta page. */
 interface Meta {
   readonly pageBytes: number
+  /** The page at the top of the root bucket, whose rows are the other buckets. */
   readonly root: number
+  /** The number of pages in the file. */
   readonly pages: number
   readonly transaction: bigint
 }
 
-/** A row with its kind. */
+/** A row of a leaf page, with the kind that tells whether its value is a bucket. */
 interface Element extends Row {
   readonly kind: number
 }
@@ -29,6 +31,7 @@ interface Element extends Row {
 interface Page {
   readonly bytes: Buffer
   readonly kind: number
+  /** The number of its elements: children for a branch, and rows for a leaf. */
   readonly count: number
 }
 
@@ -91,7 +94,7 @@ export class BboltFile {
 
   /**
    * Yields a bucket's rows in key order, or nothing if it does not exist. The rows are views into a page's bytes. With
-   * `from`, it begins with the page to which that key belongs.
+   * `from`, it skips the pages before the one to which that key belongs, so the first rows may still be below `from`.
    */
   *rows(bucket: string, from?: Uint8Array): Generator<Row, void> {
     const value = this.buckets.get(bucket)
@@ -117,7 +120,7 @@ export class BboltFile {
       const element = pageHeadBytes + i * elementBytes
       if (element + elementBytes > page.bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
 
-      // Skip a child whose keys are all below `from`.
+      // All keys of a child are below the next child's first key. So skip the child if that key is not above `from`.
       const hasNext = i + 1 < page.count
       if (from !== undefined && hasNext && branchKey(page, element + elementBytes).compare(from) <= 0) continue
 
@@ -126,6 +129,7 @@ export class BboltFile {
     }
   }
 
+  /** Yields the rows of a leaf page. `name` describes the page in error messages. */
   private *leaf({ bytes, count }: Page, name: string): Generator<Element, void> {
     for (let i = 0; i < count; i++) {
       const element = pageHeadBytes + i * elementBytes
@@ -145,6 +149,7 @@ export class BboltFile {
 
   private readPage(id: number): Page {
     const { pages, pageBytes } = this.meta
+    // Pages 0 and 1 are the meta pages.
     if (!(id > 1 && id < pages)) throw this.damaged(`it refers to page ${id} of ${pages}`)
 
     const head = this.readBytes(id * pageBytes, pageHeadBytes)
@@ -175,8 +180,9 @@ export class BboltFile {
   }
 
   /**
-   * The second meta page is one page into the file, but the page size is itself stored in the meta pages, and the first
-   * may be damaged. So this tries offset 0 and every possible page size.
+   * Returns the valid meta page with the newest transaction. The second one is one page into the file, but the page
+   * size is itself stored in the meta pages, and the first may be damaged. So this tries offset 0 and every possible
+   * page size.
    */
   private newestMeta(): Meta {
     const found: Meta[] = []

@@ -10,7 +10,7 @@ export interface Bucket {
   readonly rows: () => Iterable<Row | SizedRow>
 }
 
-/** A page that has been assigned its ID. */
+/** A leaf or branch page that has been assigned its ID. `bytes` is its used length, including its head. */
 type Page = { readonly id: number; readonly bytes: number } & (
   | { readonly rows: readonly SizedRow[] }
   | { readonly children: readonly Child[] }
@@ -22,7 +22,7 @@ interface Branch {
   bytes: number
 }
 
-/** Allocating each page separately would cost more than filling it. */
+/** Pages are encoded into shared buffers of this size, because allocating each would cost more than filling it. */
 const chunkBytes = 64 * 1024
 /** Stands for the first row of an empty leaf. */
 const noRow = sized({ key: new Uint8Array(0), value: new Uint8Array(0) })
@@ -36,7 +36,7 @@ export class BboltWriter {
   private readonly buckets: readonly Bucket[]
   /** For each bucket, its name and the page at the top of its tree. */
   private readonly roots: SizedRow[] = []
-  /** The first free page. */
+  /** The ID of the first unused page. After `place`, this is the number of pages in the file. */
   private next = rootPage + 1
 
   /** `buckets` must be sorted by name. */
@@ -49,7 +49,10 @@ export class BboltWriter {
     return this.next * pageBytes
   }
 
-  /** Computes where each bucket's tree ends, and its root. Yields after each page, so that other work can go on. */
+  /**
+   * The first pass: finds each bucket's root, and the file's size. Yields after each page, so that other work can go
+   * on.
+   */
   *place(): Generator<undefined, void> {
     for (const { name, rows } of this.buckets) {
       const tree = new Tree(this.next)
@@ -59,7 +62,10 @@ export class BboltWriter {
     }
   }
 
-  /** Yields the file in chunks of whole pages. Their bytes are never overwritten. */
+  /**
+   * The second pass: yields the file in chunks of whole pages. Each chunk has its own buffer, so the caller may keep
+   * it.
+   */
   *chunks(): Generator<Uint8Array, void> {
     let chunk = new Chunk(chunkBytes)
     chunk.addMeta(0, this.next)
@@ -87,11 +93,11 @@ export class BboltWriter {
 
 /** Lays out one bucket's pages. A branch is emitted as soon as it is full, so only one per level is in memory. */
 class Tree {
-  /** The first free page. */
+  /** The ID of the first unused page. */
   next: number
   /** The page that was laid out last. When the tree is complete, this is its root. */
   root = 0
-  /** From the leaves upwards. */
+  /** The unfinished branch of each level. Level 0 is just above the leaves. */
   private readonly branches: Branch[] = []
 
   constructor(first: number) {
@@ -115,7 +121,11 @@ class Tree {
     }
   }
 
-  /** A branch gets at least two children even if they overflow a page. Otherwise long keys would never reach a root. */
+  /**
+   * Adds a child to the branch of this level, after emitting that branch if it is full. A branch gets at least two
+   * children even if they overflow a page. Otherwise, with very long keys, the levels would never narrow down to one
+   * root.
+   */
   private *addChild(level: number, child: Child): Generator<Page, void> {
     const branch = (this.branches[level] ??= { children: [], bytes: pageHeadBytes })
     const size = elementBytes + child.first.keyLength

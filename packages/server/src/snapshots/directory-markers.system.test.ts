@@ -8,7 +8,9 @@ import { NodeDisk } from 'synod/internal/runtime'
 
 // Goal: neither an interrupted import nor a run of etcd leaves a directory that is misread. Method: a signal while the
 // import writes, and the files that a killed import or etcd leaves.
+// `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
 
+/** Imports a snapshot that etcd 3.7 has saved. */
 async function restore(directory: string): ReturnType<typeof runHere> {
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
   return runHere(['snapshot', 'restore', file, '--data-dir', directory])
@@ -19,7 +21,7 @@ async function listenFlags(): Promise<string[]> {
   return [`--listen-client-urls=127.0.0.1:${port}`, `--initial-advertise-peer-urls=http://127.0.0.1:${port + 1}`]
 }
 
-/** Calls `act` when the import has written its snapshot. */
+/** Calls `act` in the middle of the next import: at its first sync, when it has written its snapshot. */
 function duringImport(act: () => void): void {
   const spy = vi.spyOn(NodeDisk.prototype, 'sync').mockImplementationOnce(function (this: NodeDisk, name, done) {
     act()
@@ -31,6 +33,7 @@ function duringImport(act: () => void): void {
 test.each(['new', '.'])('Ctrl-C undoes an import into the directory %j', async (name) => {
   const parent = folderWith({})
   const directory = join(parent, name)
+  // Call the command's own handler for Ctrl-C, which is the one that was added last.
   duringImport(() => process.listeners('SIGINT').at(-1)?.('SIGINT'))
 
   expect(await restore(directory)).toMatchObject({ code: 130, stderr: expect.stringContaining('nothing was restored') })
@@ -79,7 +82,7 @@ test("start and doctor report that etcd has run in a member's directory", async 
 
   expect(await logOfOneRun()).not.toMatch(warning)
 
-  // Leave what etcd would have. It can start where build d088bcb2 ran, which did not write the file `member`.
+  // Leave the directory that etcd would have created. etcd can start where an older Synod wrote no file `member`.
   unlinkSync(join(directory, 'member'))
   mkdirSync(join(directory, 'member/wal'), { recursive: true })
   expect(await logOfOneRun()).toMatch(warning)

@@ -2,7 +2,8 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncDirectory } from 'synod/internal/runtime'
 
-// The marker files beside the member's own, and what they say about a data directory.
+// Two marker files in a data directory keep it from being misread: `restoring` shows that an import is incomplete, and
+// `member` keeps etcd from starting there. This module writes them, and detects the problems that they stand for.
 
 /** Exists from before a restore writes its first file until its last one is durable. */
 export const restoringFile = 'restoring'
@@ -20,7 +21,7 @@ export function markRestoring(directory: string): void {
   syncDirectory(directory)
 }
 
-/** etcd would ignore Synod's files, and serve an empty store without authentication. */
+/** Writes the file that keeps etcd from starting here. etcd would ignore Synod's files, and serve an empty store. */
 export function keepEtcdOut(directory: string): void {
   const text = "This directory has Synod's data, which etcd cannot read. This file keeps etcd from starting here.\n"
   if (!existsSync(join(directory, etcdName))) writeFileSync(join(directory, etcdName), text, { mode: 0o600 })
@@ -40,10 +41,11 @@ export function findUnfinishedRestore(directory: string): DirectoryProblem | und
   }
 }
 
-/** Looks for etcd's files in a Synod member's directory. */
+/** Detects that etcd has run in a Synod member's directory, which is recognized by its file `identity`. */
 export function findEtcdRun(directory: string): DirectoryProblem | undefined {
   const etcd = join(directory, etcdName)
-  // Only its owner can look into etcd's directory, but its type is visible to anybody.
+  // With the trailing slash, the path exists only if it is a directory, and not the marker file. This needs no access
+  // to the contents, which only etcd's user has.
   if (!existsSync(join(directory, 'identity')) || !existsSync(`${etcd}/`)) return undefined
   return {
     found: `etcd has run in ${directory}, where it cannot read Synod's data. The writes that etcd accepted are in ${etcd}, and Synod does not include them`,

@@ -16,8 +16,9 @@ import { readSnapshot } from './read-snapshot.ts'
 // After the database was copied, etcd got puts, deletions, transactions, leases, a compaction, reads and rejected
 // writes, ending with a long put of the key "last". Then it saved a snapshot, denied a put of the key "forbidden",
 // added the role "newcomer", and was killed.
+// `etcdDirectory(database, wal)` writes an etcd data directory with these two files.
 
-/** Without the unused space at its end. */
+/** etcd's database, without the unused space at its end. */
 const database = recorded('3.7-killed.db').subarray(0, 64 * 1024)
 const wholeWal = recorded('3.7-killed.wal')
 
@@ -35,14 +36,19 @@ function frameOf(text: string): number {
 
 /** The WAL as it was when etcd saved its snapshot. */
 const wal = wholeWal.subarray(0, frameOf('forbidden'))
+/** The unwritten space with which a WAL file ends. */
 const zeros = Buffer.alloc(8192)
+
+/** Values for the parameter `hasAlarm` of `replay`. */
+const withAlarm = true
+const withoutAlarm = false
 
 async function restore(directory: string, ...flags: readonly string[]): ReturnType<typeof runHere> {
   return runHere(['snapshot', 'restore', directory, '--data-dir', join(folderWith({}), 'new'), ...flags])
 }
 
 /** A transaction of less than 16 KiB as a request in the WAL, without a user. */
-function inLog(txn: Uint8Array): Uint8Array {
+function asWalRequest(txn: Uint8Array): Uint8Array {
   // The tag of the field `txn`, and the length as a varint of two bytes.
   return Uint8Array.of(0x32, 0x80 | (txn.length & 0x7f), txn.length >> 7, ...txn)
 }
@@ -78,10 +84,11 @@ test.runIf(process.platform === 'linux')('a running etcd is noticed even if its 
     closeSync(descriptor)
   })
 
+  // Take an exclusive lock on the descriptor, as a running etcd does.
   execFileSync('flock', ['-x', '0'], { stdio: [descriptor] })
   expect(await restore(directory)).toMatchObject({ code: 1, stderr: expect.stringContaining('a running etcd') })
 
-  // Another reader does not prevent the import.
+  // A shared lock, as another reader takes, does not prevent the import.
   execFileSync('flock', ['-s', '0'], { stdio: [descriptor] })
   expect(await restore(directory)).toMatchObject({ code: 0 })
 })
@@ -97,6 +104,7 @@ test('the directory may be named by its member directory or its database', async
 })
 
 test('a torn last record, which etcd never acknowledged, is left out', async () => {
+  // Cut the file at the end of the 512-byte sector in which the last put begins.
   const torn = wal.subarray(0, Math.ceil(wal.indexOf('last') / 512) * 512)
 
   for (const file of [torn, Buffer.concat([torn, zeros])])
@@ -125,18 +133,18 @@ test('a denied write is left out, unless some release of etcd would have applied
   expect(store.revision).toBe(12)
 
   const txn = { success: [{ requestPut: { key: Buffer.from('forbidden') } }] }
-  expect(replay(store, [inLog(encode('TxnRequest', txn))], false)).toBe(0)
+  expect(replay(store, [asWalRequest(encode('TxnRequest', txn))], withoutAlarm)).toBe(0)
 
   // etcd 3.4 does not check permissions in nested transactions.
   const nested = encode('TxnRequest', { success: [{ requestTxn: txn }] })
-  expect(() => replay(store, [inLog(nested)], false)).toThrow(NotReplayable)
+  expect(() => replay(store, [asWalRequest(nested)], withoutAlarm)).toThrow(NotReplayable)
 })
 
 test('a transaction is replayed whatever its number of operations', () => {
   const store = new Store()
   const success = Array.from({ length: 200 }, (_, i) => ({ requestPut: { key: Buffer.from(String(i)) } }))
 
-  replay(store, [inLog(encode('TxnRequest', { success }))], false)
+  replay(store, [asWalRequest(encode('TxnRequest', { success }))], withoutAlarm)
 
   expect(store.tree.count).toBe(200)
 })
@@ -147,6 +155,8 @@ test('keys of the v2 API are named, and damage to them does not prevent the impo
   const directory = etcdDirectory(recorded('3.4-v2.db'), recorded('3.4-v2.wal'))
   const warned = (text: string): object => ({ code: 0, stderr: expect.stringContaining(text) })
   const named = warned('v2 API: /new, /old/kept, /queue/*. ')
+
+  // The keys are found in the WAL alone, and also with the .snap file.
   expect(await restore(directory)).toMatchObject(named)
 
   const snap = join(directory, 'member/snap/0000000000000002-000000000000000d.snap')
@@ -220,15 +230,15 @@ test('a write is not replayed during an alarm', () => {
   const put = Uint8Array.of(0x22, 3, 0x0a, 1, 0x61)
   const raiseAlarm = Uint8Array.of(0x52, 4, 0x08, 1, 0x18, 1)
 
-  expect(replay(new Store(), [put], false)).toBe(1)
-  expect(() => replay(new Store(), [put], true)).toThrow(NotReplayable)
-  expect(() => replay(new Store(), [raiseAlarm, put], false)).toThrow(NotReplayable)
+  expect(replay(new Store(), [put], withoutAlarm)).toBe(1)
+  expect(() => replay(new Store(), [put], withAlarm)).toThrow(NotReplayable)
+  expect(() => replay(new Store(), [raiseAlarm, put], withoutAlarm)).toThrow(NotReplayable)
 })
 
 test('a change to roles is not replayed', () => {
   const { requests } = readWal(join(etcdDirectory(database, wholeWal), 'member/wal'), 0)
 
-  expect(() => replay(new Store(), requests.slice(-1), false)).toThrow('a change to users or roles')
+  expect(() => replay(new Store(), requests.slice(-1), withoutAlarm)).toThrow('a change to users or roles')
 })
 
 // The bytes are the tags of these requests in an InternalRaftRequest.
@@ -236,5 +246,8 @@ test.each([
   ['user', [0xea, 0x44]],
   ['role', [0x8a, 0x4b]],
 ])('the deletion of a %s is not mistaken for a read', (_, tag) => {
-  expect(() => replay(new Store(), [Uint8Array.of(...tag, 3, 0x0a, 1, 0x61)], false)).toThrow(NotReplayable)
+  // The request's body has three bytes: the name "a".
+  const request = Uint8Array.of(...tag, 3, 0x0a, 1, 0x61)
+
+  expect(() => replay(new Store(), [request], withoutAlarm)).toThrow(NotReplayable)
 })

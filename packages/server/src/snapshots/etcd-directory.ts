@@ -27,6 +27,7 @@ export interface EtcdData {
   readonly machine: ReplicatedStore
   /** How many writes were only in the WAL. */
   readonly replayed: number
+  /** The term and index of the last entry in the WAL. */
   readonly last: LogPosition
   /** The number of members in etcd's cluster. */
   readonly members: number
@@ -34,7 +35,8 @@ export interface EtcdData {
 
 /**
  * Finds the files of the etcd member whose data directory, `member` directory or database is at `path`. Returns
- * undefined for any other file. `wal` is etcd's `--wal-dir`.
+ * undefined for any other file, such as a saved snapshot, and throws for any other directory. `wal` is etcd's
+ * `--wal-dir`.
  */
 export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined {
   return withReadErrors(path, () => {
@@ -46,7 +48,7 @@ export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined
       return wal !== undefined || isInPlace ? { database: path, wal: wal ?? walBeside } : undefined
     }
 
-    // In a directory that Synod has restored, `member` is a file.
+    // `path` may be the data directory or its `member`. In a directory that Synod has restored, `member` is a file.
     const places = [join(path, 'member'), path].filter(
       (place) => statSync(place, { throwIfNoEntry: false })?.isDirectory() === true,
     )
@@ -124,7 +126,7 @@ function memberIn(row: Uint8Array): EtcdMember | undefined {
   }
 }
 
-/** Reports a failure of the file system. etcd's directories have the mode 0700, so other users cannot read them. */
+/** Runs `read`, and turns an error of the file system into `SnapshotUnusable`. Only etcd's user may read its files. */
 function withReadErrors<Result>(path: string, read: () => Result): Result {
   try {
     return read()

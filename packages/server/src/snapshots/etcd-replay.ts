@@ -14,10 +14,10 @@ import { decode } from '../proto/codec.ts'
 // Applies the requests in etcd's WAL to the imported store, as etcd would at its next start. The WAL does not record
 // outcomes, so a request is replayed only if its outcome is certain to be the same as in etcd.
 
-/** Fields of etcd's InternalRaftRequest. */
+/** The field numbers of etcd's InternalRaftRequest, which is what a log entry holds. */
 const fields = {
   id: 1,
-  /** The method of a request of the v2 API, by which members publish their names. */
+  /** Only a request of the v2 API has this field, its method. Such requests are skipped. */
   v2: 2,
   put: 4,
   deleteRange: 5,
@@ -43,7 +43,7 @@ const listAlarms = 0
 /** With the default election timeout, etcd raises a shorter TTL to this. */
 const leastTtlSeconds = 2
 
-/** The errors that depend only on the data, so that etcd has rejected the request too. */
+/** The errors that depend only on the data. If Synod's store returns one, etcd has rejected the request too. */
 const commonErrors: ReadonlySet<StoreError> = new Set([
   errors.keyNotFound,
   errors.leaseNotFound,
@@ -57,7 +57,10 @@ type Write = Extract<Operation, { type: 'put' | 'deleteRange' | 'txn' | 'compact
 /** Only etcd can tell the outcome of a request. The message describes the request. */
 export class NotReplayable extends Error {}
 
-/** Returns how many writes were applied. Throws `NotReplayable` or `WireError`. */
+/**
+ * Applies the encoded requests, and returns how many writes succeeded. `hasAlarm` says whether etcd's database has an
+ * active alarm. Throws `NotReplayable` or `WireError`.
+ */
 export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: boolean): number {
   let applied = 0
   let mayHaveAlarm = hasAlarm
@@ -78,8 +81,9 @@ export function replay(store: Store, requests: readonly Uint8Array[], hasAlarm: 
 }
 
 /**
- * Whether every release of etcd denies this write. etcd 3.4 leaves such a write in the WAL even after a clean stop.
- * Unlike Synod, it checks neither nested transactions, nor the lease and previous value of a put in a transaction.
+ * Whether every release of etcd would have denied this write for lack of permissions, so that it can be skipped. A
+ * denied write can be in the WAL even after a clean stop of etcd 3.4. That release checks the least: unlike Synod, it
+ * looks neither into nested transactions, nor at the lease and previous value of a put in a transaction.
  */
 function wasDenied(write: Write, caller: Caller | undefined, store: Store): boolean {
   const isDenial = (error: StoreError | undefined): boolean =>
@@ -96,6 +100,7 @@ function wasDenied(write: Write, caller: Caller | undefined, store: Store): bool
 }
 
 interface Request {
+  /** Undefined if the request changes nothing that is imported. */
   write?: Write
   caller?: Caller
   changesAlarm: boolean
@@ -106,7 +111,8 @@ function readRequest(bytes: Uint8Array, { users }: Store): Request {
   const request: Request = { changesAlarm: false }
   const input = new ProtoReader(bytes)
   for (let field = input.next(); field !== 0 && field !== fields.v2; field = input.next()) {
-    // etcd 3.4 does not record that it has applied AuthEnable, so that can be in the log after a clean stop.
+    // Skip an AuthEnable or AuthDisable that is already in effect. etcd 3.4 does not record that it has applied
+    // AuthEnable, so that request can be in the log even after a clean stop.
     const isInEffect = field === (users.enabled ? fields.authEnable : fields.authDisable)
     if (field === fields.id || isInEffect || unimportedFields.has(field)) {
       input.skip()
@@ -151,6 +157,6 @@ function checkWrite(write: Write, { compacted }: Store): StoreError | undefined 
   if (write.type === 'put') return checkPut(write)
   if (write.type === 'deleteRange') return checkDeleteRange(write)
   if (write.type === 'leaseGrant') return checkLeaseGrant(write.ttlSeconds)
-  // etcd has checked its own --max-txn-ops.
+  // No limit on the number of operations applies, because etcd has already checked its own --max-txn-ops.
   return write.type === 'txn' ? checkTxn(write, compacted, Infinity) : undefined
 }

@@ -14,12 +14,13 @@ import type { Row } from './bbolt-format.ts'
 
 export const bucketNames = { keys: 'key', leases: 'lease', meta: 'meta' } as const
 /**
- * A database with one of these rows in `meta` has the deletions of its compacted revision. etcd writes the first. Synod
- * writes the second, except in earlier releases and when the member lacks the deletions.
+ * A compaction keeps the changes of the compacted revision itself, but some writers drop that revision's deletions. A
+ * database with one of these rows in `meta` is taken to have them. etcd writes the first row. Synod writes the second
+ * only if its store has those deletions.
  */
 export const deletionsKeptRows = { etcd: 'consistent_index', synod: 'synodKeptDeletions' } as const
 export const compactionRows = { finished: 'finishedCompactRev', scheduled: 'scheduledCompactRev' } as const
-/** etcd refuses a database with a version above its own. 3.6 introduced the row, and 3.5 ignores it. */
+/** etcd refuses a database with a storage version above its own. etcd 3.6 introduced the row, and 3.5 ignores it. */
 export const storageVersionRow: Row = { key: Buffer.from('storageVersion'), value: Buffer.from('3.6.0') }
 
 export const revisionBytes = 17
@@ -35,6 +36,7 @@ export interface ChangeRow {
   readonly kv: KeyValue
 }
 
+/** Reused for every row. */
 const out = new ProtoWriter()
 
 export function revisionKey(revision: number, position: number): Uint8Array {
@@ -43,7 +45,9 @@ export function revisionKey(revision: number, position: number): Uint8Array {
   return key
 }
 
-/** Writes a revision at the offset `at`. The bytes there must be zero, because the position's upper half is skipped. */
+/**
+ * Writes a revision at the offset `at`. The bytes there must be zero, because the position's upper half is not written.
+ */
 export function writeRevision(bytes: Buffer, at: number, revision: number, position: number): void {
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), at)
   bytes.writeUInt32BE(revision >>> 0, at + 4)

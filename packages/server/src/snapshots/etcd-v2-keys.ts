@@ -37,6 +37,7 @@ export function v2KeysWarning(files: EtcdFiles): string | undefined {
   }
 }
 
+/** False only if the database shows a cluster version of 3.6 or later. */
 function mayHaveV2Store(database: string): boolean {
   const file = new BboltFile(database)
   try {
@@ -47,7 +48,10 @@ function mayHaveV2Store(database: string): boolean {
   }
 }
 
-/** Conditions and TTLs are not evaluated, so the result may include keys that no longer exist. */
+/**
+ * Takes the keys in the newest .snap file, and replays the v2 requests in the WAL after it. Conditions and TTLs are not
+ * evaluated, so the result may include keys that no longer exist.
+ */
 function readV2Keys({ database, wal }: EtcdFiles): string[] {
   const folder = dirname(database)
   const newest = readdirSync(folder)
@@ -58,11 +62,12 @@ function readV2Keys({ database, wal }: EtcdFiles): string[] {
   const paths = new Set(newest === undefined ? [] : pathsInSnapshot(join(folder, newest)))
   const index = newest === undefined ? 0 : Number.parseInt(newest.slice('0000000000000000-'.length), 16)
 
+  // v3 requests are replaced by empty ones, which take no memory and match no method below.
   const keepOnlyV2 = (request: Uint8Array): Uint8Array => (isV2(request) ? Uint8Array.from(request) : nothing)
   for (const request of readWal(wal, index, keepOnlyV2).requests) {
     const { method, path, dir, prevValue, prevIndex, recursive } = decode('V2Request', request)
     if (method === 'PUT' && !dir) paths.add(path)
-    // etcd chooses the name of such a key.
+    // A POST appends a key to a directory, under a name that etcd chooses.
     if (method === 'POST') paths.add(`${path}/*`)
 
     // etcd refuses to delete the root, and a conditional deletion may have failed.

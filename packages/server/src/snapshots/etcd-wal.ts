@@ -46,7 +46,7 @@ export function readWal(
   applied: number,
   keep = (request: Uint8Array): Uint8Array => request,
 ): WalTail {
-  // Earlier files than this one hold only entries that are applied.
+  // Start at the file that contains the index `applied`. Earlier files hold only entries that are already applied.
   const names = walFiles(directory)
   const first = names.findLastIndex((name) => firstIndexOf(name) <= applied)
 
@@ -64,7 +64,8 @@ export function readWal(
     if (entry.index > applied) entries.push({ ...entry, data: keep(entry.data) })
   }
 
-  // A member that crashed while it installed a snapshot has a database from before the log's beginning.
+  // The entries must follow `applied` without a gap, up to the commit index. There is a gap if the member crashed while
+  // it installed a snapshot: its database is then older than the log's beginning.
   const gap = entries.findIndex(({ index }, i) => index !== applied + 1 + i)
   if (gap >= 0 || committed > applied + entries.length)
     throw new WireError(`entry ${applied + 1 + (gap >= 0 ? gap : entries.length)} is missing`)
@@ -85,10 +86,12 @@ function* checkedRecords(directory: string, names: readonly string[]): Generator
     let at = 0
     while (written.subarray(at).some((byte) => byte !== 0)) {
       const start = at + frameHeadBytes
+      // The length has seven bytes, but six are enough for any file. `Infinity` means that the head itself is cut off.
       const end = start <= file.length ? start + file.readUIntLE(at, 6) : Infinity
       const record = end > start && end <= file.length ? recordIn(file.subarray(start, end), crc) : undefined
       if (record === undefined) {
-        // etcd had not synced a torn record, so it had not acknowledged it either.
+        // A record is torn if it is in the last file, extends into the unwritten part, and lacks some of its data. etcd
+        // had not synced such a record, so it had not acknowledged it either.
         if (name === names.at(-1) && end > written.length && isCutOff(written.subarray(start))) return
         throw new WireError(`${name} is damaged at byte ${at}`)
       }
@@ -109,7 +112,10 @@ function writtenPart(file: Buffer): Buffer {
   return file.subarray(0, end)
 }
 
-/** Returns undefined if the record is malformed, or does not continue the CRC `before`. */
+/**
+ * Returns undefined if the record is malformed, or does not continue the CRC `before`. For the first record, `before`
+ * is undefined: that record must be of the type `crc`, and supplies the starting value.
+ */
 function recordIn(bytes: Uint8Array, before: number | undefined): Decoded<'walpb.Record'> | undefined {
   try {
     const record = decode('walpb.Record', bytes)
@@ -121,7 +127,7 @@ function recordIn(bytes: Uint8Array, before: number | undefined): Decoded<'walpb
   }
 }
 
-/** Whether the record's own data is incomplete. If it is complete, then the frame's length is damaged instead. */
+/** Whether the bytes end before the record's data is complete. If not, it is the frame's length that is damaged. */
 function isCutOff(rest: Uint8Array): boolean {
   const input = new ProtoReader(rest)
   try {

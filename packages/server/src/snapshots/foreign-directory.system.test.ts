@@ -11,13 +11,14 @@ import { runHere } from '../../test/fixtures/processes.ts'
 // Goal: another program's data is never served as an empty store, and the import that Synod suggests loses nothing.
 // Method: the files of etcd 3.5.30 with one key, a user and a lease, killed after it acknowledged a put of the key
 // "late" and before it committed that to its database.
+// `runHere` runs a `synod` command in this process, and `folderWith` creates a temporary folder with the given files.
 
 /** Returns a directory whose subdirectory `etcd` is etcd's data directory. */
 function withEtcd(): string {
   return join(etcdDirectory(recorded('3.5-killed.db'), recorded('3.5-killed.wal')), '..')
 }
 
-/** Runs the import that doctor prints. */
+/** Runs `synod doctor` on the directory, and then the `snapshot restore` command that it suggests. */
 async function importFrom(directory: string, ...flags: string[]): ReturnType<typeof runHere> {
   const { stdout } = await runHere(['doctor', '--data-dir', directory, ...flags])
   const [, words = ''] = /^ {2}synod (snapshot restore .*)$/m.exec(stdout) ?? []
@@ -34,6 +35,7 @@ describe('etcd’s data directory', () => {
       'cluster dev': [`--base-port=${port}`],
     }[command]
 
+    // The data is also found from its parent, and from directories inside it.
     for (const below of ['etcd', '.', 'etcd/member', 'etcd/member/wal', 'etcd/member/new']) {
       const args = [...command.split(' '), ...(ports ?? []), '--data-dir', join(parent, below)]
       const { code, stderr } = await runHere(args)
@@ -77,6 +79,9 @@ describe('etcd’s data directory', () => {
   })
 })
 
+// The first two are the files of PostgreSQL and ZooKeeper, and the third is a Synod member's directory one level down.
+// The others are not foreign: harmless files, what a forced new cluster leaves, and a directory that has Synod's own
+// data.
 test.each([
   [['data/PG_VERSION'], 'other'],
   [['version-2/log.1'], 'other'],

@@ -48,11 +48,15 @@ function adviceFor(directory: string, { kind, path }: ForeignData, settings: Set
   }
 }
 
-/** The commands that import `source`, which is etcd's data directory or a file, into a new directory near `beside`. */
+/**
+ * The commands that import `source` into a new directory near `beside`. If `source` is etcd's data directory, the two
+ * are the same. Otherwise `source` is a database file, and `beside` is the member's data directory.
+ */
 function importSteps(source: string, beside: string, settings: Settings): string {
   const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
   const target = targetBeside(beside)
   const isDirectory = source === beside
+  // An undefined value leaves its flag out, as for a setting that has its default.
   const values = {
     '--etcd-wal-dir': isDirectory && typeof settings.walDir === 'string' ? settings.walDir : undefined,
     '--data-dir': target,
@@ -69,6 +73,7 @@ function importSteps(source: string, beside: string, settings: Settings): string
   if (!isDirectory && !hasChecksum(source)) flags.unshift('--skip-hash-check')
   const steps = [`  synod snapshot restore ${[quoted(source), ...flags].join(' ')}`]
 
+  // Give the new directory to the user who ran etcd.
   const hasOtherOwner = isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
   if (hasOtherOwner) steps.push(`  chown -R --reference=${quoted(source)} ${quoted(target)}`)
 

@@ -6,7 +6,11 @@ import { BboltFile } from './bbolt-reader.ts'
 import { importedSize } from './imported-size.ts'
 import { writeSnapshot } from './write-snapshot.ts'
 
+// `importedSize` measures the database of a running etcd in slices of 256 KiB, and reads a slice again if etcd has
+// committed meanwhile.
+
 test('every revision counts once, although the database is read in slices and etcd commits meanwhile', () => {
+  // About 1 MB of revisions, so that there are several slices. Each key is written more than once.
   const store = new Store()
   const put = { type: 'put', lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false } as const
   for (let i = 0; i < 1500; i++) store.apply({ ...put, key: Buffer.from(String(i % 700)), value: new Uint8Array(i) })

@@ -8,6 +8,7 @@ import { SnapshotUnusable } from './snapshot-unusable.ts'
  * read again.
  */
 interface Slice {
+  /** How much of the quota the slice's rows would use. */
   readonly bytes: number
   /** The key of the slice's last row. Undefined at the end of the database. */
   readonly last: Uint8Array | undefined
@@ -23,6 +24,7 @@ const attemptsMax = 200
  */
 export function importedSize(database: string): number {
   let bytes = 0
+  // The key after which the next slice begins. The empty key comes before all rows.
   let after: Slice['last'] = new Uint8Array(0)
   while (after !== undefined) {
     const slice = readSliceWithRetries(database, after)

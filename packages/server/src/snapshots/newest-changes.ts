@@ -1,13 +1,17 @@
 import { randomInt } from 'node:crypto'
 
 /**
- * Maps each key to the number of its newest change so far, while a snapshot is read. This is a hash table with chaining
- * in typed arrays, because a `Map` holds at most 2²⁴ keys, and would fill V8's heap even earlier.
+ * Maps each key to the number of its newest change so far, while a snapshot file is read. Changes are numbered from 1
+ * in the file's order. This is a hash table with chaining in typed arrays, with one "entry" for each key. A `Map` would
+ * not do: it holds at most 2²⁴ keys, and would fill V8's heap even earlier.
  */
 export class NewestChanges {
   /** By hash, the first entry of a chain. Entries count from 1, and 0 ends a chain. */
   private readonly chains: Uint32Array
-  /** Indexed by entry: the next entry in its chain, its change, and where its key ends in `keys`. */
+  /**
+   * Three arrays that are indexed by entry: the next entry in its chain, the number of its change, and where its key
+   * ends in `keys`. The key begins where the previous entry's key ends.
+   */
   private readonly next: Uint32Array
   private readonly changes: Uint32Array
   private readonly ends: Float64Array

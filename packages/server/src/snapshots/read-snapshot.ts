@@ -27,7 +27,9 @@ export interface ReadSnapshot {
   readonly machine: ReplicatedStore
 }
 
-/** The SHA-256 at the end of a saved snapshot. The database before it ends with a whole page. */
+/**
+ * The length of the SHA-256 that ends a saved snapshot. It shows in the file's size, since pages are multiples of 512.
+ */
 const digestBytes = 32
 const smallestPage = 512
 
@@ -59,7 +61,10 @@ function open(path: string): BboltFile {
   }
 }
 
-/** Returns the database's SHA-256. Throws if the one at the end of the file differs or is missing, unless skipped. */
+/**
+ * Returns the database's SHA-256. Unless `skipHashCheck` is set, it throws if the checksum at the end of the file is
+ * missing or differs.
+ */
 async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): Promise<string> {
   const { size } = statSync(path)
   const hasDigest = size % smallestPage === digestBytes
@@ -71,8 +76,8 @@ async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): 
   }
 
   const hash = createHash('sha256')
-  const last = (hasDigest ? size - digestBytes : end) - 1
-  for await (const piece of createReadStream(path, { end: last })) hash.update(piece as Buffer)
+  const lastByte = (hasDigest ? size - digestBytes : end) - 1
+  for await (const piece of createReadStream(path, { end: lastByte })) hash.update(piece as Buffer)
   const digest = hash.digest('hex')
   if (!hasDigest || skipHashCheck) return digest
 
@@ -90,12 +95,17 @@ async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): 
  */
 const fates = { kept: 0, obsolete: 1, detached: 2 } as const
 
-/** Reads keys, leases, users and roles. A first pass finds the compacted changes and the missing leases. */
+/**
+ * Reads keys, leases, users and roles from an etcd database into a store. It goes through the changes three times: to
+ * find the newest revision, to decide the fate of each change, and to write those that are kept.
+ */
 class StateReader {
   private readonly file: BboltFile
   private readonly options: ReadOptions
+  /** The TTL in seconds, by lease ID. */
   private readonly leases = new Map<bigint, number>()
   private revision = 1
+  /** The revision of the last compaction, or 0 if there was none. */
   private compacted = 0
   /** Whether the file still has all changes of the compacted revision, including its deletions. */
   private hasCompactedRevision = false
@@ -155,7 +165,8 @@ class StateReader {
       const revision = readRevision(key)
       if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
       this.revision = Math.max(this.revision, revision.modRevision)
-      // etcd before 3.5.16 drops the compacted revision's deletions. If that revision has no change, they were dropped.
+      // etcd before 3.5.16 drops the deletions of the compacted revision, although it writes the mark. So that revision
+      // counts as complete only if the file still has one of its changes.
       if (revision.modRevision === this.compacted) this.hasCompactedRevision = keepsDeletions
       this.changeCount++
     }
@@ -176,7 +187,8 @@ class StateReader {
   private decideFates(): Uint8Array {
     const fateByChange = new Uint8Array(this.changeCount + 1)
     const newest = new NewestChanges(this.changeCount)
-    // The last revision that is not kept in full, and the number of its last change.
+    // The revisions up to `partialThrough` are not kept in full: only each key's newest value survives from them.
+    // `lastPartial` is the number of the last change so far in those revisions.
     const partialThrough = this.hasCompactedRevision ? this.compacted - 1 : this.compacted
     let lastPartial = 0
 
@@ -187,10 +199,13 @@ class StateReader {
       const isCompacted = modRevision <= partialThrough
       if (isCompacted) lastPartial = number
 
-      // The key's previous change is no longer its newest. A first change has 0 there, which is an unused slot.
+      // Decide about the key's previous change, which this one replaces. Compaction has removed it if it is in a
+      // partial revision and this change is not after the compacted one. Otherwise it stays, with its lease, as
+      // history. For a key's first change, `before` is 0, which is an unused slot.
       if (modRevision <= this.compacted && before <= lastPartial) fateByChange[before] = fates.obsolete
       else if (fateByChange[before] === fates.detached) fateByChange[before] = fates.kept
 
+      // Decide about this change, as long as no later one replaces it.
       if (isCompacted && isDeletion) fateByChange[number] = fates.obsolete
       else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateByChange[number] = fates.detached
     }
@@ -201,7 +216,7 @@ class StateReader {
     for (const row of this.file.rows(bucketNames.keys)) {
       const change = readChange(row)
       if (change === undefined) throw this.damaged('a change of a key cannot be read')
-      // etcd bumps the revision of a restored cluster by writing a change with an empty key.
+      // Skip a change with an empty key. etcd writes one to bump the revision of a restored cluster.
       if (change.kv.key.length > 0) yield change
     }
   }

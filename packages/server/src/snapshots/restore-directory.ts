@@ -22,6 +22,7 @@ import { markRestored, markRestoring, restoringFile } from './directory-markers.
 export interface RestoredDirectory {
   readonly directory: string
   readonly engine: EngineName
+  /** The IDs of the cluster and of this member. */
   readonly cluster: string
   readonly self: string
   readonly membership: Membership
@@ -49,6 +50,7 @@ export async function restoreDirectory(
       await fillDirectory(restored, isInterrupted)
     } finally {
       lock.release()
+      // After a failure, also remove the directory if it was created here.
       if (isNew && filesIn(directory).length === 0) rmSync(directory, { recursive: true })
     }
   } catch (error) {
@@ -75,7 +77,7 @@ async function fillDirectory(restored: RestoredDirectory, isInterrupted: () => b
       throw new CommandError(`interrupted: nothing was restored into ${directory}`, exitCodes.interrupted)
     markRestored(directory)
   } catch (error) {
-    // The marker goes last, in case this is interrupted too.
+    // Remove the marker last, so that it remains if this cleanup is interrupted too.
     const names = [...filesIn(directory).filter((name) => name !== restoringFile), restoringFile]
     for (const name of names) rmSync(join(directory, name), { force: true })
     throw error
@@ -98,13 +100,16 @@ function mustBeEmpty(directory: string): void {
   )
 }
 
-/** Writes the identity, a snapshot of the state, and a journal that begins after it. */
+/**
+ * Writes the identity, a snapshot of the state, and a journal that begins after it. Calls `done` when it has finished.
+ */
 export function writeRestoredFiles(
   { engine, cluster, self, membership, state }: RestoredDirectory,
   disk: Disk,
   done: (error: DiskError | undefined) => void,
 ): void {
   const { codec, restored } = engines[engine]
+  // Each engine defines how a restored member's journal begins. Some need the state's digest for that.
   const beginning = restored(restoredSnapshot(membership), () => digestOf(state))
   const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
   const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }

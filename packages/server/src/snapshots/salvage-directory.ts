@@ -37,6 +37,7 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (isError(identity)) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
   if (identity === undefined) {
+    // `openings` is another file that every member writes.
     if (existsSync(join(directory, 'openings'))) {
       const remedy = "Restore that file from a copy of this directory, or use another member's directory or a backup"
       throw new CommandError(`--data-dir ${directory} has a member's data, but no "identity" file. ${remedy}`)
@@ -59,7 +60,8 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
   const machine = new ReplicatedStore(nativeChecksum, undefined, faultModel.isByzantine ? new Budget() : undefined)
   const files = { disk: new ReadOnlyDisk(directory), checksum: nativeChecksum, install: () => machine.install() }
 
-  // The engine that has read the log knows the membership at each entry.
+  // With PBFT, whether an entry may raise the cluster level depends on the membership at its index. Only the engine
+  // that has read the log knows that, so `readLog` keeps the engine for the store to ask.
   let reader: LogEngine<unknown, unknown, unknown> | undefined
   machine.admitsRaise = (index, level) =>
     reader !== undefined && isByzantineEngine(reader) && admitsRaise(reader.membershipAt(index), level)
@@ -79,6 +81,7 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
     throw new CommandError(`--data-dir ${directory} has no data to recover: ${why}. Use another member's directory`)
   }
 
+  // `commands` follow the snapshot. Those up to the log index `decided` are known to be committed.
   const committed = commands.slice(0, decided - snapshotIndex)
   const later = commands.slice(committed.length)
   applyCommands(directory, machine, snapshotIndex, committed)
@@ -101,7 +104,7 @@ export function describeSalvaged({ machine, committedRevision, laterEntries, omi
   ]
 }
 
-/** Applies the commands that follow the log index `after`. An undefined command is an entry without one. */
+/** Applies the commands that follow the log index `after`. A command is undefined if its log entry holds none. */
 function applyCommands(
   directory: string,
   machine: ReplicatedStore,

@@ -30,6 +30,7 @@ const fromEtcd = gunzipSync(readFileSync(join(import.meta.dirname, '../../testda
 
 const bytes = (text: string): Uint8Array => Buffer.from(text)
 
+/** Restores a store from the bytes of a snapshot file. The store is `machine.store` in the result. */
 async function read(file: Uint8Array, options: Partial<ReadOptions> = {}): Promise<ReadSnapshot> {
   using folder = temporaryFolder()
   const path = join(folder.path, 'snapshot.db')
@@ -60,6 +61,7 @@ function changeRow(kv: KeyValue, position: number): Row {
 function etcdFile(keys: readonly Row[], meta: readonly Row[], others: Record<string, Row[]> = {}): Uint8Array {
   const buckets = Object.entries({ key: keys, meta, ...others }).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const writer = new BboltWriter(buckets.map(([name, rows]) => ({ name, rows: () => rows })))
+  // The writer's first pass only computes the layout.
   for (const _ of writer.place()) continue
   return Buffer.concat([...writer.chunks()])
 }
@@ -162,17 +164,19 @@ describe('a store that was saved', () => {
     expect(rows).toEqual([['storageVersion', '3.6.0']])
   })
 
+  // A transaction changes the `changedKeys`: it deletes a, and puts c. The store is then compacted at that revision.
   test.each([
-    { compaction: 'a deletion', kept: ['delete a'], success: ['a'] },
-    { compaction: 'a put and a deletion', kept: ['put c', 'delete a'], success: ['c', 'a'] },
-    { compaction: 'a put', kept: ['put c'], success: ['c'] },
-  ])('can be watched from a compaction at $compaction', async ({ kept, success }) => {
+    { compaction: 'a deletion', kept: ['delete a'], changedKeys: ['a'] },
+    { compaction: 'a put and a deletion', kept: ['put c', 'delete a'], changedKeys: ['c', 'a'] },
+    { compaction: 'a put', kept: ['put c'], changedKeys: ['c'] },
+  ])('can be watched from a compaction at $compaction', async ({ kept, changedKeys }) => {
     const store = new Store()
     for (const key of ['a', 'b', 'c']) store.apply(putOf(bytes(key), bytes('1')))
     const remove = { type: 'deleteRange', key: bytes('a'), rangeEnd: bytes(''), prevKv: false } as const
-    const changes = success.map((key) => (key === 'a' ? remove : putOf(bytes(key), bytes('2'))))
+    const changes = changedKeys.map((key) => (key === 'a' ? remove : putOf(bytes(key), bytes('2'))))
     store.apply({ type: 'txn', compare: [], success: changes, failure: [] })
     store.apply({ type: 'compact', revision: store.revision, physical: false })
+    // Free everything that the compaction has made obsolete.
     while (store.reclaim(1));
 
     const restored = (await read(save(store))).machine.store
@@ -226,6 +230,7 @@ describe('a large store', () => {
     const reader = store.log.read(store.revision)
     store.apply({ type: 'compact', revision: store.revision, physical: false })
 
+    // Count how many changes each step examines.
     const pages: { obsolete: () => boolean } = Object.getPrototypeOf(reader.page)
     const obsoleteChecks = vi.spyOn(pages, 'obsolete')
     let mostPerStep = 0
@@ -255,11 +260,13 @@ describe('a large store', () => {
   })
 
   test('interleaves branch pages with leaves, so that they are not held in memory until the end', () => {
+    // Each row fills a leaf page of 4,096 bytes. A page's kind is at offset 8.
     const rows = Array.from({ length: 300 }, (_, i) => ({ key: revisionKey(i, 0), value: new Uint8Array(3000) }))
 
     const file = Buffer.from(etcdFile(rows, []))
     const kinds = Array.from({ length: file.length / 4096 }, (_, page) => file.readUInt16LE(page * 4096 + 8))
 
+    // The first branch page comes within the first half of the 300 leaves.
     expect(kinds.indexOf(pageKinds.branch)).toBeLessThan(150)
   })
 
@@ -296,6 +303,9 @@ test.runIf(canUse(etcdTool)).each([
 })
 
 describe('a file saved by etcd', () => {
+  /**
+   * The key's value at a revision (0 for the newest), as a list that is empty if the key is absent. Or else the error.
+   */
   const valueOf = ({ machine }: ReadSnapshot, key: string, revision = 0): unknown => {
     const found = machine.store.range({ ...rangeOf(bytes(key)), revision })
     return found.type === 'range' ? found.kvs.map(({ value }) => Buffer.from(value).toString()) : found.message
@@ -305,6 +315,7 @@ describe('a file saved by etcd', () => {
     const found = await read(fromEtcd)
     const { store } = found.machine
 
+    // These values are those that etcd had when it saved the file.
     expect([store.revision, store.compacted, store.tree.count]).toEqual([14, 6, 186])
     expect(valueOf(found, 'changed')).toEqual(['4'])
     expect(valueOf(found, 'changed', 7)).toEqual([])

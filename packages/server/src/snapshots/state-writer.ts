@@ -3,7 +3,7 @@ import type { Checksum, SnapshotSink } from 'synod/internal/core'
 import { upgradedFormat, writeUsers } from 'synod/internal/store'
 import type { KeyValue, Users } from 'synod/internal/store'
 
-/** The kinds of parts, in their order. */
+/** The kinds of parts, in the order in which they must be written. Kind 1 is for alarms, which are not imported. */
 const kinds = { users: 0, lease: 2, revision: 3, end: 4 } as const
 
 const partHeadBytes = 5
@@ -15,13 +15,14 @@ export interface StateHead {
   readonly compacted: number
   /** Whether the changes include the deletions of the compacted revision. */
   readonly hasCompactedRevision: boolean
+  /** The number of leases. */
   readonly leases: number
   readonly users: Users
 }
 
 /**
  * Feeds an imported state to a store as if it were one of the store's own snapshots, so that the store's reader checks
- * all of it. The format is in docs/contribute/formats.md, "A snapshot's file": a header, then parts that each have a
+ * all of it. That format is defined in store/snapshot/snapshot.ts of the library: a header, then parts that each have a
  * kind (u8), a length (u32) and a body. Call `lease` for all leases, `change` for all changes, and then `finish`.
  */
 export class StateWriter {
@@ -43,11 +44,12 @@ export class StateWriter {
     out.u32(upgradedFormat)
     out.u53(head.revision)
     out.u53(head.compacted)
-    // The lease clock has counted one grant per lease, and no term has begun.
+    // The lease clock, which counts grants, and the term of the leases, of which none has begun.
     out.u53(head.leases)
     out.u53(0)
     out.flag(head.hasCompactedRevision)
-    // Without checkpoints, every lease starts with its full TTL: it may have been renewed after the backup.
+    // The lease time and the term of the last lease checkpoint. Without checkpoints, every lease starts with its full
+    // TTL, which is right because it may have been renewed after the backup.
     out.u53(0)
     this.absentNumber()
     out.u32(checksum(this.written()))
@@ -60,12 +62,14 @@ export class StateWriter {
     this.part(kinds.lease, () => {
       this.id(id)
       this.out.u53(ttlSeconds)
+      // The lease clock at the grant, and then the last renewal, which is unknown.
       this.leases++
       this.out.u53(this.leases)
       this.absentNumber()
     })
   }
 
+  /** `position` is the change's position within its revision. */
   change(kv: KeyValue, position: number): void {
     this.changes++
     this.part(kinds.revision, () => {
@@ -84,6 +88,7 @@ export class StateWriter {
   finish(): void {
     const { out } = this
     this.part(kinds.end, () => {
+      // The numbers of alarms, leases and changes.
       out.u53(0)
       out.u53(this.leases)
       out.u53(this.changes)
@@ -105,6 +110,7 @@ export class StateWriter {
     this.send()
   }
 
+  /** Passes the buffered bytes to the store, and empties the buffer. */
   private send(): void {
     const bytes = this.written()
     this.sum = this.checksum(bytes, this.sum)
@@ -112,6 +118,7 @@ export class StateWriter {
     this.out.reset()
   }
 
+  /** The bytes that are buffered. `control` is the writer's buffer. */
   private written(): Uint8Array {
     return this.out.control.subarray(0, this.out.length)
   }
@@ -122,6 +129,7 @@ export class StateWriter {
     this.out.u53(0)
   }
 
+  /** Writes a lease ID as a little-endian u64. */
   private id(id: bigint): void {
     this.out.u32(Number(BigInt.asUintN(32, id)))
     this.out.u32(Number(BigInt.asUintN(32, id >> 32n)))

@@ -30,12 +30,17 @@ export class StoreDatabase implements SnapshotSource {
   readonly revision: number
   private readonly store: Store
   private readonly compacted: number
+  /** Whether the store still has all changes of the compacted revision, so that a watch can start there. */
   private readonly hasCompactedRevision: boolean
+  /** The TTL in seconds, by lease ID. */
   private readonly ttls = new Map<bigint, number>()
-  /** Unsigned, so that they sort in byte order. */
+  /** The IDs in the order of their rows. They are unsigned here, because the rows are sorted by their bytes. */
   private leaseIds = new BigUint64Array(0)
   private readonly writer: BboltWriter
-  /** The changes that a range or watch can return. Found only once, since millions of obsolete ones may lie between. */
+  /**
+   * The places of the changes that a range or watch can return. The writer reads the rows twice, but they are searched
+   * only once, since millions of obsolete changes may lie between them.
+   */
   private readonly readable = new PlaceRuns()
   private readonly steps: Iterator<undefined, void>
   private readonly chunks: Iterator<Uint8Array, void>
@@ -86,10 +91,12 @@ export class StoreDatabase implements SnapshotSource {
     }
   }
 
+  /** The size of the database in bytes. Valid once `prepare` has returned true. */
   get size(): number {
     return this.writer.size
   }
 
+  /** Returns the next chunk of the database, or undefined at its end. */
   next(): Uint8Array | undefined {
     return this.chunks.next().value ?? undefined
   }
@@ -110,7 +117,7 @@ export class StoreDatabase implements SnapshotSource {
       yield leaseRow(id, present(this.ttls.get(id), 'every listed lease has a TTL'))
   }
 
-  /** In the order of their keys. */
+  /** The rows of the bucket `meta`, sorted by key as the writer needs them. */
   private *metaRows(): Generator<Row> {
     const isCompacted = this.compacted !== 0
     const row = (name: string): Row => ({ key: Buffer.from(name), value: revisionKey(this.compacted, 0) })
@@ -121,7 +128,7 @@ export class StoreDatabase implements SnapshotSource {
 }
 
 /**
- * Ascending positions in the revision log, kept outside V8's heap. Most are consecutive, so they are stored as runs.
+ * A set of places, added in ascending order, and kept outside V8's heap. Most are consecutive, so it stores runs.
  */
 class PlaceRuns {
   /** The start and the exclusive end of each run. */

@@ -7,12 +7,17 @@ import { letterT, revisionBytes, writeRevision } from './etcd-rows.ts'
 const tags = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const
 
 /**
- * The row for a change in the store's log. It is encoded straight into its page: going through a `KeyValue` and a
- * `ProtoWriter` would take several typed arrays per row, and most of a backup's time.
+ * The row in an etcd database for one change in the store's revision log, where `place` is its position. The row's key
+ * is the revision, and its value is the protobuf message mvccpb.KeyValue. A change with version 0 is a deletion: its
+ * row's key ends with "t", and its message has only the client's key.
+ *
+ * The row is encoded straight into its database page. Going through a `KeyValue` and a `ProtoWriter` would take several
+ * typed arrays per row, and most of a backup's time.
  */
 export class StoredChange implements SizedRow {
   readonly keyLength: number
   readonly valueLength: number
+  /** The page of the store's log that holds the change. */
   private readonly page: ReturnType<Store['log']['pageOf']>
   private readonly place: number
   private readonly version: number
@@ -21,15 +26,19 @@ export class StoredChange implements SizedRow {
   private readonly lease: bigint
 
   constructor({ log, table }: Store, place: number) {
-    const page = (this.page = log.pageOf(place))
+    const page = log.pageOf(place)
+    const version = page.version(place)
+    this.page = page
     this.place = place
-    const version = (this.version = page.version(place))
+    this.version = version
     this.createRevision = page.createRevision(place)
     this.modRevision = page.modRevision(place)
     this.lease = page.lease(place)
+
     this.keyLength = revisionBytes + (version === 0 ? 1 : 0)
     this.valueLength = bytesLength(table.length(page.key(place)))
     if (version === 0) return
+
     this.valueLength +=
       numberLength(this.createRevision) +
       numberLength(this.modRevision) +
@@ -57,8 +66,8 @@ export class StoredChange implements SizedRow {
   }
 }
 
-// A field has one byte for its tag, and one for every seven bits of its number or length. It is omitted if that is 0.
-// Each writer returns the offset after its field.
+// The functions below measure and write protobuf fields. A field has one byte for its tag, and one for every seven bits
+// of its number or length. It is omitted if that is 0. Each writer returns the offset after its field.
 
 function numberLength(number: number): number {
   let length = number === 0 ? 0 : 1

@@ -18,6 +18,9 @@ import type { TlsSettings } from '../config/tls-settings.ts'
 
 // Goal: a bad file is reported at startup with its flag and advice, and files that are replaced at runtime are used
 // unless they are bad. Method: files of each kind, on disk.
+//
+// `authority` is a CA that expires in 10 days. By default, it issues certificates for 127.0.0.1 that expire in 5 days;
+// `from` and `to` set the validity in days from now. `companyCa(issuer)` creates a CA below `issuer`, or else a root.
 
 const authority = new TestAuthority()
 const acceptAny: CertificateCheck = () => undefined
@@ -30,7 +33,7 @@ interface Files {
   readonly open: (purposes?: readonly Purpose[], checkCertificate?: CertificateCheck) => Credentials
 }
 
-/** Writes a certificate, its key and a CA file. Validity periods, such as `to: 40`, are in days from now. */
+/** Writes a certificate with its key, and a CA file. With `undefined` for `pair`, the certificate is a valid one. */
 function files(pair = authority.issue(), ca: string | undefined = authority.pem): Files {
   const folder = temporaryFolder()
   onTestFinished(() => folder[Symbol.dispose]())
@@ -71,6 +74,7 @@ function failure({ open }: Files, purposes?: readonly Purpose[], checkCertificat
 
 describe('at startup', () => {
   test('valid files are accepted silently, except for a warning shortly before expiry', () => {
+    // The certificate has 40 days left, so only the CA causes a warning.
     const long = files(authority.issue({ to: 40 }), new TestAuthority().pem)
     long.open()
     expect(long.logged).toEqual([expect.stringMatching(/--trusted-ca-file .* expires in 9 days/)])
@@ -90,12 +94,15 @@ describe('at startup', () => {
   })
 
   test('a certificate expires with its intermediate, but not with one that it does not need', () => {
+    // The chain is root, middle, issuer, leaf. `middle` expires in 5 days, and the leaf in 60.
     const root = companyCa()
     const middle = companyCa(root, { commonNames: ['Middle'], days: [-2, 5.5] })
     const issuer = companyCa(middle)
     const leaf = new Certificate({ days: [-2, 60.5] }, issuer)
 
-    /** The days until the certificate file expires, followed by the lines that were logged. */
+    /**
+     * Opens the leaf with the CAs `sent` in its file. Returns the days until that file expires, and the logged lines.
+     */
     const opened = (sent: Certificate[], trusted: Certificate): unknown[] => {
       const port = files({ certificate: bundle([leaf, ...sent]), key: leaf.key }, trusted.pem)
       const [expiry] = port.open().expiries()
@@ -105,6 +112,7 @@ describe('at startup', () => {
 
     expect(opened([issuer, middle], root)).toEqual([5, warning])
     expect(opened([root, middle, issuer], companyCa())).toEqual([5, warning])
+    // `middle` is not needed if the CA below it is trusted, or if the file also has its renewal.
     expect(opened([issuer, middle], issuer)).toEqual([60])
     expect(opened([issuer, middle, companyCa(root, { renews: middle })], root)).toEqual([60])
   })
@@ -385,6 +393,7 @@ test('peers are identified by host only if the member starts without a name in i
 
 describe('certificate revocation lists', () => {
   test('are read from PEM and DER, and other files are refused', () => {
+    // The body of the second PEM list, in which the issuer "ca" revokes the serial numbers 01 and 80FF.
     const der = Buffer.from(revocationLists.split('-----')[6] ?? '', 'base64')
     for (const file of [Buffer.from(revocationLists), der])
       expect(readRevocations(file)).toEqual(new Map([['ca', new Set([1n, 0x80ffn])]]))
@@ -461,8 +470,10 @@ test("a peer needs both usages if the clients' CA may descend from the peers' CA
     return credentials.peers?.acceptsOneUsage
   }
 
+  // The clients' CA is a separate root, or a sibling of the peers' CA.
   expect(acceptsOneUsage(undefined)).toBe(true)
   expect(acceptsOneUsage(root)).toBe(true)
+  // It is below the peers' CA, directly or through an intermediate.
   expect(acceptsOneUsage(peerCa)).toBe(false)
   expect(acceptsOneUsage(companyCa(peerCa))).toBe(false)
 })
@@ -472,7 +483,8 @@ test('at a restart, a certificate that is out of date is logged and used', () =>
   const errors: string[] = []
   const log = { ...silent, error: (message: string) => void errors.push(message) }
 
-  const credentials = new Credentials(settings, ['server'], acceptAny, log, true)
+  const isRestart = true
+  const credentials = new Credentials(settings, ['server'], acceptAny, log, isRestart)
 
   expect(Date.parse(credentials.certificate.validTo)).toBeLessThan(Date.now())
   expect(errors).toEqual([expect.stringMatching(/^--cert-file .* expired on/)])

@@ -20,15 +20,17 @@ const reminderMs = 86_400_000
 export class Credentials {
   readonly settings: TlsSettings
   private readonly log: Logger
+  /** Reads and checks the files again. It takes their contents from `readFile`, or else reads them synchronously. */
   private readonly read: (readFile: ReadFile | undefined) => Material
+  /** The contents of the files that are in use. */
   private material: Material
   private readonly listeners = new Set<() => void>()
   private readonly files: CertificateFiles
   private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
 
   /**
-   * Throws a `CommandError` that names flag and file. At a restart, a certificate that is out of date is only logged: a
-   * running member keeps it too, and the quorum may depend on this one.
+   * Throws a `CommandError` that names the flag and the file. With `isRestart`, a certificate that has expired or is
+   * not valid yet is only logged: a running member would keep using it too, and the quorum may depend on this member.
    */
   constructor(
     settings: TlsSettings,
@@ -39,7 +41,7 @@ export class Credentials {
   ) {
     this.settings = settings
     this.log = log
-    this.read = (read) => readMaterial(settings, purposes, checkCertificate, read && { read })
+    this.read = (readFile) => readMaterial(settings, purposes, checkCertificate, readFile && { read: readFile })
 
     const paths = filesOf(settings).map(({ path }) => path)
     this.files = new CertificateFiles(paths, log)
@@ -58,6 +60,7 @@ export class Credentials {
     return this.material.authorities
   }
 
+  // The next four are arrow functions, because they are passed to the servers as callbacks.
   readonly options = (): SecureContextOptions => this.material.options
 
   readonly context = (): SecureContext => this.material.context
@@ -67,6 +70,7 @@ export class Credentials {
     revocationProblem(certificate, this.material.authorities, this.material.revoked) ??
     refusalOf(certificate, this.settings)
 
+  /** Calls `listener` after each reload. Returns a function that removes the listener. */
   readonly onRenewed = (listener: () => void): (() => void) => {
     this.listeners.add(listener)
     return () => this.listeners.delete(listener)
@@ -84,6 +88,7 @@ export class Credentials {
     this.load(this.files.examineSync())
   }
 
+  /** Switches to the files' current contents. If those cannot be used, `files.load` logs why, and nothing changes. */
   private load(states: FileStates, readFile?: ReadFile): void {
     const renewed = this.files.load(states, this.certificate.validTo, () => this.read(readFile))
     if (renewed === undefined) return
@@ -109,7 +114,7 @@ export class Credentials {
     return authority === undefined ? [leaf] : [leaf, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
-  /** Warns if all users can read the key, which is the first of the files. */
+  /** Warns if all users can read the key file. It comes first in `stats`, and has a string there if `stat` failed. */
   private warnOfExposure({ stats: [key] }: FileStates): void {
     const isKeyOpenToAll = typeof key === 'object' && isOpenToAll(key)
     const { flag, path } = this.settings.key

@@ -13,7 +13,7 @@ import { readRevocations, type Revocations } from './revocations.ts'
 export interface Material {
   /** The first certificate in its file. */
   readonly certificate: X509Certificate
-  /** The other certificates in that file that it depends on. */
+  /** The other certificates in that file that link it to a trusted CA. */
   readonly intermediates: readonly X509Certificate[]
   readonly authorities: readonly X509Certificate[]
   readonly revoked: Revocations
@@ -60,6 +60,7 @@ export function readMaterial(
     )
 
   checkDates(file, certificate)
+  // A certificate that lists no extended key usages is valid for all of them.
   const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
   if (missing !== undefined)
     throw fileError(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
@@ -69,7 +70,8 @@ export function readMaterial(
   const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
   const authorities =
     authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
-  // Peers trust the same CAs as this member. Clients may trust others.
+  // Peers trust the same CAs as this member, so a peer certificate must be signed by one of them. Clients may trust
+  // other CAs. Only a peer port needs the usage `client`, or has a separate certificate for outgoing connections.
   const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
   const isTrusted = (link: X509Certificate): boolean => authorities.some((authority) => isOf(link, authority))
   if (isForPeers && authorityFile !== undefined && !chain.some(isTrusted)) {
@@ -90,7 +92,10 @@ export function readMaterial(
   }
 }
 
-/** Follows the issuers in `chain` up to a trusted CA. Of several copies of a CA, the one that expires last counts. */
+/**
+ * Returns the certificates in `chain` that lead from `certificate` up to a trusted CA. Of several copies of an issuer,
+ * the one that expires last counts. `isOf(a, b)` is true if `a` was issued by `b`, or is `b` itself.
+ */
 function intermediatesOf(
   certificate: X509Certificate,
   chain: readonly X509Certificate[],
@@ -133,9 +138,10 @@ function readAuthorities(
   const all = certificatesOf(file, text)
   const valid = all.filter((authority) => new Date(authority.validTo) > new Date())
 
-  // During a CA rotation, the old CA may stay in the file even after it has expired.
+  // An expired CA is a problem only if there is no valid one: during a rotation, the old CA may stay in the file.
   if (valid.length === 0) checkDates(file, all[0])
-  // A self-signed certificate can be trusted by itself. Any other one alone is most likely the wrong file.
+  // The file needs a CA or a self-signed certificate, which can be trusted by itself. Otherwise it is likely the wrong
+  // one.
   if (!all.some((authority) => authority.ca || authority.subject === authority.issuer))
     throw fileError(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
   return all
@@ -203,7 +209,7 @@ export function refusalOf(
   { allowedNames, allowedHosts }: TlsSettings,
 ): string | undefined {
   if (allowedNames !== undefined) {
-    // Of several common names, etcd compares the last, and earlier releases compared the first.
+    // A certificate may have several common names. Accept the last, as etcd does, and the first, as Synod once did.
     const name = lastCommonName(certificate.toLegacyObject())
     const isAllowed = allowedNames.some((allowed) => allowed === name || allowed === commonNameOf(certificate.subject))
     if (!isAllowed && name === undefined) return 'its certificate has no common name'

@@ -30,17 +30,22 @@ export interface MemberCredentials {
   close(): void
 }
 
-/** Reads a member's certificates, and starts polling the files for changes. Throws a `CommandError`. */
+/**
+ * Reads a member's certificates at startup, and starts polling the files for changes. Throws a `CommandError`.
+ * `isRestart` says that the member already has data, in which case an expired certificate is only logged.
+ */
 export function openCredentials(config: ServerConfig, log: Logger, isRestart: boolean = false): MemberCredentials {
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
 
   const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log, isRestart)
 
-  // A member that starts with its name in its certificate requires names from its peers, and from its own renewals.
+  // A peer certificate identifies its member either by name or by host. Names are required in Byzantine mode, and also
+  // once this member has started with a name in its own certificate: then its peers and its renewals need one too.
   let needsName = faultModels[config.engine].isByzantine
   const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
-  // With --peer-client-cert-file, outgoing connections have their own certificate, and each of the two needs one usage.
+  // With --peer-client-cert-file, outgoing connections have their own certificate. It then needs only the extended key
+  // usage `client`, and the certificate for incoming connections only `server`.
   const outgoingSettings = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
   const peers =
     tls.peers &&
@@ -48,7 +53,8 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
   const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
 
-  // Without member names, a certificate with only one usage could be a client's, unless clients are kept out otherwise.
+  // Without member names, only having both usages tells a peer's certificate from a client's. So one usage is enough
+  // only if the peer port keeps clients out in another way.
   const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
   if (!needsName && !acceptsOneUsage) {
     mustHaveBothUsages(peers)
@@ -86,7 +92,10 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   }
 }
 
-/** Whether the peer port refuses the certificates of clients for another reason than their extended key usage. */
+/**
+ * Whether the peer port refuses clients' certificates whatever their extended key usage: because clients have a
+ * separate CA, or because the port accepts only certain common names.
+ */
 function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): boolean {
   const clientCas = clients?.authorities ?? []
   const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
@@ -99,6 +108,7 @@ function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): 
   return !isShared || peers.settings.allowedNames !== undefined
 }
 
+/** Throws unless the certificate is valid for servers and clients. One that lists no usages is valid for both. */
 function mustHaveBothUsages(credentials: Credentials | undefined): void {
   const purposes = credentials && purposesOf(credentials.certificate)
   if (credentials === undefined || purposes === undefined) return
@@ -157,7 +167,7 @@ function peerCertificateCheck(config: ServerConfig, needsName: boolean): Certifi
   }
 }
 
-/** In a new cluster, the members know each other's names only from --initial-cluster. */
+/** The initial members' names by ID, for use until they have published them. Empty for a member that joins later. */
 function firstNames({ state, cluster }: ServerConfig): Readonly<Record<string, string>> {
   return state === 'new' ? Object.fromEntries(cluster.members.map(({ node, name }) => [node, name])) : {}
 }

@@ -21,7 +21,10 @@ const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x
 /** DER does not allow this form of a length. */
 const indefiniteLength = 0x80
 
-/** Returns the reason if a verified certificate was revoked, or one that was sent with it, or a CA above them. */
+/**
+ * Returns why a verified certificate must be refused: it was revoked, or an intermediate or CA above it was, or its
+ * chain cannot be followed to a trusted CA. Returns undefined if it is acceptable.
+ */
 export function revocationProblem(
   leaf: X509Certificate,
   authorities: readonly X509Certificate[],
@@ -31,7 +34,7 @@ export function revocationProblem(
 
   const describe = ({ subject, serialNumber }: X509Certificate): string =>
     `${subjectText(subject)}, serial number ${serialNumber}`
-  // As in etcd, any list can revoke a leaf.
+  // As in etcd, a leaf is revoked if its serial number is on any list, whoever issued that list.
   if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
     return `its certificate was revoked (${describe(leaf)})`
 
@@ -48,7 +51,10 @@ export function revocationProblem(
     : 'its intermediates cannot be checked for revocation'
 }
 
-/** The issuer must match: many CAs count from the same number, and a revoked leaf must not lock out a whole CA. */
+/**
+ * Whether the certificate is on its own issuer's list. The issuer must match, because many CAs count from the same
+ * number, and a revoked leaf must not lock out a whole CA that happens to have its serial number.
+ */
 function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
   const serial = serialOf(certificate.serialNumber)
   try {
@@ -56,7 +62,7 @@ function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
       ([issuer, serials]) => serials.has(serial) && issuer === issuerIn(signedFields(certificate.raw)),
     )
   } catch (error) {
-    // OpenSSL also accepts encodings other than DER.
+    // OpenSSL also accepts encodings other than DER. The issuer is then unknown, so the matching number alone counts.
     if (error instanceof Malformed) return true
     throw error
   }
@@ -87,7 +93,10 @@ function signedFields(der: Buffer): Item[] {
   return childrenOf(childrenOf(whole)[0])
 }
 
-/** The issuer follows the signature algorithm. Case, spacing and the type of string do not count (RFC 5280 §7.1). */
+/**
+ * The issuer's name, in a form for comparing: case, spacing and the type of string do not count (RFC 5280 §7.1). Among
+ * the signed fields, the first sequence is the signature algorithm, and the second is the issuer.
+ */
 function issuerIn(fields: readonly Item[]): string {
   const [, name] = fields.filter(({ tag }) => tag === tags.sequence)
   const values = childrenOf(name).flatMap(({ content }) =>
@@ -99,6 +108,7 @@ function issuerIn(fields: readonly Item[]): string {
     .replaceAll(/[\s\p{Cc}]/gu, '')
 }
 
+/** The serial numbers that a list revokes. Throws `Malformed` if the fields are those of a certificate instead. */
 function serialsIn(fields: readonly Item[]): bigint[] {
   // The entries follow the times of this update and the next. A certificate has no time at this level.
   const time = fields.findLastIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)

@@ -4,14 +4,14 @@ import { readBytesAsync } from '../base/input.ts'
 import type { NamedFile, TlsSettings } from '../config/tls-settings.ts'
 import type { ReadFile } from './material.ts'
 
-/** The key comes first. */
+/** The TLS files of one port. The key comes first, which `Credentials` relies on when it checks the key's mode. */
 export function filesOf({ key, certificate, authority, revocations }: TlsSettings): NamedFile[] {
   return [key, certificate, authority, revocations].filter((file) => file !== undefined)
 }
 
 /**
- * Reads one file at a time, so that a mount that hangs occupies only one thread. The result returns a file's contents,
- * or throws the error with which reading it failed.
+ * Reads a port's TLS files without blocking, one at a time, so that a mount that hangs occupies only one thread.
+ * Returns a function that gives a file's contents from memory, or throws the error with which reading it failed.
  */
 export async function readFiles(settings: TlsSettings): Promise<ReadFile> {
   const results = new Map<string, PromiseSettledResult<Buffer>>()

@@ -4,6 +4,8 @@ import { Running } from '../fixtures/processes.ts'
 import type { Ended } from '../fixtures/processes.ts'
 
 // Goal: the conformance command reports what it tested, and rejects bad arguments. Method: run it as a child process.
+// The command replays transcripts, such as `kv`, of etcd's recorded requests and responses against Synod. A transcript
+// has scenarios, and each line of those has passed, has failed, or needs a feature that is "not yet" implemented.
 
 async function conformance(...args: readonly string[]): Promise<Ended> {
   const main = join(import.meta.dirname, 'conformance.ts')

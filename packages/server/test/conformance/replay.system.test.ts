@@ -5,8 +5,9 @@ import { Replay } from './replay.ts'
 import { Bindings } from './transcript.ts'
 import type { Line } from './transcript.ts'
 
-// Goal: a wrong response is never counted as correct or as not yet implemented. Method: transcripts that are known not
-// to match the API.
+// Goal: the replay of etcd's transcripts never counts a wrong response as correct or as not yet implemented. Method:
+// made-up lines that are known not to match the API. A line is a request with its expected response, in which `$any`
+// matches anything. Any other placeholder, such as `$id1`, is bound to the first value that it meets.
 
 const put: Line = { op: 'KV/Put', request: { key: 'YQ==' }, response: { header: '$any' } }
 const putWithWrongRevision: Line = { ...put, response: { header: { revision: '77' } } }
@@ -44,12 +45,13 @@ test('a response that differs fails, and the difference is reported', async () =
 })
 
 test('incidental differences are allowed, and reported', async () => {
+  // A line is incidental if clients do not depend on etcd's exact response.
   const [only] = await outcomes([{ ...putWithWrongRevision, level: 'incidental' }])
 
   expect(only).toContain('passed, incidental: ')
 })
 
-/** The server has this method, but refuses this request with code 12. */
+/** The server has this method, but refuses this request with gRPC code 12, UNIMPLEMENTED. */
 const refused: Line = { op: 'KV/RangeStream', request: { key: 'YQ==', sortOrder: 'DESCEND' } }
 
 test('an unexpected code 12 does not pass', async () => {
@@ -87,8 +89,11 @@ test('a placeholder stands for one value, in texts and in hexadecimal too', () =
 test('the term stays the same, or grows if elections are possible', () => {
   const countDifferences = (bindings: Bindings, term: string): number => bindings.differences('$term', term).length
   const withoutElections = new Bindings()
-  const withElections = new Bindings({}, true)
+  const allowsElections = true
+  const withElections = new Bindings({}, allowsElections)
+  const terms = ['5', '6', '5']
 
-  expect(['5', '6', '5'].map((term) => countDifferences(withoutElections, term))).toEqual([0, 1, 0])
-  expect(['5', '6', '5'].map((term) => countDifferences(withElections, term))).toEqual([0, 0, 1])
+  // Without elections, the rise to 6 is a difference. With them, only the fall back to 5 is.
+  expect(terms.map((term) => countDifferences(withoutElections, term))).toEqual([0, 1, 0])
+  expect(terms.map((term) => countDifferences(withElections, term))).toEqual([0, 0, 1])
 })

@@ -7,6 +7,8 @@ import { machine, withLedger } from '../fixtures/ledger.ts'
 
 // Goal: a stream ends when its reader leaves, although no further item arrives. Method: streams that wait for an
 // item, in simulated time.
+// `withLedger('a', …)` simulates member a of a ledger, whose command `add` emits its entry as an event. With '', it
+// starts no member.
 
 const done = { done: true, value: undefined }
 
@@ -23,7 +25,8 @@ test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an it
     const clients = { listen: 'localhost:8000' }
     const member = await replicate({ node: 'a', members: { a: 'localhost:7000' }, data: 'data', machine, clients })
     const client = connect<typeof machine>([clients.listen])
-    const lost = connect<typeof machine>(['localhost:9'], { timeout: Infinity })
+    // Nothing listens at this address, so this client waits forever.
+    const unconnected = connect<typeof machine>(['localhost:9'], { timeout: Infinity })
     const { signal } = new AbortController()
     const streams = [
       member.subscribe({ signal }),
@@ -31,7 +34,7 @@ test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an it
       member.events({ signal }),
       member.events({ signal, all: true }),
       client.subscribe({ signal }),
-      lost.subscribe({ signal }),
+      unconnected.subscribe({ signal }),
     ]
 
     for (const stream of streams) {
@@ -47,6 +50,7 @@ test.each(['return', 'throw'] as const)('%s() ends a stream that waits for an it
 test('destroyed streams do not count toward the limit of subscriptions', async () => {
   await withLedger('a', async () => {
     const client = connect<typeof machine>(['a:8000'])
+    // More streams than one client may have open at once.
     for (let visitor = 0; visitor < 260; visitor++) {
       const stream = Readable.from(client.subscribe()).on('error', () => undefined)
       stream.resume()

@@ -18,6 +18,7 @@ import { until } from '../fixtures/until.ts'
 
 const authority = new TestAuthority()
 
+/** A certificate from `issuer`, whose holder trusts `authority`. `from` and `to` are its validity in days from now. */
 function credentials(wanted: Parameters<TestAuthority['issue']>[0], issuer = authority): ReplicateTls {
   const { certificate: cert, key } = issuer.issue(wanted)
   return { cert, key, ca: authority.pem }
@@ -33,6 +34,7 @@ function temporaryDirectory(): string {
   return data
 }
 
+/** Starts member a of a ledger. `address` is where it serves clients. */
 async function start(tls?: ReplicateTls): Promise<{ address: string; peerPort: number; warnings: string[] }> {
   const peerPort = await freePorts(2)
   const address = `127.0.0.1:${peerPort + 1}`
@@ -75,7 +77,8 @@ test("a client's certificate is not accepted as an administrator's, a peer's or 
   const worker = await connectAdmin(address, { tls: workerTls })
   const admin = await connectAdmin(address, { tls: memberTls })
 
-  // As an administrator. No operation has this name, so `undeclared` shows that the caller was let in.
+  // As an administrator. No operation is named `constructor`, so the error `undeclared` shows that the caller was let
+  // in.
   await expect(worker.call('constructor')).rejects.toMatchObject(rejected('denied'))
   await expect(admin.call('constructor')).rejects.toMatchObject(rejected('undeclared'))
 
@@ -101,6 +104,9 @@ test("a client's certificate is not accepted as an administrator's, a peer's or 
 test('a member without TLS serves clients only on loopback', async () => {
   const { address } = await start()
   expect(await add(address, workerTls)).toMatchObject(denied('it does not use TLS'))
+
+  // A member cannot listen beyond loopback, nor on the address that is in use. Neither failure leaves its directory
+  // locked.
   const options = {
     node: 'a',
     data: temporaryDirectory(),

@@ -10,6 +10,8 @@ import { addresses, rejected, withLedger, type machine } from '../fixtures/ledge
 // Goal: a `connect()` client keeps working through failures, and applies each command once. Method: simulated members
 // of a ledger. `withLedger('abc', …)` starts members a, b and c. The command `add` appends an entry, emits it as an
 // event and returns its index, but throws for an entry that starts with "bad". The test itself runs on the host `test`.
+// Members listen for peers on port 7000, and for clients on 8000. With '' for the members, a test starts them itself:
+// `ledger.start(name, members, { main })` runs `main` in that member's process.
 
 test('under random faults, commands are applied once and events are delivered once', async () => {
   const scenario = async (world: World): Promise<void> => {
@@ -132,6 +134,7 @@ test('calls do not wait for an election timeout when the leader is closed', asyn
         },
       })
 
+    // Send commands from 2.9 s to 3.4 s, each with a timeout well below the election timeout of a second.
     await sleep(2900)
     const { commands } = connect<typeof machine>(addresses, { timeout: 400 })
     const end = Date.now() + 500
@@ -157,6 +160,7 @@ test('a command is rejected with certainty while the only reachable member has n
 
 test('an idle client follows the replacement of the only member that it was given', async () => {
   await withLedger('', async (_, ledger) => {
+    // Member a adds b, waits until the idle client can have learned of it, and then removes itself.
     ledger.start('a', 'a', {
       main: async (a) => {
         await sleep(3000)
@@ -188,6 +192,7 @@ test('a client works through a load balancer that hides the members', async () =
       }).listen(80)
     })
 
+    // The client can reach the members only through the balancer.
     for (const name of 'abc') world.inject('partition', name, { peer: 'test' })
     const { commands } = connect<typeof machine>(['balancer:80'], { timeout: 15_000 })
 
@@ -223,6 +228,7 @@ test('addresses of different clusters are refused', async () => {
     const pinned = connect<typeof machine>(['a:8000'], { cluster: 'other' })
     await expect(pinned.commands.add('')).rejects.toThrow(/a:8000: it belongs to cluster \w+, not to other/)
 
+    // The first address is a peer port, and nothing listens at the second.
     const lost = connect<typeof machine>(['a:7000', 'a:9'])
     await expect(lost.commands.add('')).rejects.toThrow(
       /^cannot connect.*a:7000: .*clients.listen.*a:9: .*ECONNREFUSED/,

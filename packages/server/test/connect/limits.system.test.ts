@@ -8,7 +8,10 @@ import { rejected, withLedger, type machine } from '../fixtures/ledger.ts'
 
 // Goal: a member refuses client input that is undeclared, malformed or too large. Method: one simulated member of a
 // ledger, called through `connect()` and with raw lines of the client protocol.
+// `withLedger('a', …)` starts member a, which serves clients on port 8000. Its command `add` appends an entry, emits it
+// as an event and returns its index. The query `echo` returns its input, and `text(n)` a string of n characters.
 
+// Two valid messages of the client protocol: the greeting, and the command `add('raw')`.
 const hello = '{"type":"hello","version":1,"client":"raw"}\n'
 const add = '{"type":"command","id":1,"name":"add","sequence":1,"lowest":1,"since":0}\t"raw"\n'
 
@@ -30,6 +33,8 @@ test('a client can call only what the machine declares for clients', async () =>
     await expect(commands.add('', { idempotencyKey: 'k' })).rejects.toThrow(TypeError)
     await expect((await connectAdmin('a:8000')).call('status')).rejects.toMatchObject(rejected('denied'))
 
+    // The schema of `visit` turns a text into a URL. It refuses the first input, and its output cannot be stored in the
+    // log.
     await expect(commands.visit('no URL')).rejects.toMatchObject({
       detail: { code: 'invalid', issues: [{ path: [] }] },
     })
@@ -81,6 +86,7 @@ test('sizes and calls in flight are bounded', async () => {
 
     const { commands, queries } = connect<typeof machine>(['a:8000'])
 
+    // A result and an input of 21 MiB.
     await expect(queries.text(21 * 2 ** 20)).rejects.toMatchObject(rejected('too-large'))
     await expect(commands.add('x'.repeat(21 * 2 ** 20))).rejects.toMatchObject(rejected('too-large'))
 
@@ -97,7 +103,7 @@ test('a subscriber that does not read holds up nothing else, and misses no event
     const { position } = (await events.next()).value
     for (let i = 0; i < 30; i++) await client.commands.add(`${i}`.padEnd(100_000))
 
-    // This raw subscriber acknowledges nothing, so it gets only the first events.
+    // This raw subscriber acknowledges nothing, so it gets only about 1 MiB of the events.
     const unread = await exchange(`${hello}{"type":"subscribe","id":1,"after":"${position}"}\n`)
     expect(unread.match(/"item"/g)).toHaveLength(11)
 

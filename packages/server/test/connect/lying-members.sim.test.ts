@@ -14,7 +14,7 @@ import type { journal, JournalClient, JournalCluster, JournalEntry } from '../fi
 
 type Operation = 'append' | 'count'
 
-/** Both operations return the number of entries before them. */
+/** The model for the linearizability check. Both operations return the number of entries before them. */
 const counter: Model<Operation, number, number> = {
   name: 'journal',
   initial: 0,
@@ -42,7 +42,10 @@ class Observations {
   readonly appends = new Map<string, { readonly author: string; readonly response: Response }>()
   private calls = 0
 
-  /** Makes one random call. Returns a description of its failure, unless the machine has caused that. */
+  /**
+   * Makes one random call. Returns a description of its failure, or undefined if it has succeeded or was rightly
+   * rejected: the machine throws for an entry that starts with "bad".
+   */
   async call(author: string, client: JournalClient, options?: CallOptions): Promise<string | undefined> {
     const caller = `${author} ${++this.calls}`
     const operation = pick(['append', 'append', 'count'] as const)
@@ -73,6 +76,7 @@ function asResponse(error: unknown): Rejected | Unknown {
   throw error
 }
 
+/** Starts all members. A liar takes part in PBFT correctly, but mocks in front of it lie to the clients. */
 async function startMembers(cluster: JournalCluster, members: string, liars: string): Promise<Conspiracy> {
   const correct = members.replaceAll(new RegExp(`[${liars}]`, 'g'), '')
   const primary = (): string => [...cluster.members].find(([, member]) => member.leads)?.[0] ?? 'a'
@@ -94,7 +98,9 @@ async function startMembers(cluster: JournalCluster, members: string, liars: str
   return conspiracy
 }
 
-/** The liars' addresses come first, so that a client prefers them. */
+/**
+ * The liars' addresses come first, so that a client prefers them. Each liar has a second one, to try to count twice.
+ */
 function connectThroughLiars(author: string, { liars, correct }: Conspiracy, timeout: number): JournalClient {
   const addresses = [...addressesOf(liars), ...addressesOf(liars, liarPorts.second), ...addressesOf(correct)]
 
@@ -118,6 +124,7 @@ async function callCalmly(observations: Observations, author: string, client: Jo
   }
 }
 
+/** Makes random calls until the time `end`, and aborts some of them almost at once. */
 async function callUntil(end: number, observations: Observations, author: string, client: JournalClient) {
   while (performance.now() < end) {
     const options = Math.random() < 0.15 ? { signal: AbortSignal.timeout(Math.floor(15 * Math.random())) } : {}
@@ -136,6 +143,7 @@ async function injectFaultsUntil(end: number, world: World, correct: string): Pr
   }
 }
 
+/** Checks the journal's final entries against what the clients were told, and that their history is linearizable. */
 function checkEntries(entries: readonly JournalEntry[], { appends, recorder }: Observations): void {
   const texts = entries.map(({ text }) => text)
   expect(texts, 'an entry was applied twice').toEqual([...new Set(texts)])
@@ -163,7 +171,7 @@ async function scenario(world: World, cluster: JournalCluster, { members, liars,
   const clients = authors.map((author) => ({ author, client: connectThroughLiars(author, conspiracy, 3000) }))
   const callers = clients.flatMap((caller) => Array.from({ length: callersPerAuthor }, () => caller))
 
-  // A client's commands wait for the position of its subscription, but those of other clients do not.
+  // Only the reader's own commands wait until its subscription has begun, so send one before the other clients start.
   const events: unknown[] = []
   const reader = connectThroughLiars('alice', conspiracy, 60_000)
   const reading = readEvents(reader, events)
@@ -201,11 +209,12 @@ test('one liar among four members neither misleads nor stops a client', async ()
   await expectTrueResponses(1, { members: 'abcd', liars: 'd', faultsMs: 0 })
 })
 
-// The first primary is member a.
+// The liar changes with the seed. With seed 1 it is member a, the first primary.
 test.each(seeds)('one liar misleads no client while correct members and links fail (seed %i)', async (seed) => {
   await expectTrueResponses(seed, { members: 'abcd', liars: 'abcd'.charAt((seed - 1) % 4), faultsMs: 6000 })
 })
 
+// Seven members are slow, so only every eighth seed runs, and the default one has no further faults.
 test.each(seeds.filter((seed) => seed % 8 === 1))('two liars among seven mislead no client (seed %i)', async (seed) => {
   await expectTrueResponses(seed, {
     members: 'abcdefg',

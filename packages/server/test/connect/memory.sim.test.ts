@@ -51,6 +51,7 @@ class CountingService {
   }
 }
 
+/** Runs a scenario against member a of the service in simulated time, over links of 100 Mbit/s. */
 async function withSmallHeap(scenario: (service: CountingService, world: World) => Promise<void>): Promise<void> {
   vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=16')
   onTestFinished(() => void vi.unstubAllEnvs())
@@ -75,6 +76,7 @@ async function withSmallHeap(scenario: (service: CountingService, world: World) 
 const times = <Item>(count: number, make: (index: number) => Item): Item[] =>
   Array.from({ length: count }, (_, index) => make(index))
 
+// Both cases make 60 queries, whose results are 12 MB in all. Each client may have a backlog of fewer than eight.
 test.each([
   { clients: 1, queries: 60, backlogMax: 8 },
   { clients: 3, queries: 20, backlogMax: 24 },
@@ -112,6 +114,7 @@ test('an input that is too large for the heap is refused, and its connection goe
     await expect(queries.lengthOf(times(100_000, () => ({})))).rejects.toMatchObject(tooLarge)
     await expect(queries.lengthOf('x'.repeat(3_000_000))).rejects.toMatchObject(tooLarge)
 
+    // A string with the same text as those objects is cheap to decode, and is accepted.
     expect(await queries.lengthOf('{},'.repeat(100_000))).toBe(300_000)
     expect(service.warnings).toEqual([])
   })
@@ -140,6 +143,7 @@ test('clients that do not read fill the budget only until it holds up another cl
       setInterval(() => socket.write('{"type":"ping"}\n'), 500).unref()
     }
     await sleep(2000)
+    // The member has stopped long before it has produced all 400 results.
     expect(service.produced).toBeLessThan(100)
 
     expect(await service.connect().queries.lengthOf('abc')).toBe(3)

@@ -7,6 +7,7 @@ import { rejected, unknown, withLedger, type machine } from '../fixtures/ledger.
 
 // Goal: a client retries when that is safe, and never confuses "rejected" with "unknown". Method: a mock member that
 // follows a script, in simulated time.
+// A call is `rejected(code)` if it was certainly not applied, and `unknown(code)` if it may have been.
 
 /** The JSON object at the start of a line of the client protocol. */
 type Head = Readonly<Record<string, unknown>>
@@ -20,7 +21,8 @@ type Head = Readonly<Record<string, unknown>>
  * - `freeze`: be silent on this connection for good.
  * - Anything else: reject the call with that code.
  *
- * `statusAfter` overrides fields of the welcome message, given the number of attempts so far.
+ * `attempts` collects the calls that the mock receives, and `timeout` is the client's. `statusAfter` overrides fields
+ * of the welcome message, given the number of attempts so far.
  */
 async function withScriptedMember(
   steps: readonly string[],
@@ -70,6 +72,8 @@ async function withScriptedMember(
   })
 }
 
+// Each case is the script, and the command's outcome. After a `drop`, the first attempt may have been applied, so only
+// `thrown`, which is the outcome of applying the command, can still make it certain.
 test.each([
   [['invalid'], rejected('invalid')],
   [['overloaded', 'invalid'], rejected('invalid')],
@@ -87,6 +91,8 @@ test.each([
 const drops = Array.from({ length: 5 }, () => 'drop')
 const freezes = drops.map(() => 'freeze')
 
+// `command` and `query` are the outcomes of each kind of call. A query changes nothing, so its outcome is never
+// unknown.
 test.each([
   { steps: ['slow', 'slow'], timeout: 30_000, command: 7, query: 7 },
   { steps: ['slow', 'hold'], timeout: 30_000, command: 7, query: 7 },
@@ -112,11 +118,14 @@ test.each([
         expect({ outcome }).toMatchObject({ outcome: expected[kind] })
         expect(attempts).toHaveLength(steps.length)
       }
+      // The extra `ok` would let the call succeed if the client made one attempt too many.
       await withScriptedMember([...steps, 'ok'], scenario, timeout)
     }
   },
 )
 
+// `leaders` names the leader before each attempt. With `runsOnLeader`, only the leader runs a command, so a command
+// after which two different leaders have disappeared may be what crashes them.
 test.each([
   { leaders: 'abc', attempts: 2, outcome: unknown('abandoned') },
   { leaders: 'aaa', attempts: 3, outcome: 7 },
@@ -140,6 +149,8 @@ test.each([
 test('a command in doubt is repeated with the same numbers', async () => {
   await withScriptedMember(['expired', 'drop', 'no-leader', 'ok'], async ({ commands }, attempts) => {
     expect(await commands.add('')).toBe(7)
+    // `since` is the number of commands that the member had applied when the client began. It is renewed after
+    // `expired`, but must not change once an attempt may have been applied.
     expect(attempts).toMatchObject([0, 1, 1, 1].map((since) => ({ sequence: 1, since })))
   })
 })

@@ -5,6 +5,7 @@ import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 
 // Goal: a replicated machine does not work for callers that have given up. Method: links of 2 Mbit/s, which carry 25
 // of these commands per second, in simulated time.
+// `withLedger('abc', scenario, links)` simulates members a, b and c of a ledger, whose command `add` appends an entry.
 
 const narrow = { bandwidth: 2, latency: 1 }
 const entry = 'x'.repeat(10_000)
@@ -15,6 +16,7 @@ test('at twice the capacity, most of it goes to the commands of a client that su
     async () => {
       const { commands } = connect<typeof machine>(addresses, { timeout: 2000 })
       let succeeded = 0
+      /** Sends 50 commands a second. */
       const addSteadily = async (seconds: number): Promise<void> => {
         for (let i = 0; i < 50 * seconds; i++) {
           void commands.add(entry).then(
@@ -25,6 +27,7 @@ test('at twice the capacity, most of it goes to the commands of a client that su
         }
       }
 
+      // Let the queues fill up first, and then measure for four seconds.
       await addSteadily(7)
       const before = succeeded
       await addSteadily(4)
@@ -47,6 +50,7 @@ test('a queued command is rejected when its signal is aborted, and is never appl
         const { commands, queries } = await replicate({ node: 'a', members, machine, data: 'data', insecure: true })
         await commands.add('first')
 
+        // These take several seconds to replicate, so the next command is still queued when its signal is aborted.
         const backlog = Array.from({ length: 80 }, async () => commands.add(entry))
         const aborted = commands.add('aborted', { signal: AbortSignal.timeout(200) }).catch((error: unknown) => error)
         await Promise.all(backlog)
@@ -55,6 +59,7 @@ test('a queued command is rejected when its signal is aborted, and is never appl
       })
 
       expect(outcome).toMatchObject(rejected('aborted'))
+      // The backlog, 'first' and 'last'.
       expect(entries).toHaveLength(82)
     },
     { bandwidth: 4, latency: 1 },

@@ -11,6 +11,8 @@ import { despiteSpawns, freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
 
 // Goal: renewed certificates take effect without a restart. Method: a real member and a client whose files are replaced.
+// In a certificate's description, `members` are the member names in it, and `from` and `to` its validity in days from
+// now.
 
 function issue(authority: TestAuthority, wanted: Parameters<TestAuthority['issue']>[0]): ReplicateTls {
   const { certificate: cert, key } = authority.issue(wanted)
@@ -75,6 +77,7 @@ test('a member and its client switch to renewed certificates', async () => {
   // The client's certificate has expired.
   await expect(client.commands.add('entry')).rejects.toMatchObject(rejected('denied'))
 
+  // Replace the files of both, and wait until they have noticed.
   const renewed = issue(authority, { members: ['a'], to: 8 })
   memberCerts.write(renewed)
   clientCerts.write(issue(authority, {}))
@@ -82,8 +85,10 @@ test('a member and its client switch to renewed certificates', async () => {
   await expect.poll(clientCerts.text, longTimeout).toContain('certificates reloaded')
 
   const { serialNumber, validTo } = new X509Certificate(renewed.cert)
+  // The peer port and the client port both present the new certificate.
   expect(await certificateAt(port, renewed)).toBe(serialNumber)
   expect(await certificateAt(port + 1, renewed)).toBe(serialNumber)
+  // The command succeeds, and returns the index of the first entry.
   expect(await client.commands.add('entry')).toBe(0)
   expect(member.prometheusMetrics()).toContain(`certificate_expiry_timestamp_seconds ${Date.parse(validTo) / 1000}`)
 })

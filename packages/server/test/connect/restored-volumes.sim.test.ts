@@ -5,7 +5,10 @@ import type { SimulatedWorld } from '../../src/simulation/simulated-world.ts'
 import type { World } from '../../src/simulation/world.ts'
 import { addresses, machine, rejected, withLedger } from '../fixtures/ledger.ts'
 
-// Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated machines.
+// Goal: members of `replicate()` continue from restored volumes, and their clients notice. Method: simulated machines,
+// whose disks are copied at different times and later all put back. `storage.copy()` returns the function that puts a
+// copy back, and `world.inject('crash', …)` the one that restarts a machine. `withLedger('', …)` starts no member
+// itself.
 
 const members = { a: 'a:7000', b: 'b:7000', c: 'c:7000' }
 const names = Object.keys(members)
@@ -48,7 +51,9 @@ test('after a recovery, a running client is denied, and a new one sees the newes
 })
 
 test('after a recovery, new effects do not get the IDs of lost ones', async () => {
+  // Each command has one effect: a mail to send.
   const mailer = { initial: () => 0, apply: (count: number, mail: string) => reply(count + 1, null, [mail]) }
+  // The first mail that was sent under each effect ID. A mail that got a used ID would be missing here.
   const mails = new Map<number, string>()
   const senders = new Map<string, (mail: string) => Promise<unknown>>()
   const perform = (mail: string, { id }: { id: number }): void => void mails.set(id, mails.get(id) ?? mail)
@@ -61,6 +66,7 @@ test('after a recovery, new effects do not get the IDs of lost ones', async () =
       await member.closed
     }
   }
+  /** Waits until the cluster has settled, proposes a mail at member c, and lets its effect be performed. */
   const send = async (mail: string): Promise<void> => {
     await sleep(15_000)
     await senders.get('c')?.(mail)

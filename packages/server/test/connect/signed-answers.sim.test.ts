@@ -9,6 +9,8 @@ import { connectAs, hostOf, withJournal } from '../fixtures/signed-journal.ts'
 
 // Goal: a client with `signing` draws the right conclusion from each combination of signed answers. It believes an
 // answer once two of the four members have signed it. Method: all four members are mocks that follow a script.
+// `connectAs('alice', 'abcd')` is a client that knows the keys of members a to d. Its calls reach a member as
+// "questions", each about a batch of commands or of queries.
 
 /** Says how the given mock member reacts to a question from the client. */
 type Script = (member: string, asked: Asked) => void
@@ -20,11 +22,12 @@ function overviewOf(members: string, index: number, commands = 0): string {
   return JSON.stringify(overview)
 }
 
+/** Sends an answer that `member` has signed, with one field for each call in the question. */
 function answer(member: string, asked: Asked, fields: readonly string[], cluster = 'own'): void {
   asked.send('result', answerOf(member, cluster, asked.question, fields))
 }
 
-/** Gives the overview, and 1 for any other query. */
+/** Answers a batch of queries: with the overview if that is asked for, and with 1 for any other query. */
 function answerQueries(member: string, asked: Asked, overview = overviewOf('abcd', 1), cluster = 'own'): void {
   const fields = readQueryBatch(asked.question.text).map((query) => (query === overviewQuery ? overview : '1'))
   answer(member, asked, fields, cluster)
@@ -87,6 +90,8 @@ test('a command that was never signed is Rejected, and the client then stops ask
 
 test('an overview that arrives after a newer one does not bring a removed member back', async () => {
   const delayed: (() => void)[] = []
+  // 'before': answers with the old overview are held back. 'after': the new overview has e in place of d. 'lying': only
+  // c and the removed d answer, which must not be enough.
   let step: 'before' | 'after' | 'lying' = 'before'
 
   const script: Script = (member, asked) => {
@@ -166,6 +171,7 @@ test('members of an earlier release are named as the obstacle', async () => {
 
 test('wrong public keys are named as the obstacle', async () => {
   await withMocks(
+    // Member A has another key than the a that the client knows.
     (member, asked) => answerQueries(member.toUpperCase(), asked),
     async () => expect(connectAs('alice').commands.append('')).rejects.toThrow('check `signing.publicKeys`'),
   )
@@ -182,6 +188,7 @@ test('many large commands wait for their turns, and do not end the connections',
     const client = connectAs('alice')
     const calls = Array.from({ length: 5 }, async () => client.commands.append('x'.repeat(3 * 2 ** 20)))
 
+    // The mocks never answer, so only the first three of the five commands are sent.
     await sleep(500)
     expect(batches.length).toBe(3)
 

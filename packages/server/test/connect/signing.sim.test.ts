@@ -10,6 +10,9 @@ import { signingOf, withJournal, type journal, type JournalMember } from '../fix
 
 // Goal: a client with `signing` works with correct PBFT members. It sends its calls in signed batches, and the members
 // sign ("vouch for") the outcomes. Method: simulated members. See lying-members.sim.test.ts for Byzantine members.
+// `withJournal('abcd', …)` starts members a to d, and `connectAs` gives a client with that name's key. The command
+// `append` adds a text and returns its index. Only Alice and Bob may call it, and it throws for "bad". `reflect`
+// returns its input.
 
 test('the members check each call of a batch by itself', async () => {
   await withJournal('abcd', async () => {
@@ -19,31 +22,36 @@ test('the members check each call of a batch by itself', async () => {
     const rich = new Map([[1n, new Date(0)]])
 
     const calls = [
-      commands['append']?.('  trimmed  '),
-      commands['reflect']?.(rich),
-      commands['append']?.(7),
-      commands['append']?.('bad'),
-      commands['purge']?.(),
-      commands['missing']?.(),
-      commands['lookUp']?.(1),
-      queries['secret']?.(),
-      queries['find']?.(1),
-      queries['random']?.(),
+      { call: commands['append']?.('  trimmed  '), expected: 0 },
+      { call: commands['reflect']?.(rich), expected: rich },
+      {
+        call: commands['append']?.(7),
+        expected: {
+          name: 'Rejected',
+          detail: { code: 'invalid', issues: [{ message: 'expected a string', path: [] }] },
+        },
+      },
+      {
+        call: commands['append']?.('bad'),
+        expected: { ...rejected('thrown'), cause: { name: 'RangeError', message: 'a bad entry' } },
+      },
+      // `purge` and `secret` are internal. `lookUp` and `find` have an asynchronous schema.
+      { call: commands['purge']?.(), expected: rejected('undeclared') },
+      { call: commands['missing']?.(), expected: rejected('undeclared') },
+      {
+        call: commands['lookUp']?.(1),
+        expected: { ...rejected('malformed'), message: expect.stringContaining('use a synchronous schema') },
+      },
+      { call: queries['secret']?.(), expected: rejected('undeclared') },
+      { call: queries['find']?.(1), expected: rejected('malformed') },
+      {
+        call: queries['random']?.(),
+        expected: { ...rejected('malformed'), message: expect.stringContaining('different results') },
+      },
     ]
-    const responses = await Promise.all(calls.map(async (call) => call?.catch((error: unknown) => error)))
+    const responses = await Promise.all(calls.map(async ({ call }) => call?.catch((error: unknown) => error)))
 
-    expect(responses).toMatchObject([
-      0,
-      rich,
-      { name: 'Rejected', detail: { code: 'invalid', issues: [{ message: 'expected a string', path: [] }] } },
-      { ...rejected('thrown'), cause: { name: 'RangeError', message: 'a bad entry' } },
-      rejected('undeclared'),
-      rejected('undeclared'),
-      { ...rejected('malformed'), message: expect.stringContaining('use a synchronous schema') },
-      rejected('undeclared'),
-      rejected('malformed'),
-      { ...rejected('malformed'), message: expect.stringContaining('different results') },
-    ])
+    expect(responses).toMatchObject(calls.map(({ expected }) => expected))
     expect(await client.queries.all()).toEqual([{ text: 'trimmed', author: 'alice' }])
   })
 })
@@ -65,6 +73,7 @@ test('a subscription resumes after a position, and is refused after a wrong one'
     const { value: first } = await events.next()
 
     expect(await client.subscribe({ after: first.position }).next()).toMatchObject({ value: { event: 'two' } })
+    // A position with a wrong checksum, one beyond the last event, and a malformed one.
     for (const after of ['0000000000000001-00000000', '0000000000000009-00000000', 'two\nlines'])
       await expect(client.subscribe({ after }).next()).rejects.toMatchObject(rejected('position-unknown'))
   })
@@ -84,8 +93,12 @@ test('long inputs and results arrive, and those beyond the limits are refused', 
   })
 })
 
-/** Returns the outcomes that one member signs for a batch. */
-async function outcomesAt(member: string, batch: string, proposes: boolean): Promise<readonly string[] | undefined> {
+/** Returns the outcomes that one member signs for a batch. With `proposes`, it is also asked to propose the batch. */
+async function outcomesAt(
+  member: string,
+  batch: string,
+  { proposes }: { proposes: boolean },
+): Promise<readonly string[] | undefined> {
   const text = await new Promise<string>((resolve, reject) => {
     void new Link({
       address: `${hostOf(member)}:8000`,
@@ -111,7 +124,7 @@ test('members vouch for the outcomes of a batch after a restart, and after a sna
   await withJournal('abcd', async (world, cluster) => {
     const batch = batchFor(cluster.members.get('a'), ['["append","one"]', '["append","bad"]'])
     const startD = world.inject('crash', hostOf('d'))
-    const outcomes = await outcomesAt('a', batch, true)
+    const outcomes = await outcomesAt('a', batch, { proposes: true })
 
     // Member d misses enough commands to need a snapshot, and b restarts.
     const { commands, queries } = connectAs('bob')
@@ -122,13 +135,14 @@ test('members vouch for the outcomes of a batch after a restart, and after a sna
     await cluster.untilReady('bd')
 
     expect(outcomes).toEqual(['0', expect.stringContaining('a bad entry')])
-    expect(await outcomesAt('b', batch, true)).toEqual(outcomes)
-    expect(await outcomesAt('d', batch, false)).toEqual(outcomes)
+    expect(await outcomesAt('b', batch, { proposes: true })).toEqual(outcomes)
+    expect(await outcomesAt('d', batch, { proposes: false })).toEqual(outcomes)
     expect(await queries.count()).toBe(1)
   })
 })
 
 test('a client follows the replacement of a member', async () => {
+  // Every member runs this, because a PBFT membership change needs the consent of several.
   const replace = async (member: JournalMember): Promise<void> => {
     await sleep(3000)
     await Promise.allSettled([member.addMember('e', `${hostOf('e')}:7000`, { publicKey: publicPemOf('e') })])
@@ -148,7 +162,7 @@ test('a client follows the replacement of a member', async () => {
     await sleep(5000)
     await commands.append('meanwhile')
 
-    // The second answer can now come only from the new member.
+    // The client needs two signed answers. It now reaches only a, so the second must come from the new member.
     for (const name of 'bcd') world.inject('partition', hostOf(name), { peer: 'test' })
     expect(await commands.append('after')).toBe(2)
   })

@@ -7,9 +7,13 @@ import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../fixtures/ports.ts'
 import { journal as machine, signingOf } from '../fixtures/signed-journal.ts'
 
+// Goal: commands that a client has signed survive a backup from a member's directory, with their signer. Method: four
+// real PBFT members of a journal, whose command `append` stores a text with its author, and returns its index.
+
 test('a backup from a directory verifies and applies the signed commands in its log', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'synod-signing-'))
   onTestFinished(async () => rm(directory, { recursive: true, force: true }))
+  // Four peer ports, four client ports, and one for the restored member.
   const port = await freePorts(9)
   const names = ['a', 'b', 'c', 'd']
   const members = Object.fromEntries(names.map((name, index) => [name, `127.0.0.1:${port + index}`]))
@@ -29,13 +33,14 @@ test('a backup from a directory verifies and applies the signed commands in its 
   const entries = ['one', 'two'].map((text) => ({ text, author: 'alice' }))
   expect(await Promise.all(entries.map(async ({ text }) => client.commands.append(text)))).toEqual([0, 1])
 
-  // A member writes a snapshot when it closes. A copy from before that has the batch only in its log.
+  // A member writes a snapshot when it closes, so copy the directory before that, while the commands are only in its
+  // log. The read waits until member a has applied them.
   await running[0]?.read(() => undefined)
   await cp(join(directory, 'a'), join(directory, 'copy'), { recursive: true, filter: isCopied })
   await closeAll()
 
   const file = join(directory, 'backup')
-
+  // Restore the copy as a cluster of one.
   const alone = { node: 'a', members: { a: `127.0.0.1:${port + 8}` }, machine, data: join(directory, 'restored') }
   await backupFromDirectory({ data: join(directory, 'copy'), machine }, file)
   await restoreFromBackup(alone, file)

@@ -9,6 +9,11 @@ import { simulate } from './simulate.ts'
 
 // Goal: deadlines and grace periods end the library's gRPC calls, but not early. Method: its client and its server, in
 // simulated time.
+// The sample routes `Echo` and `Unary` respond at once, whereas `Keep` and `Hold` never do. `handlers` records the
+// streams that the server has received (`calls`), and how they ended (`seen`).
+
+const deadlineExceeded = 4
+const unavailable = 14
 
 async function startStreaming(): Promise<{ server: GrpcServer; handlers: Handlers; channel: GrpcChannel }> {
   const handlers = new Handlers()
@@ -24,7 +29,7 @@ test('a deadline ends the call, and only the call', () =>
 
     const late = channel.unary('/t.T/Keep', Buffer.alloc(0), { timeout: 20 })
 
-    await expect(late).rejects.toMatchObject({ name: 'GrpcError', code: 4, mayHaveBeenSent: true })
+    await expect(late).rejects.toMatchObject({ name: 'GrpcError', code: deadlineExceeded, mayHaveBeenSent: true })
     expect(await channel.unary('/t.T/Echo', Buffer.alloc(3))).toHaveLength(3)
   }))
 
@@ -38,7 +43,7 @@ test('a deadline ends a stream on both sides', () =>
     await eventually(() => handlers.calls.length === 1)
     expect(handlers.calls[0]?.deadline).toBe(150)
 
-    expect((await call.ended()).error).toMatchObject({ code: 4 })
+    expect((await call.ended()).error).toMatchObject({ code: deadlineExceeded })
     await eventually(() => handlers.seen.length > 0)
     expect(handlers.seen).toEqual(['cancelled'])
   }))
@@ -54,7 +59,7 @@ test('a drain lets streams run for the grace period, and then ends them with cod
     call.stream.send(new Uint8Array(2))
     await call.until(() => call.messages.length === 2)
 
-    expect((await call.ended()).error).toMatchObject({ code: 14, message: 'the server is stopping' })
+    expect((await call.ended()).error).toMatchObject({ code: unavailable, message: 'the server is stopping' })
     await drained
     expect(handlers.seen).toEqual(['cancelled'])
     await eventually(() => server.counters.connectionsOpen === 0)
@@ -62,6 +67,7 @@ test('a drain lets streams run for the grace period, and then ends them with cod
 
 test('a drain waits for a connection that was handed over, and closes it after the grace period', () =>
   simulate(async () => {
+    // The gRPC server hands connections that are not HTTP/2 to `other`, here an HTTP/1.1 server.
     const http = createServer()
     const { server, port } = await start(
       {},
@@ -74,6 +80,7 @@ test('a drain waits for a connection that was handed over, and closes it after t
       },
     )
     const wire = dial(port)
+    // The announced body never comes.
     wire.socket.write('POST / HTTP/1.1\r\nhost: x\r\ncontent-length: 100\r\n\r\n')
     await once(http, 'request')
 

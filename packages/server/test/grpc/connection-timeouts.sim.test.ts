@@ -17,6 +17,9 @@ import { eventually } from '../../../synod/test/fixtures/grpc/stream-samples.ts'
 import { simulate } from './simulate.ts'
 
 // Goal: the library's gRPC server disconnects slow clients, and only those. Method: raw frames, in simulated time.
+// `start(limits)` starts a server, and `dial` opens a plain socket to it. `hello` is HTTP/2's preface with a SETTINGS
+// frame. `frame(type, flags, stream, payload)` encodes a frame, `open(stream)` the headers of a call, and
+// `request(stream)` a whole call. `isAnswer(stream)` tests whether the received frames include that call's response.
 
 test('a client that does not complete its preface and SETTINGS in time is disconnected', () =>
   simulate(async () => {
@@ -51,6 +54,7 @@ test('trickling bytes does not extend the handshake timeout', () =>
   }))
 
 const halfHeaders = open(1).subarray(0, 12)
+// A HEADERS frame without the flag END_HEADERS, and a CONTINUATION without it that adds the header `x: y`.
 const openBlock = frame(FrameType.headers, 0, 1, block('/t.T/Echo'))
 const continuation = frame(FrameType.continuation, 0, 1, Buffer.from([0, 1, 120, 1, 121]))
 
@@ -77,6 +81,7 @@ test.each([
 
     await Promise.race([wire.untilClosed(), pause(5000)])
     const frames = split(wire.bytes)
+    // A GOAWAY frame has the last stream's ID, and then the error code.
     expect(frames.find(({ type }) => type === FrameType.goaway)?.payload.readUInt32BE(4)).toBe(
       ErrorCode.enhanceYourCalm,
     )
@@ -114,6 +119,7 @@ test('a client that reads nothing while its socket is full is disconnected', () 
     const wire = dial(port)
 
     wire.socket.pause()
+    // Each call gets an error of 500 bytes, which is not read.
     const flood = Array.from({ length: 10_000 }, (_, i) => request(2 * i + 1, '/t.T/Fail'))
     wire.socket.write(Buffer.concat([hello, ...flood]))
 
@@ -127,15 +133,18 @@ test('an idle connection is closed gracefully, without losing a call', () =>
     const { server, port } = await start({ idleTimeoutMs: 200 })
     const wire = dial(port)
     wire.socket.write(hello)
+    // Pings do not count as activity.
     const pinging = setInterval(() => void wire.socket.write(frame(FrameType.ping, 0, 0, Buffer.alloc(8))), 30)
     atEnd(() => clearInterval(pinging))
 
     const seen = await wire.until((frames) => frames.some(({ type }) => type === FrameType.goaway))
+    // The first GOAWAY has the highest possible stream ID, so it refuses no call yet.
     expect(seen.find(({ type }) => type === FrameType.goaway)?.payload.readUInt32BE(0)).toBe(0x7fff_ffff)
 
     // This request was in flight when the server sent GOAWAY.
     wire.socket.write(request(1))
     await wire.until(isAnswer(1))
+    // The acknowledgment of the server's PING shows that no further call is in flight.
     wire.socket.write(frame(FrameType.ping, Flag.ack, 0, Buffer.alloc(8)))
 
     await wire.untilClosed()
@@ -159,11 +168,13 @@ test('cancelling many long-lived calls at once is not a rapid reset', () =>
     const ids = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
     wire.socket.write(Buffer.concat([hello, ...ids.map((id) => request(id, '/t.T/Keep'))]))
     await eventually(() => calls.length === 100)
+    // A reset counts as rapid only within a second of its call's start.
     await pause(1100)
 
     const resets = ids.map((id) => frame(FrameType.rstStream, 0, id, number(ErrorCode.cancel)))
     wire.socket.write(Buffer.concat([...resets, request(201)]))
 
+    // The connection still serves the call after the resets.
     expect(isAnswer(201)(await wire.until(isAnswer(201)))).toBe(true)
   }))
 

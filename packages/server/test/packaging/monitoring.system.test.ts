@@ -27,6 +27,7 @@ const { panels } = JSON.parse(read('packaging/chart/monitoring/dashboard.json'))
 }
 
 test('a member exports every metric in the alerts and the dashboard', async () => {
+  // Some metrics exist only with a certificate and with backups, so the member gets both.
   using folder = temporaryFolder()
   const { cert, key } = writePair(folder.path, 'server', new TestAuthority().issue())
   const settings = { certFile: cert, keyFile: key, listenMetricsUrls: 'https://127.0.0.1:0' }
@@ -51,6 +52,7 @@ test('a member exports every metric in the alerts and the dashboard', async () =
 test('every alert links to a section of the manual', () => {
   const links = rules.map(({ annotations }) => annotations.runbook_url)
   const pages = links.map((link) => link.replace(/#.*/, '')).map((path) => ({ path, text: read(path) }))
+  // `deadLinks` checks Markdown pages, so put the links into one.
   const alerts = { path: 'alerts.md', text: links.map((link) => `[runbook](${link})`).join('\n') }
 
   const dead = deadLinks([alerts, ...pages], (path) => existsSync(join(root, path)))

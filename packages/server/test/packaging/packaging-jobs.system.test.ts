@@ -7,6 +7,7 @@ import type { Ended } from '../fixtures/processes.ts'
 
 // Goal: the pods of a Kubernetes Job in packaging/ divide its work between them, and share one volume. Method: run two
 // processes at once in one folder, with the Job's own arguments. Later flags override these to keep the work small.
+// campaign.yaml runs the simulator with many seeds, and walks.yaml runs random walks of the model checker.
 
 interface Job {
   readonly kind: string
@@ -20,6 +21,7 @@ function argumentsOf(file: string): string[] {
   return documents.find(({ kind }) => kind === 'Job')?.spec.template.spec.containers[0]?.args ?? []
 }
 
+/** Runs `synod` once for each of two pods, with the pod's index filled in as Kubernetes does. */
 async function runTwoPods(args: readonly string[], directory: string): Promise<Ended[]> {
   const pods = ['0', '1'].map((index) => args.map((arg) => arg.replaceAll('$(JOB_COMPLETION_INDEX)', index)))
   return Promise.all(pods.map(async (podArgs) => run([...podArgs, '--json'], { directory })))
@@ -48,6 +50,7 @@ test('the pods take different random walks, as many as configured', async () => 
   const pods = await runTwoPods([...argumentsOf('walks.yaml'), '--walks=3'], volume.path)
 
   expect(pods).toMatchObject([{ code: 0 }, { code: 0 }])
+  // `generated` counts the states that a pod has visited, and `ends` its finished walks.
   const [first, second] = pods.map(({ stdout }) => JSON.parse(stdout) as { generated: number; ends: number })
   expect(first?.generated).not.toBe(second?.generated)
   expect([first?.ends, second?.ends]).toEqual([3, 3])
@@ -57,6 +60,7 @@ test('each pod keeps the violation that its walks have found', async () => {
   using volume = temporaryFolder()
   const flags = argumentsOf('walks.yaml').filter((arg) => /^--(order|seed|walks|artefact)=/.test(arg))
 
+  // This model has a known violation. `--artefact` names the file in which each pod saves it.
   const pods = await runTwoPods(['explore', 'single-copy-register', '--servers=2', ...flags], volume.path)
 
   expect(pods).toMatchObject([{ code: 1 }, { code: 1 }])

@@ -5,9 +5,9 @@ import { beforeAll, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Running, temporaryFolder } from '../fixtures/processes.ts'
 
-// Goal: Kubernetes would accept every file of packaging/, and knows each of its fields. Method: each document becomes a
-// literal of the type that kubernetes-models generates from Kubernetes' schema, and the compiler checks it; the package's own
-// validators let unknown fields pass. Copies with a typo must fail.
+// Goal: Kubernetes would accept every manifest in packaging/, and knows each of its fields. Method: the package
+// kubernetes-models has TypeScript types for Kubernetes' schema. Each document becomes a literal of its type, and the
+// compiler checks it, because the package's own validators let unknown fields pass. Copies with a typo must fail.
 
 const root = join(import.meta.dirname, '../../../..')
 const models = fileURLToPath(new URL('.', import.meta.resolve('kubernetes-models')))

@@ -27,7 +27,7 @@ describe('the systemd unit', () => {
     const folder = mkdtempSync(join(tmpdir(), 'synod-unit-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const file = join(folder, 'synod.service')
-    // The user and the program are those of an installation.
+    // systemd checks that the program and the user exist, so replace them with ones that do on this machine.
     const installed = unit
       .replace('=/usr/bin/synod', `="${process.execPath}"`)
       .replace(/^(User|Group)=synod$/gm, '$1=root')

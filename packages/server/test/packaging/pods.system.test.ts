@@ -9,7 +9,8 @@ import { StatefulSet } from '../fixtures/stateful-set.ts'
 
 // Goal: pods join and leave without member commands, never form a second cluster, and never return without their data
 // under an old ID. Method: `synod kubernetes start` in local processes, which are stopped, killed and wiped.
-// `StatefulSet` stands in for Kubernetes. Its `record` is where the pods note that their cluster exists.
+// `StatefulSet` stands in for Kubernetes, and numbers its pods from 0. Its `record` is the ConfigMap in which the pods
+// note that their cluster exists. `said(pattern)` waits until a pod has logged that.
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -66,7 +67,7 @@ const waitingToJoin = /waiting to join: no other pod has confirmed a quorum/
 test('the only pod does not form a second cluster after it has lost its volume', async () => {
   await using set = await startCluster(1)
   await set.loseVolume(0)
-  // The pod may be lost before it has recorded that the cluster exists.
+  // The pod may be lost before it has recorded the cluster's ID, so leave only its earlier claim to start the cluster.
   const { cluster: _, ...claims } = set.record.data
   set.record = { metadata: { resourceVersion: 100 }, data: claims }
 
@@ -87,6 +88,7 @@ test('a first installation with pending pods starts when the replicas are reduce
 test('kubernetes restore changes nothing if the file is not a snapshot', async () => {
   await using set = await new StatefulSet().listen()
 
+  // This test file serves as the file that is not a snapshot. The flags are those of pod 0.
   const { code, stderr } = await runHere(['kubernetes', 'restore', import.meta.filename, ...set.args(0).slice(2)])
 
   expect([code, stderr, set.record.data]).toEqual([
@@ -161,6 +163,7 @@ test('a backup is restored into a waiting pod, and its cluster is recorded', asy
 
 test('a new cluster is forced from one pod on request, but not beside a quorum', async () => {
   await using set = await startCluster(3)
+  // The operator asks for a new cluster by creating this file in a pod's data directory.
   const request = join(set.directory(1), 'force-new-cluster')
   const before = await waitUntilSettled(set)
 
@@ -171,7 +174,7 @@ test('a new cluster is forced from one pod on request, but not beside a quorum',
   expect(await waitUntilSettled(set)).toEqual(before)
   expect(existsSync(request)).toBe(false)
 
-  // Pod 2 returns with the data of the old cluster.
+  // Now there is no quorum, so pod 1 forces a new cluster. Pod 2 returns with the old data, and must get a new ID too.
   await Promise.all([set.loseVolume(0), set.stop(2, 'SIGKILL')])
   writeFileSync(request, '')
   await set.stop(1, 'SIGKILL')
@@ -245,7 +248,7 @@ test('kubernetes users grants exactly the described permissions, and can be repe
     const connection = [`--endpoints=${url}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`]
     return (await runHere([...args, ...connection, '--command-timeout=80s'])).code
   }
-  /** Returns the exit codes of a put under `a/` and of one under `b/`. */
+  /** Returns the exit codes of a put under `a/` and of one under `b/`: 0 if it was allowed, and 1 if it was denied. */
   const tryWrites = async (user: string): Promise<unknown> => [
     await runAs(user, 'put', 'a/key', 'value'),
     await runAs(user, 'put', 'b/key', 'value'),

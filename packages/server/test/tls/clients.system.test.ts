@@ -17,6 +17,7 @@ import { until } from '../fixtures/until.ts'
 
 // Goal: the client port enforces TLS. It refuses clients without the required certificate and old TLS versions, and
 // explains failures. Method: the server alone, with @grpc/grpc-js, this library's client and plain sockets.
+// Code 14 is gRPC's UNAVAILABLE. A certificate's `from` and `to` are its validity in days from now.
 
 const path = '/example.Echo/Echo'
 const echo = { unary: (call: Unary, message: Uint8Array) => call.respond(message) }
@@ -39,7 +40,7 @@ interface Started {
   readonly renew: (options: SecureContextOptions) => void
 }
 
-/** Starts a gRPC server that echoes messages and requires client certificates. */
+/** Starts a gRPC server that echoes messages and requires client certificates. `changes` overrides its TLS settings. */
 async function start(changes: Partial<ServerTls> = {}, serveOptions: Partial<ServeOptions> = {}): Promise<Started> {
   const warnings: string[] = []
   const debug: string[] = []
@@ -74,7 +75,10 @@ async function start(changes: Partial<ServerTls> = {}, serveOptions: Partial<Ser
   return { server, port, warnings, debug, renew }
 }
 
-/** The response to this library's client, or why the call failed and whether it may have been received. */
+/**
+ * Sends the bytes 1 and 2 with this library's client, by default with a valid certificate. Returns the response or
+ * error.
+ */
 async function callEcho(
   port: number,
   tls: Parameters<typeof connect>[2] = { tls: { ca: authority.pem, ...clientPem } },
@@ -119,6 +123,7 @@ test("a handler gets the common name of the client's certificate", async () => {
 test('the last of several common names identifies the user, as in etcd', async () => {
   const name = { unary: (call: Unary) => call.respond(Buffer.from(String(call.certificateName))) }
   const { port, renew } = await start({}, { routes: new Map([[path, name]]) })
+  // A CA below a new root.
   const intermediate = ca(ca())
   renew({ ca: intermediate.pem })
   const { pem: cert, key } = new Certificate({ commonNames: ['Users', 'alice'] }, intermediate)
@@ -280,13 +285,14 @@ describe('a refused client is not served, and knows that nothing was applied', (
     let refusals = 0
     const { port, server } = await start({ refuses: () => `reason ${++refusals}` }, { log })
 
-    // Of three failed handshakes, one is a bare connection and two have the same reason, so only one is logged.
+    // Three handshakes fail. A bare connection is not logged, and the other two have the same reason, which is logged
+    // once.
     connectPlain(port, '127.0.0.1').end().resume()
     for (let i = 0; i < 2; i++) await handshake(port, { cert: expired.certificate, key: expired.key })
     await until(() => server.counters.handshakesFailed === 3)
     expect(warnings).toMatchObject([[expect.stringContaining('has expired'), { client: '127.0.0.1' }]])
 
-    // Each of these has a different reason.
+    // Each of these is refused for a different reason, but at most ten warnings are logged.
     for (let i = 0; i < 11; i++) await handshake(port, clientPem)
     await until(() => refusals === 11)
     expect(warnings).toHaveLength(10)
@@ -361,8 +367,10 @@ describe('a TLS port', () => {
     const idle = connectPlain(port, '127.0.0.1')
     idle.on('error', () => undefined)
     await once(idle, 'connect')
+    // Let the server accept the connection.
     await new Promise((resolve) => setTimeout(resolve, 50))
 
+    // The test passes if this returns.
     await server.close()
   })
 

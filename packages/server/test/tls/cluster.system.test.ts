@@ -12,6 +12,8 @@ import { canUse } from '../../../../scripts/programs.ts'
 
 // Goal: the documented commands create, use, grow and renew a TLS cluster, without a restart and without logging a
 // secret. Method: those commands, in their own processes.
+// `runHere` runs a `synod` command in this process, `run` runs one in its own, and `synod` starts one in the
+// background.
 
 const names = ['a', 'b', 'c'] as const
 type Name = string
@@ -74,6 +76,7 @@ async function startCluster(): Promise<Cluster> {
     for (const member of members.values()) {
       const before = [...member.stderr.matchAll(/certificates reloaded \(--peer-cert-file/g)].length
       member.signal('SIGHUP')
+      // Wait until the log has that line once more than before.
       await member.said(new RegExp(`(?:certificates reloaded \\(--peer-cert-file[^]*){${before + 1}}`))
     }
   }
@@ -124,10 +127,11 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
       output: `first\n${secret}\n`,
     })
     const short = ['--command-timeout=1s', '--dial-timeout=1s']
+    // With only --cacert, and no client certificate, it is refused.
     expect(await etcdctl([endpoint, ...client.slice(0, 1), ...short, 'get', 'first'])).toMatchObject({ failed: true })
   }
 
-  // A member's data directory is private.
+  // A member's data directory is private, and it has logged no warning (level 40) about a flag.
   expect(statSync(`${path}/data/a`).mode & 0o777).toBe(0o700)
   expect(members.get('a')?.stderr).not.toContain('"level":40,"msg":"--')
 
@@ -192,6 +196,7 @@ test('three members over TLS: writes, a new member, renewal and CA rotation, wit
     await member.ended()
     expect(member.stderr).not.toContain(secret)
     expect(member.stderr).not.toContain('PRIVATE')
+    // Level 20 is debug.
     expect(member.stderr).toContain('"level":20')
   }
 })

@@ -26,6 +26,8 @@ import { cases, issued, ownHierarchy, revokedCertificates, trustedPem, type Pair
 // Goal: every side of every connection judges certificates as etcd does, except where a case says otherwise. Method:
 // real handshakes. With ETCD=/path/to/etcd (3.7), the same cases check what they claim about etcd.
 // Each case in certificate-cases.ts is a hierarchy of CAs, with the verdicts that Synod and etcd are expected to give.
+// A verdict is `accepted`, `refused` or `revoked`. The member's own certificate comes from `ownHierarchy`, and
+// `issued(hierarchy)` returns a new certificate with its chain and key.
 
 const host = '127.0.0.1'
 const ownPair = issued(ownHierarchy, { names: [host, '*.etcd'] })
@@ -40,7 +42,7 @@ const succeeds = async (call: Promise<unknown>): Promise<boolean> =>
 
 /**
  * Asks `accepts` about a certificate of each case, and returns the names of the cases that get an unexpected verdict.
- * Without a revocation list, a revoked certificate is expected to be accepted.
+ * `of` says whose expected verdicts apply. Without a revocation list, a revoked certificate is expected to be accepted.
  */
 async function findWrongVerdicts(
   accepts: (pair: Pair, ca: string) => Promise<boolean>,
@@ -91,6 +93,7 @@ function settings(port: number) {
   }
 }
 
+/** Starts a member, and returns its client port. Its peer port is the next one. */
 async function startSynod(tlsOptions: TlsOptions = {}): Promise<number> {
   const port = await freePorts(2)
   const server = await startServer(configFor('a', { ...settings(port), ...tlsOptions }), silent)
@@ -157,6 +160,7 @@ async function listen(pair: Pair): Promise<{ port: number; connections: number; 
   return state
 }
 
+// The same tests run against Synod and, if it is available, etcd. `asPeer` makes a request to the peer port.
 describe.for([
   { of: 'synod', start: startSynod, asPeer: getsMembers },
   ...(etcd === '' ? [] : [{ of: 'etcd', start: startEtcd, asPeer: getsPage } as const]),
@@ -187,6 +191,7 @@ describe.for([
 
   test('matches wildcards and common names', async () => {
     const port = await start({ clientCertAllowedHostname: 'a.etcd', peerCertAllowedCn: 'member' })
+    // Whether a certificate for each of these host names counts as one for a.etcd.
     const names = {
       '*.etcd': true,
       'A.ETCD': true,
@@ -204,6 +209,7 @@ describe.for([
       expect(await getsPage(port, pair), name).toBe(isAccepted)
     }
 
+    // Certificates with two common names. etcd compares only the last, and Synod also the first.
     const subjects = { 'Hosts,member': true, 'member,other': of === 'synod', 'Hosts,other': false }
     for (const [subject, isAccepted] of Object.entries(subjects)) {
       const pair = issued(ownHierarchy, { commonNames: subject.split(',') })
@@ -220,6 +226,7 @@ test.runIf(etcd !== '')('etcd judges the peers that it dials, without its revoca
     {},
     peers.map(({ port }) => urlOf(port)),
   )
+  // By the third attempt at each peer, etcd has given its verdict.
   await until(() => peers.every(({ connections }) => connections >= 3), timeoutMs)
 
   const wrongVerdicts = cases.filter((testCase, i) => peers[i]?.isTrusted !== (testCase.etcd !== 'refused'))

@@ -30,7 +30,7 @@ async function startMember(name: string, options: Partial<StartOptions>): Promis
   return server
 }
 
-/** Starts two members, which both are needed for a quorum, and waits until they are ready. */
+/** Starts two members with TLS between them, and waits until they are ready. That shows that they have connected. */
 async function startPair(options: Partial<StartOptions>): Promise<readonly [RunningServer, RunningServer]> {
   const port = await freePorts(2)
   const initialCluster = `a=https://127.0.0.1:${port},b=https://127.0.0.1:${port + 1}`
@@ -87,6 +87,7 @@ test('--listen-client-http-urls separates HTTP from gRPC', async () => {
   expect(await clientOf(a).call('KV/Put', { key: 'aw==' })).toHaveProperty('header')
   expect(await (await range(http)).json()).toMatchObject({ count: '1' })
   expect((await range(a.clientUrls[0])).ok).toBe(false)
+  // Code 12 is UNIMPLEMENTED.
   expect(await clientAt(port).call('KV/Range', { key: 'aw==' })).toMatchObject({ error: { code: 12 } })
 })
 
@@ -122,6 +123,7 @@ test('peers may have separate certificates for each direction, unless clients co
     trustedCaFile: ca,
   }
   await expect(startMember('a', sameCa)).rejects.toThrow('a client could pass for a member')
+  // Restricting the peers' common name keeps clients out again. "x" is the name in these certificates.
   await expect(startMember('a', { ...sameCa, peerCertAllowedCn: 'x' })).resolves.toBeDefined()
 })
 
@@ -129,6 +131,7 @@ test('a member may have several peer URLs, in any order, and is reached at the o
   const port = await freePorts(5)
   const [a1, a2, b1, b2, unlisted] = [0, 1, 2, 3, 4].map((i) => `http://127.0.0.1:${port + i}`)
 
+  // Member a advertises two URLs, but listens on only the second of them.
   const [a, b] = await Promise.all([
     startMember('a', {
       initialCluster: `a=${a1},a=${a2},b=${b1},b=${b2}`,
@@ -153,16 +156,19 @@ test('clients connect through Unix domain sockets, with and without TLS', async 
   })
   await a.ready
 
+  // Only the network URL is advertised.
   const members = await clientAt(Number(new URL(a.clientUrls[2] ?? '').port)).call('Cluster/MemberList', {})
   expect(members).toMatchObject({ members: [{ clientURLs: [a.clientUrls[2]] }] })
 
+  // A gRPC call over the plaintext socket. The five bytes are an empty message.
   const session = connectHttp2('http://localhost', { createConnection: () => connect(plain) })
   const headers = { ':method': 'POST', ':path': '/etcdserverpb.Maintenance/Status', 'content-type': 'application/grpc' }
   const [trailers] = await once(session.request(headers).end(Buffer.alloc(5)).resume(), 'trailers')
   session.destroy()
   expect(trailers).toMatchObject({ 'grpc-status': '0' })
 
-  // The refusal of a plaintext client must not go to another one, although neither has an address.
+  // Connections to a socket have no address that tells them apart. The refusal of a plaintext request on the TLS socket
+  // must still go to its own connection, and not to the idle one.
   const mistaken = connect(secure)
   const idle = connect(secure)
   const [overTls] = await once(
@@ -200,6 +206,7 @@ test('a socket that was left behind is replaced, but neither one in use nor anot
 test('--cors opens the gateway to the listed origins, but never the console', async () => {
   const a = await startAlone({ cors: 'https://App.example:443/' })
   await a.ready
+  /** Returns the status, and the origin that the response allows. */
   const ask = async (origin: string, path: string, method = 'POST'): Promise<unknown[]> => {
     const response = await fetch(`${a.clientUrls[0]}${path}`, { method, headers: { origin } })
     await response.body?.cancel()

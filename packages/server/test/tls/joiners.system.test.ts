@@ -7,8 +7,8 @@ import { createCertificates } from '../../src/tls/certificates/create.ts'
 import { freePorts } from '../fixtures/ports.ts'
 import { temporaryFolder } from '../fixtures/processes.ts'
 
-// Goal: with TLS, a node joins a chain only with a certificate for its own name from the members' CA. Method: one
-// member and several joiners in this process, with certificates from `synod certificates create`.
+// Goal: with TLS, a node joins a proof-of-work chain only with a certificate for its own name from the members' CA.
+// Method: the member a and several joiners in this process, with certificates from `synod certificates create`.
 
 const longTimeout = { timeout: 60_000 }
 
@@ -32,6 +32,7 @@ test('only a node with a certificate for its name joins', async () => {
   const warnings = new Map<string, string>()
   const ignore = (): void => undefined
 
+  /** Starts a node that mines nothing, because only its connections matter. All nodes but a ask to join. */
   async function start(node: string, tls?: MemberTls): Promise<RunningParticipant<ProofOfWork>> {
     const address = `127.0.0.1:${firstPort + running.length}`
     const warn = (text: string): void => void warnings.set(node, `${warnings.get(node) ?? ''}\n${text}`)

@@ -15,6 +15,7 @@ import { readMetrics } from '../fixtures/read-metrics.ts'
 
 const authority = new TestAuthority()
 const client = authority.issue({ name: 'prometheus', purposes: ['client'] })
+/** Has the allowed name, but is from another CA. */
 const stranger = new TestAuthority('another').issue({ name: 'prometheus', purposes: ['client'] })
 const folder = temporaryFolder()
 let member: RunningServer
@@ -24,6 +25,7 @@ const metricsPort = (): number => clientPort + 2
 interface Reply {
   readonly status: number | undefined
   readonly text: string
+  /** The serial number of the server's certificate. */
   readonly serial: string | undefined
 }
 
@@ -79,6 +81,7 @@ test('with a client certificate, the metrics port serves the member’s status b
   for (const flag of ['cert-file', 'trusted-ca-file']) {
     const expiry = readMetrics(metrics.text).value('synod_certificate_expiry_timestamp_seconds', { flag })
     expect(expiry * 1000).toBeGreaterThan(Date.now())
+    // The metric is in seconds: a value in milliseconds would be far in the future.
     expect(expiry * 1000).toBeLessThan(Date.UTC(3000))
   }
 

@@ -20,15 +20,17 @@ test('a cluster moves from plaintext to TLS member by member', async () => {
   await cluster.start(3)
   const authority = new TestAuthority()
   writeFileSync(`${folder.path}/ca.crt`, authority.pem)
+  /** The flags that give a member its certificate, and still allow plaintext peers. */
   const certificates = (name: string): Partial<StartOptions> => {
     const { cert, key } = writePair(folder.path, name, authority.issue({ name, members: [name] }))
     return { peerCertFile: cert, peerKeyFile: key, peerTrustedCaFile: `${folder.path}/ca.crt`, insecurePeers: true }
   }
 
   let count = 0
-  const put = async (number: number): Promise<void> => {
+  /** Writes through the member with this number, and retries until that succeeds. */
+  const put = async (memberNumber: number): Promise<void> => {
     const request = { key: Buffer.from('a').toString('base64'), value: Buffer.from(`${++count}`).toString('base64') }
-    await cluster.until(async () => 'header' in (await cluster.ask(number, 'KV/Put', request)))
+    await cluster.until(async () => 'header' in (await cluster.ask(memberNumber, 'KV/Put', request)))
   }
 
   const plainCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')

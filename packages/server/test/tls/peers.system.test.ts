@@ -13,6 +13,8 @@ import { until } from '../fixtures/until.ts'
 
 // Goal: the peer port refuses a process without a certificate from the CA, and a certificate lets its holder act only
 // as the member that it names. Method: two transports over real sockets, with certificates for each case.
+// `authority.peer(names)` gives the TLS settings with a certificate for those members. A "contact" is the metadata that
+// a member publishes. A transport greets its peer on each connection, before it sends any frame.
 
 const cluster = '0123456789abcdef'
 const authority = new TestAuthority()
@@ -57,14 +59,20 @@ interface Peer {
   readonly logLines: string[]
 }
 
+interface StartOptions {
+  /** Whether it listens with TLS. By default, it does if it has a certificate. */
+  readonly secure?: boolean
+  readonly handshakeTimeout?: number
+  /** The members' addresses according to the operator. */
+  readonly given?: AddressBook
+}
+
 /** Starts the transport of member `id`. It dials the members in `contacts`, which holds their metadata by ID. */
 async function start(
   id: string,
   tls: PeerTls | undefined,
   contacts: Readonly<Record<string, string>>,
-  secure: boolean = tls !== undefined,
-  handshakeTimeout = 2000,
-  given: AddressBook = {},
+  { secure = tls !== undefined, handshakeTimeout = 2000, given = {} }: StartOptions = {},
 ): Promise<Peer> {
   const listener = new Listener()
   const logLines: string[] = []
@@ -88,7 +96,9 @@ async function start(
   return { listener, transport, port, logLines }
 }
 
-/** Returns a member's metadata. Port 1 stands for a member that nobody needs to reach. */
+/**
+ * Returns a member's metadata. The name is '' until the member publishes it. Port 1 is for one that nobody must reach.
+ */
 function contact(name: string, port: number, host = '127.0.0.1'): string {
   return writeContact({ name, peerUrls: [`https://${host}:${port}`] })
 }
@@ -110,7 +120,7 @@ async function dial(
   return { a, b }
 }
 
-/** Expects the first peer that it dials to accept it. */
+/** Waits until the one peer that this one dials has accepted it. */
 async function expectWelcome({ listener }: Peer): Promise<void> {
   await until(() => listener.connections.length > 0, 6000)
   expect(listener.connections).toHaveLength(1)
@@ -126,6 +136,7 @@ async function expectRefusal({ a, b }: { a: Peer; b: Peer }, reason: RegExp): Pr
 describe('a member with its certificate', () => {
   test('is accepted, and receives frames', async () => {
     const { a, b } = await dial(authority.peer(['b']))
+    // A member opens three connections to each peer: for urgent messages, entries and snapshots.
     await until(() => b.listener.connections.length === 1 && a.listener.greetings.length === 3)
 
     expect(a.listener.greetings).toMatchObject([{ from: 'b' }, { from: 'b' }, { from: 'b' }])
@@ -158,7 +169,7 @@ describe('a member with its certificate', () => {
 
     expect(await askForIntroduction(address, 2000, authority.peer(['d']))).toMatchObject({ cluster })
 
-    // The responding side must present a member's certificate too.
+    // The request fails with a certificate from another CA, without a certificate, and with one that names no member.
     const stranger = askForIntroduction(address, 2000, new TestAuthority('another').peer(['d']))
     await expect(stranger).rejects.toThrow('its certificate was issued by an untrusted CA')
     await expect(askForIntroduction(address, 2000)).rejects.toThrow('this member has no certificate')
@@ -209,6 +220,7 @@ describe('a process that is not that member is refused', () => {
     const bare = connect({ host: '127.0.0.1', port: a.port, ca: authority.pem })
     bare.on('error', () => undefined)
     const plain = connectPlain(a.port, '127.0.0.1')
+    // The beginning of a greeting in the peer protocol.
     plain.write('SYNP\x03\0\0\0\x03\0\0\0')
     plain.on('error', () => undefined)
 
@@ -249,6 +261,7 @@ describe('a process that is not that member is refused', () => {
 })
 
 describe('certificates that name hosts and no member, as for etcd', () => {
+  /** TLS settings with a certificate that names no member, for a side that accepts such certificates. */
   const byHost = (changes: Parameters<TestAuthority['issue']>[0] = {}): PeerTls => ({
     ...authority.peer([], changes),
     identifiesByHost: true,
@@ -256,18 +269,18 @@ describe('certificates that name hosts and no member, as for etcd', () => {
   const localhost = { hosts: ['localhost'] }
   const onLocalhost = contact('b', 1, 'localhost')
 
-  /** `b` connects to `a`, and claims to be on localhost. */
+  /** `b` connects to `a`, and claims to be on localhost. `known` has the contacts that `a` has for other members. */
   async function connectByHost(
     tlsOfB: PeerTls,
     known: Readonly<Record<string, string>>,
     given: AddressBook = {},
   ): Promise<{ a: Peer; b: Peer }> {
-    const a = await start('a', byHost(), { a: contact('a', 1), ...known }, true, 20_000, given)
+    const a = await start('a', byHost(), { a: contact('a', 1), ...known }, { handshakeTimeout: 20_000, given })
     const b = await start('b', { ...tlsOfB, identifiesByHost: true }, { a: contact('a', a.port), b: onLocalhost })
     return { a, b }
   }
 
-  /** A member that reports `b` on localhost. Returns its contact. */
+  /** Starts member `c`, which reports that `b` is on localhost. Returns its contact, and how often it was asked. */
   async function startWitness(
     tls: PeerTls | undefined,
     ofCluster = cluster,
@@ -362,14 +375,14 @@ describe('the side that dials', () => {
 })
 
 test('a member that has certificates but still listens in plaintext accepts peers that have none yet', async () => {
-  const a = await start('a', authority.peer(['a']), { b: contact('b', 1) }, false)
+  const a = await start('a', authority.peer(['a']), { b: contact('b', 1) }, { secure: false })
   const plain = writeContact({ name: 'a', peerUrls: [`http://127.0.0.1:${a.port}`] })
   const b = await start('b', undefined, { a: plain, b: contact('b', 1) })
   await expectWelcome(b)
 })
 
 test('unfinished handshakes block neither a member nor closing the port', async () => {
-  const a = await start('a', authority.peer(['a']), { b: contact('b', 1) }, true, 600_000)
+  const a = await start('a', authority.peer(['a']), { b: contact('b', 1) }, { handshakeTimeout: 600_000 })
   const idle = await Promise.all(
     Array.from({ length: 40 }, async () => {
       const socket = connectPlain(a.port, '127.0.0.1')

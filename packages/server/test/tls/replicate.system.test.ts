@@ -29,12 +29,13 @@ test('members connect over TLS, and refuse one that presents the certificate of 
   const start = async (node: string, certifiedAs = node): ReturnType<typeof replicate<number, number, number>> =>
     replicate({ node, data: join(folder, node), members, machine, tls: certificateOf(certifiedAs), log })
 
+  // Member c presents a certificate that was issued to x.
   const running = await Promise.all([start('a'), start('b'), start('c', 'x')])
   try {
     const [a, b, c] = running
     await expect.poll(() => warnings.join('\n')).toMatch(/certificate was issued to member x/)
 
-    // Member c restarts with its own certificate.
+    // Member c restarts with its own certificate, and a command that was proposed before that succeeds.
     const early = b.propose(1)
     await c.close()
     running[2] = await start('c')
@@ -46,6 +47,7 @@ test('members connect over TLS, and refuse one that presents the certificate of 
   }
 })
 
+// Member a starts with a certificate for these member names and this many days left, and must log these lines.
 test.each([
   [[], 90, [/names no member.*members\/a\/peer.crt/]],
   [['b'], -1, [/names member b/, /expired at/]],

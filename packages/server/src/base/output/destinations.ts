@@ -6,6 +6,7 @@ import type { Sink, Texts } from './sinks.ts'
 // Finds out what the path of a log leads to: standard output, standard error, a FIFO, a device or a file. Each is
 // written in its own way (see sinks.ts), so that a stalled destination never blocks the member.
 
+/** The file descriptor of standard output (1) or standard error (2). */
 type StandardDescriptor = 1 | 2
 
 const standardPaths: ReadonlyMap<string, StandardDescriptor> = new Map([
@@ -16,7 +17,9 @@ const standardPaths: ReadonlyMap<string, StandardDescriptor> = new Map([
 let knownStats: Readonly<Record<StandardDescriptor, Stats>> | undefined
 const standardOutputs: Partial<Record<StandardDescriptor, Output>> = {}
 
-/** Both descriptors are examined only once, because that too hangs if their file does. */
+/**
+ * Examines both descriptors once, and caches the result, because `fstat` blocks if a descriptor's file system hangs.
+ */
 function standardStats(descriptor: StandardDescriptor): Stats {
   knownStats ??= { 1: fstatSync(1), 2: fstatSync(2) }
   return knownStats[descriptor]
@@ -35,7 +38,10 @@ function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | un
   return found && ([1, 2] as const).find((descriptor) => isSameStream(found, descriptor))
 }
 
-/** All writers to one destination share a queue, so that none writes into the middle of another's line. */
+/**
+ * Returns the process's one `Output` for this descriptor. All writers to one destination share its queue, so that none
+ * writes into the middle of another's line. If both descriptors lead to the same stream, they share standard error's.
+ */
 export function standardOutput(descriptor: StandardDescriptor): Output {
   const shared = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
   const createSink = standardStats(shared).isFile() ? standardFileSink : standardStreamSink
@@ -55,7 +61,10 @@ export function queueStandardError(): void {
   process.stderr._write = (chunk: string | Uint8Array, _encoding, done) => output.write(Buffer.from(chunk), done)
 }
 
-/** Returns undefined if the path is a regular file or does not exist. */
+/**
+ * Returns an `Output` for a path that leads to a standard stream, a FIFO or a device. Returns undefined if the path is
+ * a regular file or does not exist, and leaves it to the caller to write there.
+ */
 export async function openStream(path: string): Promise<Output | undefined> {
   const named = standardPaths.get(path)
   if (named !== undefined) return standardOutput(named)
@@ -67,7 +76,10 @@ export async function openStream(path: string): Promise<Output | undefined> {
   return descriptor === undefined ? new Output(new PathSink(path, found.isFIFO())) : standardOutput(descriptor)
 }
 
-/** Whatever a path leads to. That is found out at the first write, because the path may hang or be missing until later. */
+/**
+ * A sink for a path of any kind. It examines the path only at the first write, because the path may hang or be missing
+ * until later.
+ */
 export class LazySink implements Sink {
   private readonly path: string
   private sink: Sink | undefined
@@ -90,6 +102,7 @@ export class LazySink implements Sink {
     const descriptor = standardDescriptorOf(found)
     if (descriptor === undefined) return new PathSink(this.path, found?.isFIFO() === true)
 
+    // The path leads to a standard stream, so write through that stream's shared queue, one text at a time.
     const output = standardOutput(descriptor)
     return { write: async ([bytes]) => new Promise((resolve) => output.write(bytes, () => resolve(bytes.length))) }
   }

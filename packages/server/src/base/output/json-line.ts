@@ -1,6 +1,6 @@
 import { printable } from 'synod/internal/core'
 
-/** Leaves room for a stack trace, or for a message with advice. */
+/** The length beyond which a string in a record is shortened. It fits a stack trace, or a message with advice. */
 const textMax = 4096
 
 /**
@@ -12,7 +12,10 @@ export function jsonLine(json: string): string {
   return `${printable(short)}\n`
 }
 
-/** Keeps both ends, because a message may continue after the long part. */
+/**
+ * A replacer for `JSON.stringify` that cuts out the middle of a long string. A message may continue after its long
+ * part.
+ */
 function shortened(_: string, value: unknown): unknown {
   if (typeof value !== 'string' || value.length <= textMax) return value
 

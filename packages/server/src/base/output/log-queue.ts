@@ -8,8 +8,9 @@ export class LogQueue {
   static dropped = 0
   readonly output: Output
   private waitingBytes = 0
-  /** The lines dropped since the last one that was queued. They are reported once the queue is empty. */
+  /** The number of lines that were dropped since the last queued one. Above 0, all further lines are dropped too. */
   private gap = 0
+  /** Receives the number of dropped lines, once the queue is empty again. */
   private readonly reportGap: (lines: number) => void
 
   constructor(output: Output, reportGap: (lines: number) => void) {
@@ -26,15 +27,16 @@ export class LogQueue {
 
     const bytes = Buffer.from(line)
     this.waitingBytes += bytes.length
-    this.output.write(bytes, () => this.written(bytes.length))
+    this.output.write(bytes, () => this.onWritten(bytes.length))
   }
 
   /** Resolves when the lines that are waiting now have been written, which may be never. */
   async flush(): Promise<void> {
+    // Texts are written in order, so this empty one completes after all that are before it.
     return new Promise((resolve) => this.output.write(new Uint8Array(0), resolve))
   }
 
-  private written(bytes: number): void {
+  private onWritten(bytes: number): void {
     const { gap } = this
     this.waitingBytes -= bytes
     if (gap === 0 || this.waitingBytes > 0) return

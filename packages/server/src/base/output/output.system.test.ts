@@ -19,7 +19,7 @@ function newPath(): string {
   return join(folder.path, 'new')
 }
 
-function fifo(path = newPath()): string {
+function createFifo(path = newPath()): string {
   execFileSync('mkfifo', [path])
   return path
 }
@@ -57,10 +57,11 @@ async function readUntil(reader: number, end: string): Promise<Record<string, un
 }
 
 test('a stalled reader later gets whole lines in order, and the number of dropped ones', async () => {
-  const path = fifo()
+  const path = createFifo()
   const reader = openReader(path)
   const log = createLogger('info', 'json', { outputs: path })
 
+  // 2 MB of lines are more than the FIFO and the log's queue of 1 MiB can hold, and nobody reads meanwhile.
   for (let n = 0; n < 500; n++) log.info('x'.repeat(4096), { n })
   const lines = await readUntil(reader, 'could not be written"}')
 
@@ -70,7 +71,7 @@ test('a stalled reader later gets whole lines in order, and the number of droppe
 })
 
 test("the audit log's reader may start late, replace its FIFO, and be absent when the member stops", async () => {
-  const path = fifo()
+  const path = createFifo()
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const errors: string[] = []
@@ -89,7 +90,7 @@ test("the audit log's reader may start late, replace its FIFO, and be absent whe
   execFileSync('mkfifo', [path])
   expect(await readUntil(openReader(path), '}')).toEqual([{ n: 2 }])
 
-  // Nobody reads when the file is closed.
+  // Nobody reads when the file is closed, so closing gives up after three seconds.
   file.append({ n: 3 })
   await Promise.all([file.close(), vi.advanceTimersByTimeAsync(3000)])
 
@@ -98,6 +99,7 @@ test("the audit log's reader may start late, replace its FIFO, and be absent whe
   await expect.poll(() => vi.getTimerCount()).toBe(0)
 })
 
+/** Starts `synod start` as a process, and waits until it serves. `member.said` waits for a pattern in its output. */
 async function startMember(...flags: string[]): Promise<{ member: Running; port: number }> {
   const port = await freePorts(2)
   const urls = [
@@ -129,9 +131,13 @@ test('SIGUSR1 reopens the log file, and starts no debugger', async () => {
 
 test('both logs share standard output, and the member serves and stops while nobody reads it', async () => {
   const { member, port } = await startMember('--log-outputs=stdout,stderr', '--audit-log-file=/dev/stdout')
+  // The puts of one transaction. Their long keys make a large audit record.
   const success = Array.from({ length: 128 }, (_, i) => ({ requestPut: { key: btoa(String(i).padEnd(1000)) } }))
 
-  /** Stops reading standard output, fills it with audit records, and checks that the member still serves. */
+  /**
+   * Stops reading standard output, fills it with the audit records of ten transactions, and checks that the member
+   * still serves. A compaction at `revision` then gives the other log a line, which also goes to standard error.
+   */
   const stall = async (revision: number): Promise<void> => {
     member.child.stdout?.pause()
     for (let i = 0; i < 10; i++)

@@ -10,42 +10,49 @@ const batchMax = 1024
 interface QueuedText {
   /** The part that is not written yet. */
   bytes: Uint8Array
+  /** Called when all of it has been written. */
   readonly written: () => void
-  /** Whether `beganToFail` has received it. */
+  /** True if `beganToFail` must not receive this text: it already has, or the text was queued during a failure. */
   isReported: boolean
 }
 
 /**
  * Writes texts in order, without waiting for the destination. A write begins at once if possible, so that the last
  * lines before a crash are not lost. Otherwise the text is queued and retried. Callers limit how much they queue.
+ * A "text" is the bytes of one call of `write`, usually a log line.
  */
 export class Output {
-  /** Why the last write failed. A reader that is only behind does not count. */
+  /**
+   * Why the last write failed. Undefined if it succeeded, or was only refused because the reader is behind (EAGAIN).
+   */
   error: string | undefined
   readonly sink: Sink
   private readonly beganToFail: ((waiting: readonly Uint8Array[]) => void) | undefined
   private readonly queue: QueuedText[] = []
-  /** Whether a write or a retry is pending. Its end continues with the queue. */
+  /** Whether a write or a retry is pending. When that ends, it goes on to write the rest of the queue. */
   private isBusy = false
   private isClosed = false
   private timer: NodeJS.Timeout | undefined
   private retryMs = 1
 
   /**
-   * `beganToFail` is called at the first of consecutive failures, with the waiting texts that were queued while the
-   * output worked.
+   * `beganToFail` is called when a working output begins to fail, and not again until it has recovered. It receives the
+   * unwritten texts that were queued while the output worked, so that the caller can write them elsewhere.
    */
   constructor(sink: Sink, beganToFail?: (waiting: readonly Uint8Array[]) => void) {
     this.sink = sink
     this.beganToFail = beganToFail
   }
 
+  /** Queues a text, and calls `written` once all of it has been written. */
   write(bytes: Uint8Array, written: () => void): void {
     this.queue.push({ bytes, written, isReported: this.error !== undefined })
     if (!this.isBusy) this.drain()
   }
 
-  /** Discards the queue. Standard output and standard error stay open, because they are shared. */
+  /**
+   * Abandons the queue and closes the sink. Does nothing for standard output and error, whose sinks have no `close`.
+   */
   async close(): Promise<void> {
     if (this.sink.close === undefined) return
 
@@ -54,12 +61,14 @@ export class Output {
     await this.sink.close()
   }
 
+  /** Writes until the queue is empty, or until it has to wait for the sink or for a retry. */
   private drain(): void {
     this.isBusy = true
 
     for (let texts = this.nextBatch(); texts !== undefined; texts = this.nextBatch()) {
       try {
         const written = this.sink.write(texts)
+        // A sink that writes in the background returns a promise instead of the number of bytes.
         if (typeof written !== 'number') {
           void this.continueAfter(written)
           return
@@ -74,7 +83,9 @@ export class Output {
     this.isBusy = false
   }
 
-  /** Reports the texts that are written, and returns those that come next. */
+  /**
+   * Removes the fully written texts and calls their callbacks. Returns the next ones, or undefined if there is no work.
+   */
   private nextBatch(): Texts | undefined {
     while (this.queue[0]?.bytes.length === 0) this.queue.shift()?.written()
 
@@ -82,6 +93,7 @@ export class Output {
     return first === undefined || this.isClosed ? undefined : [first, ...others]
   }
 
+  /** Waits for a background write, and then continues with the queue. */
   private async continueAfter(writing: Promise<number>): Promise<void> {
     const stalled = (): void => this.fail(`a write has not finished in ${stalledMs / 1000} s`)
     const watchdog = setTimeout(stalled, stalledMs).unref()

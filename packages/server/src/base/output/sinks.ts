@@ -8,7 +8,10 @@ export type Texts = readonly [Uint8Array, ...Uint8Array[]]
 
 /** A destination for bytes that never makes the main thread wait, neither for a reader nor for a file system. */
 export interface Sink {
-  /** Writes the start of the texts, and returns the number of bytes. Fails with EAGAIN if the reader is behind. */
+  /**
+   * Writes as many bytes from the start of the texts as it can, and returns how many. Fails with EAGAIN if the reader
+   * is behind.
+   */
   write(texts: Texts): number | Promise<number>
   /** Opens the path again, which may now name another file. */
   reopen?(): Promise<void>
@@ -22,9 +25,10 @@ interface StandardStream {
 }
 
 /**
- * Standard output or standard error, if it is a pipe, socket or terminal. A socket cannot be opened again by its path,
- * so the descriptor itself is made non-blocking, for which Node.js has no documented function. Other processes that
- * share it may change the mode at any time, so it is set before each write.
+ * A sink for standard output (1) or standard error (2), if that is a pipe, socket or terminal. A socket cannot be
+ * opened again by its path, so the descriptor itself is made non-blocking, for which Node.js has no documented
+ * function. Other processes that share the descriptor may change its mode at any time, so the mode is set before each
+ * write.
  */
 export function standardStreamSink(descriptor: 1 | 2): Sink {
   const { isTTY, _handle: handle }: StandardStream = descriptor === 1 ? process.stdout : process.stderr
@@ -42,11 +46,12 @@ export function standardStreamSink(descriptor: 1 | 2): Sink {
   }
 }
 
-/** Standard output or standard error, if it is redirected to a regular file. A file has no non-blocking mode. */
+/** A sink for a standard stream that is redirected to a regular file, which has no non-blocking mode. */
 export function standardFileSink(descriptor: 1 | 2): Sink {
   return { write: async (texts) => writeInPool(descriptor, texts) }
 }
 
+/** Writes in Node.js's thread pool, so that the main thread does not wait. Returns the number of bytes written. */
 async function writeInPool(descriptor: number, texts: readonly Uint8Array[]): Promise<number> {
   return new Promise((resolve, reject) => {
     writev(descriptor, texts, (error, written) => (error === null ? resolve(written) : reject(error)))
@@ -84,14 +89,15 @@ export class PathSink implements Sink {
   }
 
   async write(texts: Texts): Promise<number> {
-    // A FIFO keeps only short writes apart from those of other processes.
+    // Only a short write to a FIFO is atomic. One text at a time keeps other processes' output out of its middle.
     const batch = this.isFifo ? [texts[0]] : texts
 
     return this.operations.run(async () => {
       try {
         return await writeInPool(this.descriptor ?? (await this.open()), batch)
       } catch (error) {
-        // The next reader may have created a new FIFO, and a file server that is back may have forgotten the open file.
+        // Two errors need a new descriptor. After EPIPE, the next reader may have created a new FIFO. After ESTALE, a
+        // file server that is back has forgotten the open file.
         const { code } = error as NodeJS.ErrnoException
         if (code !== 'EPIPE' && code !== 'ESTALE') throw error
         return writeInPool(await this.open(), batch)

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { ClusterHistory, type ClusterView } from './cluster-history.ts'
 
-// Goal: the console's history is correct. Method: a fake clock and a fake cluster.
+// Goal: the console's history records how the cluster changed during the last hour. Method: a fake clock, and views of
+// the cluster that the test sets. `silent` lists the unreachable members, and `ago` is an entry's age in milliseconds.
 
 const healthy: ClusterView = {
   leader: 'a',
@@ -26,7 +27,7 @@ test('the history records each change once, starts after the member has connecte
     history.record()
   }
 
-  // The first ten seconds count as one moment, while the member connects.
+  // The changes of the first ten seconds, while the member connects, are merged into the first entry.
   history.record()
   recordAt(2000, healthy)
   recordAt(9000, healthy)
@@ -38,7 +39,7 @@ test('the history records each change once, starts after the member has connecte
     [0, 'b', 1],
   ])
 
-  // An hour later, only the moment that was current an hour ago and those after it are left.
+  // An hour after 65,000 ms, only the entry that was current then and those after it are left.
   recordAt(3_665_000, healthy)
   expect(history.list().map(({ ago }) => ago)).toEqual([3_605_000, 3_595_000, 0])
 })

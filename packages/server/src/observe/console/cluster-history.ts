@@ -15,7 +15,7 @@ export interface ClusterView {
   readonly alarms: readonly string[]
 }
 
-/** The view that holds from `at` until the next moment. */
+/** An entry of the history. Its view holds from `at`, a time of the monotonic clock, until the next moment. */
 interface Moment {
   readonly at: number
   /** The wall-clock time of `at`. */
@@ -23,7 +23,10 @@ interface Moment {
   readonly view: ClusterView
 }
 
-/** A member that has just started first connects to its peers and finds the leader. These are not cluster events. */
+/**
+ * For this long after the start, a change replaces the first moment instead of adding one. The member is only
+ * connecting to its peers and finding the leader, which are not events of the cluster.
+ */
 const settlingMs = 10_000
 const keptMs = 3_600_000
 const keptMoments = 500
@@ -53,7 +56,7 @@ export class ClusterHistory {
     else if (last === undefined || JSON.stringify(last.view) !== JSON.stringify(view))
       moments.push({ at: now, time: Date.now(), view })
 
-    // The oldest moment that is kept gives the state at the start of the hour.
+    // Drop the oldest moment only once its successor is an hour old too: it gives the state at the start of the hour.
     while (moments.length > keptMoments || now - (moments[1]?.at ?? now) > keptMs) moments.shift()
   }
 

@@ -39,9 +39,11 @@ export class ClusterReport {
   /** Whether linearizable reads would fail here, so that the page must read this member's own state. */
   get readsLocally(): boolean {
     const { leader, member } = this.sources.etcd
+    // `tolerance` is the number of voters that may still fail. It is negative without a quorum.
     return !leader.isServing || member.isLearner || member.replica.health.view().tolerance < 0
   }
 
+  /** The JSON for the page. */
   current(): object {
     const { config, member } = this.sources.etcd
     const { store, identity } = member
@@ -64,6 +66,7 @@ export class ClusterReport {
       alarms: store.alarms.list.map(({ alarm, member: id, quotaBytes }) => ({
         name: alarmName(alarm),
         member: this.nameOf(hexadecimal(id)),
+        // An alarm that a full store has raised records the quota. One that an operator has raised has 0.
         isManual: quotaBytes === 0,
       })),
       members,
@@ -87,7 +90,8 @@ export class ClusterReport {
   }
 
   /**
-   * The advertised client host names. Under PBFT only this member's count, because a Byzantine peer can publish any.
+   * The host names in the members' client URLs, under which the console may be opened. With PBFT, only this member's
+   * own are included, because a Byzantine peer can publish any name.
    */
   hosts(): ReadonlySet<string> {
     const { config, member } = this.sources.etcd
@@ -118,8 +122,8 @@ export class ClusterReport {
     const { etcd } = this.sources
     return etcd.member
       .members(etcd.member.replica.status.membership)
-      .map(({ id: number, name, clientUrls, isLearner }) => {
-        const id = hexadecimal(number)
+      .map(({ id: numericId, name, clientUrls, isLearner }) => {
+        const id = hexadecimal(numericId)
         if (name !== '') this.names.set(id, name)
         return { id, name: this.nameOf(id), clientUrls, isLearner }
       })

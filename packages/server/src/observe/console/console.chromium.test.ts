@@ -10,6 +10,7 @@ import { synodVersion } from '../../base/version.ts'
 // Goal: the console works for an operator with a dead member, a developer who edits a value, and a restricted reader,
 // on desktop and phone, by pointer and keyboard. Method: a real member's page in a real browser, under its content
 // security policy.
+// The cluster has three members, and `cluster.ask(n, method, request)` calls the API of member n.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const hostile = '<img src="http://evil.example/x" onerror="alert(1)">'
@@ -42,14 +43,20 @@ const screens = [
   { name: 'a large screen', width: 1440, height: 900, colorScheme: 'light' },
   { name: 'a telephone', width: 390, height: 844, colorScheme: 'dark' },
 ] as const
+const [, phone] = screens
 
 type Screen = (typeof screens)[number]
 
 /**
  * Opens a member's console at `path`. When the test ends, the page must have caused no errors, contacted no other host
- * and fit the screen's width. `refusals` allows the failed requests that a test provokes.
+ * and fit the screen's width. `allowsRefusals` tolerates the failed requests that a test provokes.
  */
-async function open(screen: Screen = screens[0], member = 1, refusals = false, path = 'keys'): Promise<Page> {
+async function open({
+  screen = screens[0],
+  member = 1,
+  allowsRefusals = false,
+  path = 'keys',
+}: { screen?: Screen; member?: number; allowsRefusals?: boolean; path?: string } = {}): Promise<Page> {
   const { width, height, colorScheme } = screen
   const { url } = cluster.member(member)
   const context = await browser.newContext({ viewport: { width, height }, colorScheme, reducedMotion: 'reduce' })
@@ -61,7 +68,7 @@ async function open(screen: Screen = screens[0], member = 1, refusals = false, p
   })
   page.on('pageerror', (error) => void unwanted.push(error.message))
   page.on('console', (message) => {
-    const isRefusal = refusals && message.text().startsWith('Failed to load resource')
+    const isRefusal = allowsRefusals && message.text().startsWith('Failed to load resource')
     if (!isRefusal) unwanted.push(message.text())
   })
 
@@ -84,13 +91,14 @@ async function valueOf(key: string): Promise<string> {
 
 describe.each(screens)('on $name', (screen) => {
   test('a developer finds a key by prefix, and changes a number in its JSON value', async () => {
-    const page = await open(screen)
+    const page = await open({ screen })
 
     await page.getByLabel('Prefix').fill('services/billing/pro')
     await page.getByRole('link', { name: 'production/' }).click()
     await page.getByRole('link', { name: 'config' }).click()
     await page.getByRole('button', { name: 'Edit' }).click()
     const field = page.getByRole('textbox', { name: 'Value' })
+    // The screen's width serves as the new number, so that each run of this test writes another one.
     await field.fill((await field.inputValue()).replace(/"replicas": \d+/, `"replicas": ${screen.width}`))
     await page.getByRole('button', { name: 'Save' }).click()
     await page.getByText('Saved.').waitFor()
@@ -100,7 +108,7 @@ describe.each(screens)('on $name', (screen) => {
   })
 
   test('a developer creates a key, and is warned if it already exists', async () => {
-    const page = await open(screen)
+    const page = await open({ screen })
     const name = `services/mail/${screen.width}`
 
     await page.getByLabel('Prefix').fill('services/mail/')
@@ -121,7 +129,7 @@ describe.each(screens)('on $name', (screen) => {
   })
 
   test('text is shown as text, and binary values are marked', async () => {
-    const page = await open(screen)
+    const page = await open({ screen })
     await page.getByLabel('Prefix').fill('<img')
     await page.getByRole('link', { name: hostile.slice(0, hostile.lastIndexOf('/') + 1), exact: true }).waitFor()
 
@@ -137,7 +145,7 @@ test('the cluster view shows the revision, member IDs and the times of events', 
   const { header } = (await cluster.ask(1, 'KV/Range', { key: base64('a') })) as {
     header: { revision: string }
   }
-  const page = await open(screens[0], 1, false, 'cluster')
+  const page = await open({ path: 'cluster' })
 
   await page.getByText(`at revision ${Number(header.revision).toLocaleString('en')}.`).waitFor()
   const ids = await page.locator('.member-id').allTextContents()
@@ -180,7 +188,7 @@ test.each(screens)('a key of 10,000 characters hides neither its value nor the n
   const long = 'long'.repeat(2500)
   await cluster.ask(1, 'KV/Put', { key: base64(long), value: base64('its value') })
   await cluster.ask(1, 'KV/Put', { key: base64('longer'), value: base64('') })
-  const page = await open(screen)
+  const page = await open({ screen })
 
   await page.getByLabel('Prefix').fill('long')
   const top = async (place: Locator): Promise<number> => (await place.boundingBox())?.y ?? NaN
@@ -260,7 +268,7 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
     await cluster.ask(1, 'KV/Txn', { success })
   }
 
-  const page = await open(screens[0], 1, false, 'keys?prefix=many/')
+  const page = await open({ path: 'keys?prefix=many/' })
   await page.getByRole('button', { name: 'Show more' }).click()
   await page.getByRole('link', { name: 's399' }).waitFor()
 
@@ -278,7 +286,7 @@ test('a folder with more than 200 keys stays up to date, and a search looks insi
 
 test('an unsaved edit survives a visit to another key and another view', async () => {
   for (const key of ['draft/one', 'draft/two']) await cluster.ask(1, 'KV/Put', { key: base64(key), value: base64('1') })
-  const page = await open(screens[0], 1, false, 'keys?key=draft/one')
+  const page = await open({ path: 'keys?key=draft/one' })
 
   await page.getByRole('button', { name: 'Edit' }).click()
   await page.getByRole('textbox', { name: 'Value' }).fill('unsaved')
@@ -298,7 +306,7 @@ test('the history shows every changed line, and restores an old value or a delet
     Array.from({ length: 80 }, (_, i) => `${i % 10 === 0 ? mark : 'line'} ${i}`).join('\n')
   for (const mark of ['old', hostile])
     await cluster.ask(1, 'KV/Put', { key: base64('lines'), value: base64(text(mark)) })
-  const page = await open(screens[0], 1, false, 'keys?key=lines')
+  const page = await open({ path: 'keys?key=lines' })
 
   const added = page.locator('.diff').first().locator('.added')
   await added.first().waitFor()
@@ -324,9 +332,10 @@ test('the history shows every changed line, and restores an old value or a delet
 
 test('the views for leases, load, backups and users fit on a phone, and show names as text', async () => {
   await cluster.ask(1, 'Lease/LeaseGrant', { TTL: 600, ID: 255 })
+  // A key that ends with its lease's ID in hexadecimal is shown as a lock.
   await cluster.ask(1, 'KV/Put', { key: base64(`${hostile}/ff`), value: base64(hostile), lease: 255 })
   await cluster.ask(1, 'Auth/RoleAdd', { name: hostile })
-  const page = await open(screens[1], 1, false, 'leases')
+  const page = await open({ screen: phone, path: 'leases' })
 
   await page.getByRole('table', { name: 'Locks' }).getByText(hostile, { exact: true }).waitFor()
   await page.getByRole('link', { name: 'Load' }).click()
@@ -366,7 +375,7 @@ test('a reader sees only the permitted keys', async () => {
   await client.call('Auth/AuthEnable', {})
 
   // The page asks for a login, and then offers only what the reader may do.
-  const page = await open(screens[1], 1, true)
+  const page = await open({ screen: phone, allowsRefusals: true })
   const logIn = async (password: string): Promise<void> => {
     await page.getByLabel('User').fill('reader')
     await page.getByLabel('Password').fill(password)
@@ -411,12 +420,12 @@ test('one dead member of three is a warning, and two are an outage, in color, ti
   // A member serves its own copy in an outage only if it has caught up once, which its own write ensures.
   await cluster.until(async () => 'header' in (await cluster.ask(second, 'KV/Put', { key: base64('late') })))
 
-  const leader = await open(screens[1], await cluster.leader(), true, 'cluster')
+  const leader = await open({ screen: phone, member: await cluster.leader(), allowsRefusals: true, path: 'cluster' })
   await leader.locator('tr.unreachable').waitFor()
   await leader.locator('tr.follower').getByText('0 entries', { exact: true }).waitFor()
   await leader.locator('tr.follower').getByText(synodVersion(), { exact: true }).waitFor()
 
-  const page = await open(screens[0], second, true, 'cluster')
+  const page = await open({ member: second, allowsRefusals: true, path: 'cluster' })
   const expectLevel = async (level: string, headline: string, title: string): Promise<void> => {
     await page.locator(`.banner.${level}`).getByRole('heading', { name: headline }).waitFor()
     await page.locator(`link[rel=icon][href*="/${level}-"]`).waitFor({ state: 'attached' })

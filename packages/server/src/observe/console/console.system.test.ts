@@ -11,6 +11,8 @@ import { backupState } from '../../backups/backup-state.ts'
 // Goal: the console serves data only to its own page, with the caller's permissions. It writes only if the operator
 // allows it, and only over the version that its user has seen. Method: requests as the page sends them, and as others
 // would.
+// `startedNode()` is a member's API and store without a disk or peers. `list`, `save` and the other functions from
+// packages/web are the page's own code.
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -22,7 +24,7 @@ async function ask(node: OneNode, name: string, body: object = {}, headers: Head
   return askHttp(node.port, 'POST', `/console/api/${name}`, JSON.stringify(body), pageHeaders)
 }
 
-/** The page's API, backed by a real member. */
+/** The API that the page's code calls, backed by the node. `asked` collects the names of its calls. */
 function pageOf(node: OneNode): {
   readonly range: (request: object) => Promise<object>
   readonly txn: (request: object) => Promise<object>
@@ -208,6 +210,7 @@ describe('the store', () => {
     const all = await list(page, '')
     expect(names(all.rows).slice(0, 4)).toEqual(['a/', 'b/', 'c0', 'c1'])
     expect(all.count).toBe(1200)
+    // The 1,200 keys took only three requests.
     expect(page.asked).toHaveLength(3)
 
     const next = await list(page, '', all.next)
@@ -215,6 +218,7 @@ describe('the store', () => {
     expect(names((await list(page, base64('a/de'))).rows)).toEqual(['a/deep/'])
     expect((await listPages(page, '', 2)).rows).toEqual([...all.rows, ...next.rows])
 
+    // The last argument is the number of pages, of 500 keys each, to search.
     expect(names((await searchKeys(page, '', 'EEP/299', 1)).rows)).toEqual(['a/deep/299'])
     expect(await searchKeys(page, base64('a/'), 'deep', 1)).toMatchObject({
       count: 600,
@@ -239,6 +243,7 @@ describe('the store', () => {
 
 describe('reports', () => {
   test('a lock is held by the key that was created first, and a search selects leases by ID or key', async () => {
+    // A lock's keys are named LOCK/LEASE, with the lease's ID in hexadecimal: a is 10, and b is 11.
     const node = await startedNode()
     for (const ID of [10, 11, 12]) await askHttp(node.port, 'POST', '/v3/lease/grant', JSON.stringify({ TTL: 600, ID }))
     await put(node, 'jobs/b', 'second lease', '11')

@@ -41,12 +41,12 @@ export function openConsole(sources: ConsoleSources): Console | undefined {
 /**
  * Serves the web console under /console/ on the client port: the page's files, and its calls under /console/api/. A
  * call is either a report that is built here, or is passed to the JSON gateway. The console has no permissions of its
- * own.
+ * own: each call is checked against those of the user who has logged in.
  */
 class Console implements ConsolePages {
   private readonly sources: ConsoleSources
   private readonly mayWrite: boolean
-  /** The allowed calls, by their gateway names. */
+  /** The gateway calls that the page may make, by their paths below /v3/, such as `kv/range`. */
   private readonly calls: ReadonlySet<string>
   private readonly report: ClusterReport
   private readonly rates: RequestRates
@@ -101,7 +101,8 @@ class Console implements ConsolePages {
     if (file === undefined) return answerNotFound(exchange)
 
     const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
-    // An asset's name has a hash of its content. The icon for an outage must load from the cache when the member is down.
+    // Assets may be cached forever, because each name has a hash of the content. The page relies on that to show its
+    // icon for an outage while the member is down.
     const cache = path.startsWith('/assets/') && { 'cache-control': 'max-age=31536000, immutable' }
     exchange.respond(200, { ...headers, ...cache }, Buffer.from(file.bytes).toString())
   }
@@ -121,13 +122,15 @@ class Console implements ConsolePages {
     gateway.answer(exchange, route)
   }
 
-  /** Like `Status` and `MemberList`, this requires an authenticated user. */
+  /**
+   * Serves the cluster page's data. Like `Status`, it requires a logged-in user, except while the member is repaired.
+   */
   private serveCluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
     const call = askingOf(exchange)
     const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(call, 'user')
     if (refused !== undefined) {
-      // Without a quorum, the page must ask for another kind of login.
+      // `readsLocally` tells the page that there is no quorum, in which case it must log in another way.
       const { readsLocally } = this.report
       const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
       return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
@@ -156,7 +159,8 @@ class Console implements ConsolePages {
       answerJson(exchange, 200, await report())
     }
 
-    tryToCatchUp(member, () => readSerializable(member, { fail }, 0, () => exchange.guard(respond)))
+    const anyRevision = 0
+    tryToCatchUp(member, () => readSerializable(member, { fail }, anyRevision, () => exchange.guard(respond)))
   }
 }
 

@@ -33,9 +33,12 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
   const leases: object[] = []
   // By the name of a lock, the keys of its holder and of those that wait.
   const queues = new Map<string, string[]>()
+  // The keys in those queues that the search selects.
   const matchingKeys = new Set<string>()
+  // How many more leases and keys may be looked at.
   let budget = scanLimit
   let matches = 0
+  // The number of leases whose keys were all looked at.
   let scanned = 0
 
   for (const lease of store.leases.values()) {
@@ -47,6 +50,7 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
     budget -= keys.length
     if (fits) scanned++
 
+    // A key that ends with its own lease's ID is in the queue of a lock.
     const matchesId = hexadecimal(id).includes(wanted)
     const suffix = `/${id.toString(16)}`
     for (const key of keys.filter((candidate) => candidate.endsWith(suffix))) {
@@ -57,6 +61,7 @@ export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'les
       if (matchesId || key.includes(wanted)) matchingKeys.add(key)
     }
 
+    // Count the lease if the search selects it, and list the first ones.
     const found = matchesId ? keys : keys.filter((key) => key.includes(wanted))
     if (!matchesId && found.length === 0) continue
     matches++
@@ -85,7 +90,7 @@ function lockOf(store: Store, name: string, keys: readonly string[]): object {
   return { name: base64(keyBytes(name)), holder, waiting: keys.length - 1 }
 }
 
-/** Returns nothing if the key does not exist. */
+/** Reads a key of a lock's queue. The result has one element, or none if the key does not exist. */
 function contender(store: Store, text: string): Contender[] {
   const found = store.range(rangeOf(keyBytes(text)))
   return (found.type === 'range' ? found.kvs : []).map(({ key, lease, value, createRevision }) => ({

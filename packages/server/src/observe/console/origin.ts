@@ -24,13 +24,17 @@ export function refusalOfPage(request: Request, names: ReadonlySet<string>): str
   if (isIP(name) === 0 && name !== 'localhost' && !names.has(name))
     return "the console is not served under this host name: use the member's IP address, or add the name to --advertise-client-urls"
 
+  // Browsers say in this header which site has made the request. `none` means that the user has, as from a bookmark.
   const site = request.header('sec-fetch-site') ?? 'none'
   // Other sites may link to the console, but may not make any other request.
   const isVisit = request.header('sec-fetch-dest') === 'document'
   return site === 'same-origin' || site === 'none' || isVisit ? undefined : 'the console refuses cross-site requests'
 }
 
-/** The same check for an API call. Browsers send the origin with every POST, so a call without one is refused. */
+/**
+ * Like `refusalOfPage`, for an API call, which must also come from the console's own origin. Browsers send the origin
+ * with every POST, so a call without one is refused.
+ */
 export function refusalOfCall(request: Request, names: ReadonlySet<string>): string | undefined {
   const origin = request.header('origin')?.toLowerCase()
   const isOwn = origin === `http://${hostOf(request)}` || origin === `https://${hostOf(request)}`

@@ -2,6 +2,9 @@ import { MethodCounts } from 'synod/internal/grpc'
 import { expect, test } from 'vitest'
 import { RequestRates } from './request-rates.ts'
 
+/** The gRPC status code of a successful call. `ended` takes a call's code and its duration in seconds. */
+const ok = 0
+
 test('the rates cover unary requests that do not wait for a lock, for ten minutes', () => {
   const put = new MethodCounts('/etcdserverpb.KV/Put', 'unary')
   const waiting = [
@@ -19,8 +22,8 @@ test('the rates cover unary requests that do not wait for a lock, for ten minute
   }
 
   // Two puts succeed in the first interval of five seconds, and none in the second.
-  for (const seconds of [0.25, 0.75]) put.ended(0, seconds)
-  for (const method of waiting) method.ended(0, 60)
+  for (const seconds of [0.25, 0.75]) put.ended(ok, seconds)
+  for (const method of waiting) method.ended(ok, 60)
   for (const ms of [500, 4500, 5000]) advance(ms)
   expect(rates.samples()).toEqual([
     { ago: 5000, perSecond: 0.4, latencyMs: 500 },

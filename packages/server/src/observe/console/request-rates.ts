@@ -10,6 +10,7 @@ export interface RateSample {
   readonly latencyMs: number | undefined
 }
 
+/** The number of requests and the sum of their durations, from the member's start until the time `at`. */
 interface Totals {
   readonly at: number
   readonly requests: number
@@ -25,6 +26,7 @@ export class RequestRates {
   private readonly methods: () => readonly MethodCounters[]
   /** Monotonic, in milliseconds. */
   private readonly clock: () => number
+  /** Oldest first. A sample is the difference between two neighbors, so there is one more of these than of samples. */
   private readonly totals: Totals[]
 
   constructor(methods: () => readonly MethodCounters[], clock: () => number = () => performance.now()) {

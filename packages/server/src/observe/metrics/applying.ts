@@ -3,7 +3,7 @@ import type { Milliseconds } from 'synod/internal/core'
 import type { CommandTimings } from 'synod/internal/member'
 import { durationBounds } from 'synod/internal/runtime'
 
-/** The durations and sizes of the commands that the member has applied. */
+/** Histograms for the metrics about applied commands. A command is one log entry, and holds a batch of operations. */
 export class ApplyMeters {
   /** Seconds per command, including the responses to this member's clients. */
   readonly applying: Histogram = new Histogram(durationBounds)
@@ -12,10 +12,10 @@ export class ApplyMeters {
   /** How many commands took longer than a tenth of a second. */
   slow = 0
 
-  /** `own` is undefined if another member proposed the command. */
-  record(duration: Milliseconds, own: CommandTimings | undefined): void {
+  /** `timings` is undefined if another member proposed the command. */
+  record(duration: Milliseconds, timings: CommandTimings | undefined): void {
     this.applying.record(duration / 1000)
     if (duration > 100) this.slow++
-    if (own !== undefined) this.batches.record(own.operations)
+    if (timings !== undefined) this.batches.record(timings.operations)
   }
 }

@@ -66,6 +66,7 @@ export const callMetrics: readonly MetricDefinition[] = [
   ),
 ]
 
+/** Defines a counter with one series for each method, whose value is this field of the method's totals. */
 function byMethod(
   name: string,
   help: string,
@@ -80,9 +81,11 @@ function byMethod(
 interface Method {
   readonly labels: Labels
   started: number
+  /** The number of completed calls, indexed by gRPC status code. */
   readonly handled: number[]
   messagesReceived: number
   messagesSent: number
+  /** The durations of the calls, in seconds. */
   readonly handling: Histogram
 }
 

@@ -10,6 +10,9 @@ import type { Sources } from './sources.ts'
 /**
  * The metrics that etcd's dashboards and alerts use, with the same names and types, where they apply to Synod. As in
  * etcd, labels are in alphabetical order, because scripts search the page for whole lines.
+ *
+ * Each definition has a name, a help text, and a function that reads the current value from the member. For `labelled`
+ * and `histograms`, that function returns a list of `[labels, value]` pairs.
  */
 export const etcdMetricGroups: MetricGroups = {
   Member: [

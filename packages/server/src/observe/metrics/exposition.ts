@@ -5,8 +5,8 @@ import type { BoundMetric } from './metric.ts'
 const contentType = 'text/plain; version=0.0.4; charset=utf-8; escaping=underscores'
 
 /**
- * Renders the metrics in Prometheus's text format, reading plain numbers at each request. prom-client, which provides
- * `process_…` and `nodejs_…`, begins to collect at the first request.
+ * Renders the metrics in Prometheus's text format. Their values are read from the member at each request. prom-client,
+ * which adds the metrics `process_…` and `nodejs_…`, is loaded only at the first request.
  */
 export class Exposition {
   private readonly definitions: readonly BoundMetric[]
@@ -18,7 +18,7 @@ export class Exposition {
 
   async text(): Promise<{ readonly contentType: string; readonly text: string }> {
     this.registry ??= this.register().catch((error: unknown) => {
-      // The cause may pass, such as a lack of file descriptors.
+      // Try again at the next request, because the cause may be temporary, such as a lack of file descriptors.
       this.registry = undefined
       throw error
     })

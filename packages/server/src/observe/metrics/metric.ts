@@ -1,6 +1,9 @@
 import type { Histogram } from 'synod/internal/core'
 import type { Sources } from './sources.ts'
 
+// The building blocks with which etcd-metrics.ts and synod-metrics.ts define their metrics. A metric stores nothing: it
+// reads its values from a member's `Sources` at each scrape.
+
 export type Labels = Readonly<Record<string, string>>
 
 /** One line of a metric. */
@@ -71,7 +74,7 @@ export function histogram(name: string, help: string, read: Read<Histogram>): Me
   return histograms(name, help, (sources) => [[{}, read(sources)]])
 }
 
-/** Prometheus's buckets are cumulative. */
+/** The lines of one histogram. Prometheus's buckets are cumulative, and `le` is a bucket's upper bound. */
 function samplesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram): Sample[] {
   let count = 0
   const buckets = [...counts].map((inBucket, i) => {

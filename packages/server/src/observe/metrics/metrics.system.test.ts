@@ -10,7 +10,7 @@ import { askHttp } from '../../../test/fixtures/ask-http.ts'
 // Goal: etcd's dashboards and alerts work with Synod. Method: run operations and failures on three real members, and
 // parse their metrics as Prometheus does.
 
-/** The metrics that the panels and alerts of etcd's mixin use. */
+/** The metrics that etcd's official dashboards and alerts (its "mixin") use. */
 const mixin = [
   'etcd_server_has_leader',
   'etcd_server_leader_changes_seen_total',
@@ -65,6 +65,7 @@ const etcdMetrics = readFileSync(join(import.meta.dirname, '../../../testdata/et
 let cluster: RealCluster
 /** The member that the clients use; any will do. */
 const clientMember = 2
+/** Each member's metrics after the workload in `beforeAll`. */
 let metrics: Scraped[]
 /** Each member's ID, as it appears in its peers' labels. */
 let ids: string[]
@@ -105,6 +106,7 @@ beforeAll(async () => {
     // On a busy machine, an election may be in progress.
     const leaders = metrics.filter((scraped) => scraped.value('etcd_server_is_leader') === 1)
     const known = metrics.every((scraped) => scraped.value('etcd_server_has_leader') === 1)
+    // The store begins at revision 1, and the workload has 22 successful writes.
     const applied = metrics.every((scraped) => scraped.value('etcd_debugging_mvcc_current_revision') === 23)
     const timed = metrics.every((scraped) => scraped.sum('etcd_network_peer_round_trip_time_seconds_count') >= 2)
     // Members also propose operations of their own after they start.
@@ -224,7 +226,7 @@ test('peers are labeled by their ID', () => {
       expect(metricsOf(number).value('etcd_network_active_peers', { Remote: id })).toBe(1)
       expect(metricsOf(number).value('etcd_network_peer_sent_bytes_total', { To: id })).toBeGreaterThan(0)
       expect(metricsOf(number).value('etcd_network_peer_received_bytes_total', { From: id })).toBeGreaterThan(0)
-      // Acknowledged at once: the next receipt would have come half a second later.
+      // A round trip is measured at once, and not only with the next probe, which comes half a second later.
       const quick = { To: id, le: '0.4096' }
       expect(metricsOf(number).value('etcd_network_peer_round_trip_time_seconds_bucket', quick)).toBeGreaterThan(0)
     }

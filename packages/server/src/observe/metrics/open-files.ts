@@ -6,7 +6,7 @@ export interface OpenFiles {
   readonly limit: number
 }
 
-/** Both numbers are 0 on systems without /proc. */
+/** The number of this process's open file descriptors, and their limit. Both are 0 on systems without /proc. */
 export function openFiles(): OpenFiles {
   try {
     const limit = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]

@@ -7,7 +7,11 @@ import { LogQueue } from '../../base/output/log-queue.ts'
 
 const version = synodVersion()
 
-/** The metrics that only Synod has. */
+/**
+ * The metrics that only Synod has. Each definition has a name, a help text, and a function that reads the current value
+ * from the member. For `labelled`, that function returns a list of `[labels, value]` pairs. A counter is `untyped` if
+ * its name without `_total` would collide with a gauge's.
+ */
 export const synodMetricGroups: MetricGroups = {
   Member: [
     labelled(
@@ -183,6 +187,7 @@ export function synodMetrics(sources: Sources): BoundMetric[] {
   return bindMetrics(synodMetricGroups, sources)
 }
 
+/** Sums, over all listeners, how often each limit was reached. */
 function limitHits(counted: readonly { readonly limitHits: Readonly<Record<string, number>> }[]): ByLabels<number> {
   const hits = new Map<string, number>()
   for (const { limitHits: byLimit } of counted) {
@@ -191,6 +196,7 @@ function limitHits(counted: readonly { readonly limitHits: Readonly<Record<strin
   return [...hits].map(([limit, count]) => [{ limit }, count])
 }
 
+/** One value for each of the two HTTP ports: first the client port, and then the metrics port. */
 function byPort(
   { ports }: Sources['web'],
   field: 'connections' | 'connectionsTotal' | 'requestsTotal',

@@ -7,6 +7,7 @@ import { finishesWithin } from '../../base/output/finishes-within.ts'
 import { jsonLine } from '../../base/output/json-line.ts'
 import type { Output } from '../../base/output/output.ts'
 
+/** How long records are collected before they are written. */
 const batchMs = 50
 const retryMs = 1000
 /** A batch that takes this long counts as a failure. */
@@ -34,6 +35,7 @@ export class AuditFile {
   dropped = 0
   private readonly path: string
   private readonly log: Logger
+  /** Records are dropped while this many bytes wait. */
   private readonly waitingMax: number
   /** Undefined for a regular file, and until the path has been examined. */
   private stream: Output | undefined
@@ -43,12 +45,13 @@ export class AuditFile {
   private length = 0
   /** The rest of the current batch. A write that failed halfway continues in the middle of its line. */
   private unwritten: Uint8Array = new Uint8Array(0)
-  /** Records dropped since the last line. */
+  /** The number of records that were dropped since the last one that was kept. */
   private gap = 0
   private isFailing = false
   private isClosed = false
   private timer: NodeJS.Timeout | undefined
   private watchdog: NodeJS.Timeout | undefined
+  /** The end of the chain of flushes, which run one after the other. */
   private writing: Promise<void> = Promise.resolve()
 
   constructor(path: string, log: Logger, waitingMax: number = 16 * 1024 * 1024) {
@@ -114,6 +117,7 @@ export class AuditFile {
     else if (this.lines.length + this.gap > 0) this.schedule(batchMs)
   }
 
+  /** Writes all waiting records. It counts and logs a failure instead of rejecting. */
   private async write(): Promise<void> {
     const stalled = (): void => this.failed(this.stream?.error ?? `a write has not finished in ${stalledMs / 1000} s`)
     this.watchdog = startInterval(stalled, stalledMs)
@@ -146,6 +150,7 @@ export class AuditFile {
     this.isFailing = true
   }
 
+  /** Writes `unwritten`, and leaves in it whatever could not be written. */
   private async writeBatch(): Promise<void> {
     if (this.unwritten.length === 0) return
 

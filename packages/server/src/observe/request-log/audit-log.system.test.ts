@@ -18,6 +18,8 @@ import { withMonitors } from './monitors.ts'
 
 // Goal: the audit log says who changed what, has no secrets, and never hides a gap. Method: call the routes of one node,
 // and read the file.
+// `calls` calls the routes directly, as the client 192.0.2.1:5000. Its `enableAuth` adds the users root and app, both
+// with the password "secret". app has no permissions. `logIn(name, password)` makes later calls as that user.
 
 const put = '/etcdserverpb.KV/Put'
 const range = '/etcdserverpb.KV/Range'
@@ -66,6 +68,7 @@ test('writes, logins and denied requests are recorded with their user, and witho
   await calls.call('/etcdserverpb.Lease/LeaseGrant', { id: 0xabn, ttl: 600 })
   await calls.call('/etcdserverpb.Lease/LeaseGrant', { ttl: 600 })
   await calls.call('/etcdserverpb.Auth/UserChangePassword', { name: 'root', password: 'another secret' })
+  // A login with the name and the password swapped must not reveal the password.
   await calls.logIn('secret', 'app')
   await calls.logIn('app')
   await calls.call(range, { key: bytes('app/a') })
@@ -155,7 +158,8 @@ test('a renamed file is replaced, and records that had to be dropped are counted
   const path = newPath()
   const errors: string[] = []
   // Only 16 bytes may wait, which is two records.
-  const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) }, 16)
+  const waitingBytesMax = 16
+  const file = new AuditFile(path, { ...silent, error: (message) => void errors.push(message) }, waitingBytesMax)
   file.append({ n: 1 })
   await file.flush()
 

@@ -24,7 +24,9 @@ interface Result extends Fields {
   readonly outcome: 'ok' | 'denied' | 'rejected' | 'unknown'
 }
 
-/** Compared by message, because locks and elections report every error with the same code. */
+/**
+ * The errors that count as `denied`. They are compared by message, because locks report every error with the same code.
+ */
 const denials: readonly string[] = [
   errors.permissionDenied,
   errors.invalidToken,
@@ -34,7 +36,10 @@ const denials: readonly string[] = [
   errors.noPasswordUser,
 ].map(({ message }) => message)
 
-/** A write is committed or times out sooner than this, so its real outcome is recorded even if its client has left. */
+/**
+ * How long to wait for the outcome of a write whose client has left, before it is recorded as unknown. A write is
+ * normally committed or times out sooner.
+ */
 const abandonedMs = 10_000
 const abandoned: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
 
@@ -86,7 +91,8 @@ export class AuditLog implements Monitor {
     const request = Buffer.from(message)
     const user = isLogin ? () => loginName(member.store.users.users, request) : this.identify(call)
 
-    // Set once the client has left. Then only the first of the outcome and the timeout is recorded.
+    // `timer` is set when the client leaves. From then on, the real outcome and the timeout both call `end`, and only
+    // the first is recorded: it is the one that finds `giveUp` in `unfinished`. `succeeded` is a transaction's branch.
     let timer: NodeJS.Timeout | undefined
     const end = (result: Result, succeeded?: boolean): void => {
       if (timer !== undefined) {
@@ -97,6 +103,7 @@ export class AuditLog implements Monitor {
 
       if (isRead && !this.wantsRead(result)) return
       const summary = rpc.summarize(this.etcd.config, request, succeeded)
+      // A transaction turns out to be a read if the branch that ran has no write.
       if (summary.isRead === true && !this.wantsRead(result)) return
       this.record(call, user, summary, result)
     }
@@ -118,7 +125,10 @@ export class AuditLog implements Monitor {
     }
   }
 
-  /** Each watch gets a record when it is created or refused. Other streams get one at their first response. */
+  /**
+   * Each watch gets a record when it is created or refused. Streams of lease renewals get one only if they are denied.
+   * Other streams get one at their first response. All of these count as reads.
+   */
   private observeStream(rpc: StreamRpc, call: Streaming): StreamObserver {
     const user = this.identify(call)
     const isWatch = rpc.carries === 'watches'
@@ -133,6 +143,7 @@ export class AuditLog implements Monitor {
       received: (message, isFirst) => {
         if (rpc.carries === 'renewals' || !(isFirst || isWatch)) return
         const summary = rpc.summarize(this.etcd.config, Buffer.from(message))
+        // A watch request without keys cancels a watch or asks for progress, and gets no record.
         if (!isWatch || summary.keys !== undefined) waiting.push(summary)
       },
       sent: (message) => {
@@ -149,18 +160,21 @@ export class AuditLog implements Monitor {
   }
 
   /**
-   * Looks up the user now, because the request may invalidate the credentials, for example by changing the password. If
-   * that fails, the result tries again: this member may learn of the token only while it serves the request.
+   * Returns a function that gives the call's user. The user is looked up now, because the request may invalidate the
+   * credentials, for example by changing the password. If none is found, the function looks again: this member may
+   * learn of the token only while it serves the request.
    */
   private identify(call: Client): () => string | undefined {
     const user = this.job.run(() => userOf(this.etcd.access, call))
     return () => user ?? userOf(this.etcd.access, call)
   }
 
+  /** Whether a read with this result is recorded. */
   private wantsRead({ outcome }: Result): boolean {
     return this.reads || outcome === 'denied'
   }
 
+  /** Appends a record, unless `--audit-log-prefixes` excludes all keys that the request touches. */
   private record(call: Client, user: () => string | undefined, summary: Summary, result: Result): void {
     const { keys, operations } = summary
     const touched =
@@ -195,7 +209,7 @@ function watchResult(message: Uint8Array): Result | undefined {
   return { outcome: denials.some((denial) => error.includes(denial)) ? 'denied' : 'rejected', error }
 }
 
-/** Reads only the header and the field after it, because the rest of a response may be large. */
+/** Reads only the response's header (field 1) and its field 2, such as a count, because the rest may be large. */
 function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
   const input = new ProtoReader(start)
   let field = input.next()

@@ -9,9 +9,10 @@ import { withMonitors } from './monitors.ts'
 import { silent } from '../../../test/fixtures/one-node.ts'
 
 // Goal: few calls are measured under load, and the estimates are still right. Method: random numbers come from a fixed
-// sequence, and handlers respond at once.
+// sequence, and handlers respond at once. A sample's weight is the number of events that it stands for.
 
 beforeEach(() => {
+  // A Lehmer generator (MINSTD).
   let state = 1
   const random = vi.spyOn(Math, 'random').mockImplementation(() => {
     state = (state * 48_271) % 0x7fff_ffff
@@ -32,10 +33,12 @@ test('a sampler measures few of many events, and all of them again when they bec
     return weights
   }
 
+  // Of 100,000 events, about 100 a second are sampled, and more in the first second, when the rate is still unknown.
   const weights = Array.from({ length: 10 }, () => runSecond(10_000)).flat()
   expect(weights.length).toBeLessThan(1700)
   expect(weights.reduce((sum, weight) => sum + weight) / 100_000).toBeCloseTo(1, 0.5)
 
+  // After one quiet second, up to 100 events a second are all sampled.
   runSecond(1)
   expect(runSecond(100)).toEqual(Array.from({ length: 100 }, () => 1))
 
@@ -54,9 +57,11 @@ test('one range among many reads of single keys is counted exactly', async () =>
   for (let i = 0; i < 5000; i++) void calls.raw(path, get.slice())
   await calls.call(path, { key: bytes('\0'), rangeEnd: bytes('\0') })
 
+  // Add up the last minute's load, by key prefix. The busiest prefix comes first.
   const sum = new LoadTables()
   for (const slice of etcd.load.requests.last(60, performance.now()).slices) sum.addAll(slice)
   const [hot, all] = sum.report().prefixes ?? []
   expect((hot?.requests ?? 0) / 5000).toBeCloseTo(1, 0.5)
+  // The range over all keys has a request of 6 bytes, and a response of 10.
   expect(all).toMatchObject({ prefix: bytes(''), requests: 1, bytes: 16 })
 })

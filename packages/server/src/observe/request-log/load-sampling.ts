@@ -42,6 +42,7 @@ function sampleCalls(rpc: UnaryRpc, etcd: Sampling): OnCall {
   }
 }
 
+/** Returns an observer that adds this call to the load tables when it ends, or undefined after an internal error. */
 function measure(
   rpc: UnaryRpc,
   etcd: Sampling,
@@ -79,8 +80,9 @@ function measure(
 }
 
 /**
- * Each message from the client is a request. A stream has no response time. All streams share one observer, so that it
- * stays in the CPU cache while an event is sent to many watchers.
+ * Samples the messages of one streaming method. Each message from the client counts as a request, and no response time
+ * is measured. All streams of the method share one observer, so that it stays in the CPU cache while an event is sent
+ * to many watchers.
  */
 function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
   const isWatch = rpc.carries === 'watches'
@@ -88,7 +90,7 @@ function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
   const light = new Sampler()
   const heavy = new Sampler()
   const failures = new Sampler()
-  /** The prefix of each stream's only request. A stream of watches has many. */
+  /** The key prefix of each stream's first request. Not used for watches, where one stream has many prefixes. */
   const prefixByCall = new WeakMap<Streaming, string | undefined>()
 
   const add = (call: Streaming, prefix: string | undefined, amounts: Partial<Amounts>): void =>
@@ -122,14 +124,16 @@ function sourceOf({ access }: Parts, call: Unary | Streaming, prefix: string | u
   return { peer: call.peer, user: userOf(access, call), method: methodOf(call), prefix }
 }
 
-/** A transaction counts for its first operation, or else for its first comparison. */
+/**
+ * The key prefix that a request is counted under. A transaction takes its first operation's, or else a comparison's.
+ */
 function prefixOfRequest({ config }: Parts, rpc: Rpc, message: Uint8Array): string | undefined {
   const { keys, operations } = rpc.summarize(config, message)
   const first = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
   return first && prefixOfRange(interval(startOf(first.key), startOf(first.rangeEnd)))
 }
 
-/** A batch of watch events counts for its first key, which is field 1 of field 2 of the first event. */
+/** A batch of watch events is counted under its first key: field 1 (`key`) of field 2 (`kv`) of the first event. */
 function prefixOfEvents(events: Uint8Array): string | undefined {
   const input = new ProtoReader(events)
   if (input.next() === 0) return undefined
@@ -140,7 +144,10 @@ function prefixOfEvents(events: Uint8Array): string | undefined {
   return prefixOfKey(keyText(startOf(input.bytes())))
 }
 
-/** One more byte than a prefix has, so that a range end that was cut is not mistaken for the end of a prefix. */
+/**
+ * Cuts a key to the part that can matter for its prefix. It keeps one byte more than the longest prefix, so that a
+ * range end that was cut is not mistaken for the end of a prefix.
+ */
 function startOf(key: Uint8Array): Uint8Array {
   return key.subarray(0, prefixBytesMax + 1)
 }
@@ -160,13 +167,15 @@ export class Sampler {
   next(): number {
     this.events++
     const rate = Math.max(this.events, this.previous)
-    if (rate === 1 && this.previous === 0) this.beginSecond()
+    const isFirstAfterIdle = rate === 1 && this.previous === 0
+    if (isFirstAfterIdle) this.beginSecond()
 
     if (rate <= samplesPerSecond) return 1
+    // Sample with the probability samplesPerSecond / rate. The weight is the inverse of that.
     return Math.random() * rate < samplesPerSecond ? rate / samplesPerSecond : 0
   }
 
-  /** The timer stops after a second without events. */
+  /** Starts the timer that ends the current second. It restarts itself until a second passes without events. */
   private beginSecond(): void {
     startTimeout(() => {
       this.previous = this.events

@@ -41,6 +41,9 @@ export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: reado
   return new Map([...routes].map(([path, route]) => [path, monitored(path, route)]))
 }
 
+/**
+ * Lets each monitor decide whether to observe this call. Then runs the handler, unless one of them refuses the call.
+ */
 function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary, message: Uint8Array): void {
   // This runs for every request, so the array is allocated only if a monitor is interested.
   let observers: CallObserver[] | undefined
@@ -64,6 +67,7 @@ function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary,
   }
 }
 
+/** The same for a stream. A refused stream has no handler, but its observers still see what arrives. */
 function serveStream(route: StreamRoute, listeners: readonly OnStream[], call: Streaming): StreamHandler {
   const observers = listeners.flatMap((onStream) => onStream(call) ?? [])
   const observed = new ObservedStream(call, observers)

@@ -4,7 +4,7 @@ import type { SideJob } from '../../base/side-job.ts'
 
 export type Trailers = Readonly<Record<string, string>> | undefined
 
-/** Enough for a response's header and the number or flag that follows it. */
+/** How much of a response in several parts the observers get: enough for its header and the number or flag after it. */
 const startBytes = 256
 
 export interface Observer {
@@ -73,14 +73,17 @@ export class ObservedCall implements Required<Unary> {
     this.cancelListener = listener
   }
 
+  /** Reserves memory for the response. False means that the handler must wait for `granted`. */
   reserve(bytes: number, granted: () => void): boolean {
     return this.call.reserve?.(bytes, granted) ?? true
   }
 
+  /** The response is `message`, followed by the buffers in `tail`. */
   respond(message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
     const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
 
+    // This is `job.run` written out, which saves a closure for each response.
     for (const observer of this.takeObservers()) {
       try {
         observer.responded?.(start, bytes)

@@ -2,10 +2,13 @@ import { isInstance } from 'synod/internal/core'
 import type { Streaming } from 'synod/internal/grpc'
 import type { Observer, Trailers } from './observed-call.ts'
 
-/** A `message` is valid only until the method returns. */
+/** Learns what a stream receives and sends, and whether it fails. The bytes are valid only until the method returns. */
 export interface StreamObserver extends Observer {
   received?(message: Uint8Array, isFirst: boolean, call: Streaming): void
-  /** `bytes` is the length of the message together with its tail. */
+  /**
+   * A sent message may continue in further buffers, its "tail", as with a batch of watch events. `bytes` is the whole
+   * length, and `tailStart` is the first of those buffers.
+   */
   sent(message: Uint8Array, bytes: number, tailStart: Uint8Array | undefined, call: Streaming): void
   failed?(message: string, trailers: Trailers, call: Streaming): void
 }
@@ -14,7 +17,10 @@ export interface StreamObserver extends Observer {
 export class ObservedStream implements Required<Streaming> {
   private readonly call: Streaming
   private readonly observers: readonly StreamObserver[]
-  /** Most streams have one observer. Skipping the array saves cache misses while an event goes to many watchers. */
+  /**
+   * The observer, if there is exactly one, as for most streams. Skipping the array saves cache misses while an event
+   * goes to many watchers.
+   */
   private readonly only: StreamObserver | undefined
   private hasReceived = false
 

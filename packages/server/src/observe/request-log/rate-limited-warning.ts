@@ -10,11 +10,12 @@ export function rounded(ms: Milliseconds): number {
 
 /** Logs a warning at most once a second, with the number of suppressed occurrences. */
 export class RateLimitedWarning {
-  /** Guards the work that is done for this warning. */
+  /** Catches and logs exceptions from computing the warning's fields, so that they do not fail a request. */
   readonly job: SideJob
   private readonly log: Logger
   private readonly message: string
   private quietUntil: Milliseconds = -Infinity
+  /** The number of warnings that were suppressed since the last logged one, and the longest of their durations. */
   private suppressed = 0
   private longest: Milliseconds = 0
 

@@ -8,7 +8,10 @@ import { decode } from '../../proto/codec.ts'
 const keyTag = 0x0a
 const rangeEndTag = 0x12
 
-/** Whether the request has a short key that no range end follows. Encoders write the fields in this order. */
+/**
+ * Whether an encoded request begins with a key that no range end follows, which is the order in which encoders write
+ * those fields. It reads a length of only one byte, so a key of 128 bytes or more counts as a range.
+ */
 export function isForOneKey(message: Uint8Array): boolean {
   const length = message[1] ?? 0
   return message[0] === keyTag && length < 0x80 && message[2 + length] !== rangeEndTag
@@ -17,6 +20,7 @@ export function isForOneKey(message: Uint8Array): boolean {
 /** Undefined if authentication is disabled, or the call has no valid credentials. */
 export function userOf(access: Access, call: Asking): string | undefined {
   const caller = access.callerOf(call)
+  // A result with a `type` is an error.
   return caller === undefined || 'type' in caller ? undefined : caller.user
 }
 

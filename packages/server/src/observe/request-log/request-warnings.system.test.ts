@@ -7,9 +7,15 @@ import { warnOfLargeDeletions, requestWarnings } from './request-warnings.ts'
 import { withMonitors } from './monitors.ts'
 
 // Goal: the log names the client of a slow request, a large deletion or a failed login, and contains no secret.
-// Method: call the routes of one node, with a threshold that makes every request slow.
+// Method: `calls` calls the routes of one node directly. Its users are root and app, and `logIn` makes later calls as
+// one of them.
 
 const client = '192.0.2.1:5000'
+
+// Values for --slow-request-threshold, in milliseconds.
+const everythingIsSlow = 1e-9
+const nothingIsSlow = 3_600_000
+const turnedOff = 0
 
 async function startWithWarnings(slowRequestThreshold: number): Promise<{ calls: DirectCalls; lines: object[] }> {
   const { etcd } = await startedNode({ bcryptCost: 4, slowRequestThreshold })
@@ -22,10 +28,11 @@ async function startWithWarnings(slowRequestThreshold: number): Promise<{ calls:
 }
 
 test('a slow request is logged with its client, user, method, keys and response size', async () => {
-  const { calls, lines } = await startWithWarnings(1e-9)
+  const { calls, lines } = await startWithWarnings(everythingIsSlow)
   await calls.logIn('root')
 
   const put = await calls.call('/etcdserverpb.KV/Put', { key: bytes('app/a'), value: bytes('secret') })
+  // A read of a single key is never timed, and so is not logged.
   await calls.call('/etcdserverpb.KV/Range', { key: bytes('app/a') })
   const range = await calls.call('/etcdserverpb.KV/Range', { key: bytes('app/'), rangeEnd: bytes('app0') })
   const deletion = calls.call('/etcdserverpb.KV/DeleteRange', { key: Uint8Array.of(255), rangeEnd: bytes('\0') })
@@ -47,9 +54,10 @@ test('a slow request is logged with its client, user, method, keys and response 
 })
 
 test('a slow request that is malformed is still refused as such', async () => {
-  const { calls, lines } = await startWithWarnings(1e-9)
+  const { calls, lines } = await startWithWarnings(everythingIsSlow)
   await calls.logIn('root')
 
+  // The field announces nine bytes, but has none.
   expect(await calls.raw('/etcdserverpb.KV/Txn', Uint8Array.of(0x12, 9))).toContain('error unmarshalling')
   expect(lines).toMatchObject([{ method: 'KV/Txn', malformed: true }])
 })
@@ -58,7 +66,7 @@ test.each([
   ['app', { user: 'app', why: 'wrong password' }],
   ['a misplaced password', { why: 'unknown user' }],
 ])('a failed login as %s is logged without the password', async (name, fields) => {
-  const { calls, lines } = await startWithWarnings(3_600_000)
+  const { calls, lines } = await startWithWarnings(nothingIsSlow)
   await calls.logIn('root')
   await calls.call('/etcdserverpb.KV/Put', { key: bytes('fast') })
   await calls.logIn(name, 'guess')
@@ -71,7 +79,7 @@ const rangeOf = (prefix: string) => ({ key: bytes(`${prefix}/`), rangeEnd: bytes
 
 /** Logs in as root, and stores this many keys under each prefix. The clock of the rate limit is paused. */
 async function startWithKeys(counts: Record<string, number>): ReturnType<typeof startWithWarnings> {
-  const { calls, lines } = await startWithWarnings(0)
+  const { calls, lines } = await startWithWarnings(turnedOff)
   await calls.logIn('root')
   for (const [prefix, count] of Object.entries(counts)) {
     const success = keysIn(prefix, count).map((key) => ({ requestPut: { key, value: bytes('secret') } }))
@@ -123,6 +131,7 @@ test("a transaction's deletions are added up, and only those of the branch that 
   const b = rangeOf('b')
   const c = rangeOf('c')
 
+  // The key a/0 exists, so the comparison fails.
   await calls.call('/etcdserverpb.KV/Txn', {
     compare: [{ key: bytes('a/0'), version: 0 }],
     success: [{ requestDeleteRange: c }],

@@ -41,6 +41,7 @@ function requestFields(access: Parts['access'], call: Unary, summary: Summary): 
 function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
   const warning = new RateLimitedWarning(log, 'failed login')
   return (call, message) => {
+    // Copy the message, which is valid only until this function returns.
     const request = Buffer.from(message)
     return {
       job: warning.job,
@@ -63,7 +64,8 @@ function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | unde
 
   const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
   return (call, message) => {
-    // With `sample`, only one call of the method is timed at a time.
+    // If `timed` is `sample`, only one call of the method is timed at a time. A range request for a single key is never
+    // timed.
     const isSkipped = (timed === 'sample' && method.open > 0) || (hasRange && isForOneKey(message))
     return isSkipped ? undefined : new TimedCall(method, call, message)
   }

@@ -9,14 +9,17 @@ import { etcdRoutes } from '../../etcd/routes.ts'
 import { UserRateLimit } from './user-rate-limit.ts'
 import { withMonitors } from './monitors.ts'
 
-// Goal: a user over the limit is rejected without effect, and nobody else is. Method: the test moves the clock.
+// Goal: a user over the limit is rejected without effect, and nobody else is. Method: `calls` calls the routes of one
+// node directly, as the user who has last logged in. The test moves the clock.
 
 const put = '/etcdserverpb.KV/Put'
 const range = '/etcdserverpb.KV/Range'
 const tooMany = 'etcdserver: too many requests'
 const key = bytes('k')
 
-/** A limit of two requests per second. The users app and other may write the key `k`. */
+/**
+ * Starts a node with a limit of two requests per second, and logs in as app. Both app and other may write the key `k`.
+ */
 async function limited(): Promise<{
   calls: DirectCalls
   clock: { now: number }
@@ -27,10 +30,13 @@ async function limited(): Promise<{
   const clock = { now: 0 }
   const warnings: object[] = []
   const log = { ...silent, warn: (_: string, fields: object = {}) => void warnings.push(fields) }
-  const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [new UserRateLimit(etcd, 2, log, () => clock.now)]))
+  const perSecond = 2
+  const limit = new UserRateLimit(etcd, perSecond, log, () => clock.now)
+  const calls = new DirectCalls(withMonitors(etcdRoutes(etcd), [limit]))
 
   await calls.call('/etcdserverpb.Auth/RoleAdd', { name: 'writer' })
-  await calls.call('/etcdserverpb.Auth/RoleGrantPermission', { name: 'writer', perm: { type: 2, key } })
+  const readWrite = 2
+  await calls.call('/etcdserverpb.Auth/RoleGrantPermission', { name: 'writer', perm: { type: readWrite, key } })
   await calls.call('/etcdserverpb.Auth/UserAdd', { name: 'other', password: 'secret' })
   await calls.enableAuth()
   await calls.logIn('root')
@@ -71,6 +77,8 @@ test('each user has its own limit, which saves up at most a second, and root has
   expect(await accepted(5)).toBe(5)
 })
 
+// The put and the range use up both tokens, and the response then costs one more for each 64 KiB. The user must wait
+// for that debt and for one new token, at 500 ms each. The debt is limited to ten seconds.
 test.each([
   [3, 2000],
   [23, 10_500],
@@ -89,6 +97,7 @@ test('a user over the limit can still log in and revoke a lease', async () => {
   const { calls, accepted } = await limited()
   await calls.call('/etcdserverpb.Lease/LeaseGrant', { id: 7n, ttl: 600 })
 
+  // The grant has taken one of the two tokens.
   expect(await accepted(2)).toBe(1)
 
   await calls.logIn('app')
@@ -127,7 +136,8 @@ test('a real member rejects a limited write with the reason, limits streamed ran
 
   // The response of 1 MiB blocks the user for eleven seconds.
   expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).not.toBeInstanceOf(Ended)
-  expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(8, tooMany))
+  const resourceExhausted = 8
+  expect(await firstResponse('KV/RangeStream', { key: btoa('k') })).toEqual(new Ended(resourceExhausted, tooMany))
   const refused = await synod('put k v --user app:pw')
   expect(refused.stderr).toMatch(/too many requests .*--user-rate-limit\): retry in \d+ ms/)
   expect(refused.code).toBe(1)

@@ -14,9 +14,12 @@ import { userOf } from './request-details.ts'
 
 type Parts = Needs<'member' | 'access'>
 
-/** A response counts as one more request for each of these, because a few large ranges can saturate a member. */
+/**
+ * A response costs one more token for each full multiple of this size, because a few large ranges can saturate a
+ * member.
+ */
 const bytesPerRequest = 64 * 1024
-/** Large responses block their user for at most this long. */
+/** Large responses can make a bucket negative, but by no more than this many seconds' worth of tokens. */
 const debtSecondsMax = 10
 
 /** The requests that a user may still make, as of the time `at`. */
@@ -54,6 +57,7 @@ export class UserRateLimit implements Monitor {
     return isLimited(rpc) ? (call) => this.observe(call) : undefined
   }
 
+  /** Takes a token as the call begins, and returns an observer that refuses the call or charges for its responses. */
   private observe(call: Unary | Streaming): (CallObserver & StreamObserver) | undefined {
     const user = this.limitedUser(call)
     if (user === undefined) return undefined
@@ -62,6 +66,7 @@ export class UserRateLimit implements Monitor {
     return { job: this.job, refusal: this.takeToken(user, call), responded: charge, sent: charge }
   }
 
+  /** The call's user, or undefined if no limit applies: the user is unknown or has the root role. */
   private limitedUser(call: Unary | Streaming): string | undefined {
     const user = userOf(this.etcd.access, call)
     const roles = user === undefined ? undefined : this.etcd.member.store.users.users.get(user)?.roles
@@ -106,7 +111,7 @@ export class UserRateLimit implements Monitor {
     return bucket
   }
 
-  /** Runs only when at least half of the buckets are stale, so that its cost is spread over many requests. */
+  /** Removes the buckets of deleted users. It waits until at least half are such, so that its cost is amortized. */
   private forgetDeletedUsers(): void {
     const { users } = this.etcd.member.store.users
     if (this.buckets.size < 2 * users.size) return
@@ -115,6 +120,7 @@ export class UserRateLimit implements Monitor {
   }
 }
 
+/** Calls that need no login, and those that are marked as exempt, are never limited. */
 function isLimited({ right, skipsRateLimit }: Rpc): boolean {
   return right !== 'anybody' && skipsRateLimit !== true
 }

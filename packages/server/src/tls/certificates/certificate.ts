@@ -59,8 +59,9 @@ export function createAuthority(commonName: string, from: Date, to: Date): Issue
   const name = distinguishedName(commonName)
 
   const extensions = [
+    // This is a CA (true), and no other CA (0) may follow it in a chain.
     extension(oid.basicConstraints, sequence(boolean(true), integer(0n)), 'critical'),
-    // keyCertSign and cRLSign: bits 5 and 6
+    // keyCertSign and cRLSign are bits 5 and 6, counted from the left. The last bit is unused.
     extension(oid.keyUsage, bits(Uint8Array.of(0b0000_0110), 1), 'critical'),
     extension(oid.subjectKeyId, octets(keyId(spki))),
   ]
@@ -76,8 +77,9 @@ export function issue(request: CertificateRequest, authority: Authority): Issued
   const names = [...request.hosts.map(hostName), ...uriNames]
 
   const extensions = [
+    // Empty constraints mean that this is not a CA.
     extension(oid.basicConstraints, sequence(), 'critical'),
-    // digitalSignature: bit 0
+    // digitalSignature is bit 0, counted from the left. The other seven bits are unused.
     extension(oid.keyUsage, bits(Uint8Array.of(0b1000_0000), 7), 'critical'),
     extension(oid.extendedKeyUsage, sequence(...request.purposes.map((purpose) => objectId(purposeIds[purpose])))),
     extension(oid.subjectKeyId, octets(keyId(spki))),
@@ -130,7 +132,9 @@ function signCertificate({ issuer, subject, from, to, spki, extensions }: ToBeSi
   return sequence(body, signatureAlgorithm, bits(sign('sha256', body, key)))
 }
 
-/** A positive serial number with at least 64 random bits (CA/Browser Forum, §7.1). */
+/**
+ * A random serial number of 127 bits that is never 0. At least 64 random bits are required (CA/Browser Forum, §7.1).
+ */
 function serialNumber(): bigint {
   return (BigInt(`0x${randomBytes(16).toString('hex')}`) >> 1n) | 1n
 }
@@ -164,6 +168,7 @@ function hostName(host: string): Uint8Array {
   return implicit(nameTags.dnsName, Buffer.from(host, 'latin1'))
 }
 
+/** Converts an IPv6 address to its 16 bytes. */
 function ipv6Bytes(text: string): Uint8Array {
   // Expand an embedded IPv4 address, and then `::`.
   const { address } = new SocketAddress({ address: text, family: 'ipv6' })

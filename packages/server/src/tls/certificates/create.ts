@@ -16,6 +16,7 @@ export interface CertificateOrder {
   /** Each member's host names and addresses. The first is the advertised one. */
   readonly members: ReadonlyMap<string, readonly string[]>
   readonly clients: readonly string[]
+  /** For how many days new certificates are valid, and for how many a new CA is. */
   readonly days: number
   readonly authorityDays: number
   /** Replaces existing certificates; if none are named, all of them. */
@@ -24,9 +25,11 @@ export interface CertificateOrder {
 
 export interface CreatedCertificates {
   readonly folder: CertificateFolder
+  /** Whether the CA was created too. */
   readonly newAuthority: boolean
   readonly members: ReadonlyMap<string, readonly string[]>
   readonly clients: readonly string[]
+  /** When the new certificates expire. */
   readonly to: Date
   /** Whether the validity was shortened because the CA expires earlier. */
   readonly shortened: boolean
@@ -105,6 +108,7 @@ function resolveOrder(
   return { members: all, clients: folder.existing('clients') }
 }
 
+/** The hosts in a member's existing peer certificate. */
 function hostsOf(folder: CertificateFolder, name: string): readonly string[] {
   const file = join(folder.place('members', name), 'peer.crt')
   try {
@@ -137,8 +141,8 @@ function refuseOverwriting(
 
 function createAuthorityIn(folder: CertificateFolder, from: Date, to: Date): Authority {
   // Two CAs with the same name could be confused while both are trusted during a rotation.
-  const mark = `${from.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`
-  folder.writeAuthority(createAuthority(`Synod authority ${mark}`, from, to))
+  const dateAndRandom = `${from.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`
+  folder.writeAuthority(createAuthority(`Synod authority ${dateAndRandom}`, from, to))
 
   const made = folder.readAuthority()
   if (made === undefined) throw new CommandError(`${folder.authorityFile} disappeared after it was created`)
@@ -164,6 +168,7 @@ export function parseMembers(text: string): ReadonlyMap<string, readonly string[
 
 function checkHost(host: string): void {
   if (isIP(host) !== 0) return
+  // A DNS name has labels of 1 to 63 characters, separated by dots. No label begins or ends with a hyphen.
   const isName =
     host.length <= 253 &&
     /^(?:[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?\.)*[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/.test(host)

@@ -39,6 +39,7 @@ export class CertificateFolder {
     return join(this.path, 'ca.crt')
   }
 
+  /** The directory with the files of one member or client. */
   place(kind: Kind, name: string): string {
     return join(this.path, kind, name)
   }
@@ -87,10 +88,10 @@ export class CertificateFolder {
     this.write(this.path, 'ca', issued)
   }
 
-  /** Writes the certificates, and a copy of the CA certificate next to them. */
-  writeFor(kind: Kind, name: string, made: Readonly<Record<string, Issued>>): void {
+  /** Writes certificates and their keys, given by file name without extension, and a copy of the CA certificate. */
+  writeFor(kind: Kind, name: string, certificates: Readonly<Record<string, Issued>>): void {
     const place = this.place(kind, name)
-    for (const [file, issued] of Object.entries(made)) this.write(place, file, issued)
+    for (const [file, issued] of Object.entries(certificates)) this.write(place, file, issued)
 
     const authority = withFileErrors(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8'))
     replace(join(place, 'ca.crt'), authority, 0o644)
@@ -116,11 +117,11 @@ export class CertificateFolder {
 /** Replaces a file atomically. */
 function replace(file: string, text: string, mode: number): void {
   withFileErrors(file, () => {
-    const aside = `${file}.new`
-    writeFileSync(aside, text, { mode })
-    // A umask removes permissions, and an existing file keeps its own.
-    chmodSync(aside, mode)
-    renameSync(aside, file)
+    const temporary = `${file}.new`
+    writeFileSync(temporary, text, { mode })
+    // The mode above is not enough: the umask may have reduced it, and a leftover file keeps its old mode.
+    chmodSync(temporary, mode)
+    renameSync(temporary, file)
   })
 }
 

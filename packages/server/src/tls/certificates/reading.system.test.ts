@@ -14,13 +14,15 @@ function fingerprints(pem: string): string[] {
 }
 
 test('a certificate is read from PEM, from DER, and from UTF-16 as Windows saves it', () => {
-  const wide = Buffer.from(`\uFEFF${certificate}`, 'utf16le')
+  const utf16 = Buffer.from(`\uFEFF${certificate}`, 'utf16le')
+  const utf16BigEndian = Buffer.from(utf16).swap16()
+  const der = x509.raw
 
-  for (const bytes of [Buffer.from(certificate), x509.raw, wide, Buffer.from(wide).swap16()]) {
+  for (const bytes of [Buffer.from(certificate), der, utf16, utf16BigEndian]) {
     const pem = pemOf(bytes)
 
     expect(fingerprints(pem)).toEqual([x509.fingerprint256])
-    // OpenSSL looks for it at the beginning of a line.
+    // OpenSSL needs this marker at the beginning of a line, so no byte-order mark may be left before it.
     expect(pem).toMatch(/^-----BEGIN CERTIFICATE-----$/m)
   }
 })
@@ -32,6 +34,8 @@ test.each(['pkcs8', 'sec1'] as const)('a key is read from DER in the format %s',
 })
 
 test('a file that is neither PEM nor DER yields nothing', () => {
-  expect(fingerprints(pemOf(Uint8Array.of(0x30, 0x82, 1, 1, 0)))).toEqual([])
+  const truncatedDer = Uint8Array.of(0x30, 0x82, 1, 1, 0)
+
+  expect(fingerprints(pemOf(truncatedDer))).toEqual([])
   expect(fingerprints(pemOf(Uint8Array.of()))).toEqual([])
 })

@@ -7,8 +7,8 @@ const dayMs = 86_400_000
 export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
 
 /**
- * Whether a certificate is in its last 30 days. A short-lived one is presumably renewed automatically, so it causes a
- * warning only in the second half of its lifetime, or in its last 14 days.
+ * Whether a certificate is close enough to its expiry for a warning. That period is half of its lifetime, but at least
+ * 14 days and at most 30. It is shorter for a short-lived certificate, which is presumably renewed automatically.
  */
 export function expiresSoon(certificate: X509Certificate, now: number): boolean {
   const lifetime = daysLeft(certificate, Date.parse(certificate.validFrom))
@@ -22,11 +22,12 @@ export function readTlsFile(file: string, name: string): Buffer {
 
 /**
  * Converts a certificate or key file to ASCII PEM. The file may also hold a single item in DER, or PEM in UTF-16, as
- * some Windows programs save it.
+ * some Windows programs save it. Returns '' for DER that is neither a certificate nor a private key.
  */
 export function pemOf(bytes: Uint8Array): string {
   const [first, second = 0] = bytes
-  // DER starts with an ASN.1 sequence tag and a length, which text never does.
+  // DER starts with the sequence tag 0x30 and a length. Text may start with the same byte ('0'), but then the second
+  // byte is neither the long form of a length (0x80 or more) nor the length of the rest.
   if (first === 0x30 && (second >= 0x80 || bytes.length === second + 2)) return pemOfDer(Buffer.from(bytes)) ?? ''
 
   // Without its zero bytes, ASCII in UTF-16 is plain ASCII.
@@ -35,6 +36,7 @@ export function pemOf(bytes: Uint8Array): string {
   return text.replace(/^[\uFEFF\uFFFD]+/, '')
 }
 
+/** Tries to read DER as a certificate, and then in each format of private keys. Returns undefined if all fail. */
 function pemOfDer(der: Buffer): string | undefined {
   const readers = [
     () => new X509Certificate(der).toString(),
