@@ -81,17 +81,10 @@ test('a PBFT cluster starts from a restored state', async () => {
 
   for (const member of members) {
     const { signersFile = '' } = keysOf(member)
-    const ended = await runHere([
-      'snapshot',
-      'restore',
-      file,
-      ...['--name', member.name],
-      ...['--data-dir', member.directory],
-      ...['--initial-cluster', initialCluster],
-      ...['--initial-cluster-token', 'test'],
-      ...['--engine', 'pbft'],
-      ...['--signers-file', signersFile],
-    ])
+    const identity = ['--name', member.name, '--data-dir', member.directory]
+    const cluster = ['--initial-cluster', initialCluster, '--initial-cluster-token', 'test']
+    const engine = ['--engine', 'pbft', '--signers-file', signersFile]
+    const ended = await runHere(['snapshot', 'restore', file, ...identity, ...cluster, ...engine])
     expect(ended).toMatchObject({ code: 0, stderr: '' })
   }
 

@@ -369,9 +369,12 @@ describe('a TLS port', () => {
     await once(idle, 'connect')
     // Let the server accept the connection.
     await new Promise((resolve) => setTimeout(resolve, 50))
+    idle.resume()
 
     // The test passes if this returns.
     await server.close()
+
+    await expect.poll(() => idle.closed).toBe(true)
   })
 
   test('presents a replaced certificate to new connections, and trusts the new CA', async () => {

@@ -8,7 +8,7 @@ import { keyTextOf, questionOf, readAnswer } from '../../src/replicate/clients/v
 
 test("Mallory's false answer is validly signed, and names the right cluster", () => {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')
-  const port = new LyingPort('ledger', privateKey.export({ type: 'pkcs8', format: 'pem' }).toString())
+  const port = new LyingPort('ledger', privateKey.export({ type: 'pkcs8', format: 'pem' }))
   const key = keyTextOf(publicKey)
   const question = questionOf('queries', 'nonce\t["balance","alice"]')
 

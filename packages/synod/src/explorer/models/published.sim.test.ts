@@ -14,7 +14,7 @@ const file = join(import.meta.dirname, '../../../testdata/state-counts/counts.js
 const rows = (JSON.parse(readFileSync(file, 'utf8')) as Published[]).filter(({ reproduced }) => reproduced !== false)
 
 /** These take over a second or gigabytes of memory, so only `npm run explore:counts` runs them. */
-const large = [
+const large = new Set([
   'own-2pc-7',
   'own-single-copy-4c1s',
   'own-abd-2c3s',
@@ -22,7 +22,7 @@ const large = [
   'own-lamport-paxos-3a2v-b0-2',
   'own-paxos-3c3s',
   'tlc-multipaxos-smr-small',
-]
+])
 /** This published count depends on the search order. See symmetry.sim.test.ts. */
 const orderDependent = 'stateright-2pc-5-symmetry'
 
@@ -46,7 +46,7 @@ test('the table has 35 reproduced rows', () => {
 })
 
 describe('as published', () => {
-  const quickRows = rows.filter(({ id }) => !large.includes(id) && id !== orderDependent)
+  const quickRows = rows.filter(({ id }) => !large.has(id) && id !== orderDependent)
 
   test.each(quickRows)('$id: $distinct states', (row) => {
     const { space, options } = publishedSpace(row)

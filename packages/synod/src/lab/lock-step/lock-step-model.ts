@@ -239,7 +239,7 @@ export function subsets<T>(items: readonly T[]): T[][] {
 /** All ways to choose one item from each list. */
 export function choices<T>(lists: readonly (readonly T[])[]): T[][] {
   let combinations: T[][] = [[]]
-  for (const list of lists) combinations = combinations.flatMap((chosen) => list.map((item) => [...chosen, item]))
+  for (const list of lists) combinations = combinations.flatMap((chosen) => list.map((item) => chosen.concat([item])))
   return combinations
 }
 

@@ -108,6 +108,17 @@ export function logEngineClaims<State, Message, Durable, Node>(
       name: 'a leader that resigns leads no more, and another one is elected',
       prove: () => proveResignation(startWorld()),
     },
+    ...membershipClaims(startWorld),
+    {
+      name: 'a member that has lost records serves nothing until its peers have made it whole',
+      prove: () => proveRepair(startWorld()),
+    },
+    ...(takesCommands === 'leader' ? [] : claimsOfEveryMember(startWorld)),
+  ]
+}
+
+function membershipClaims(startWorld: () => World): readonly Claim[] {
+  return [
     {
       name: 'a member is added as a learner, and votes once it has caught up',
       prove: () => proveAddition(startWorld()),
@@ -118,11 +129,6 @@ export function logEngineClaims<State, Message, Durable, Node>(
       name: 'changes that make no sense are refused, and say why',
       prove: () => proveInvalidChangesRejected(startWorld()),
     },
-    {
-      name: 'a member that has lost records serves nothing until its peers have made it whole',
-      prove: () => proveRepair(startWorld()),
-    },
-    ...(takesCommands === 'leader' ? [] : claimsOfEveryMember(startWorld)),
   ]
 }
 

@@ -27,7 +27,7 @@ describe.each([
   { name: raft.name, claims: logEngineClaims(raft) },
   { name: multiPaxos.name, claims: logEngineClaims(multiPaxos) },
 ])('$name', ({ claims }) => {
-  for (const claim of claims) test(claim.name, () => expect(claim.prove).not.toThrow())
+  for (const { name, prove } of claims) test(name, () => expect(prove).not.toThrow())
 })
 
 /** The invariants that a disk violates by losing records. */
