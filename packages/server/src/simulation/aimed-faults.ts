@@ -29,13 +29,17 @@ const allShots = [
   ...shots('caller', 'ended', ['clock-jump', 'compaction']),
 ]
 
-/** The longest durations in milliseconds. The last one outlasts a call's default timeout and a lease's default TTL. */
-const durations = [500, 2000, 5000, 25_000]
+/**
+ * Upper limits for a fault's duration, in milliseconds. Each fault draws one of them. The last one outlasts a call's
+ * default timeout and a lease's default TTL.
+ */
+const durationLimits = [500, 2000, 5000, 25_000]
 /** A process's first calls of each method get faults of their own, because there may be no later ones. */
 const firstCalls = 3
 
 /** A fault that has been drawn, and waits for a call. */
 interface Aimed extends Shot {
+  /** Identifies the fault within its seed, in the timeline and in `onlyFaults`. */
   readonly number: number
   readonly duration: number
   readonly random: RandomState
@@ -44,6 +48,7 @@ interface Aimed extends Shot {
 /** The calls of one method by one process. */
 interface CallSite {
   readonly isWrite: boolean
+  /** How many of its calls found no fault in `next`. The first few of those may take an early fault. */
   calls: number
   /** The fault for the next call. */
   next: Aimed | undefined
@@ -51,9 +56,13 @@ interface CallSite {
 
 /** What the sources of random faults need from the `FaultInjector`. */
 export interface FaultSink {
-  /** False for a fault that shrinking has left out, in a quiet period, and after the world is healed. */
+  /**
+   * Whether the fault with this number may begin now. It may not in a quiet period, after the world is healed, or if it
+   * is left out by shrinking, which repeats a failed seed with fewer faults.
+   */
   wants(number: number): boolean
   begin(number: number, fault: Fault, duration: number): void
+  /** Returns undefined while the cluster has no leader. */
   leader(): Machine | undefined
 }
 
@@ -74,7 +83,7 @@ export class AimedFaults {
   private readonly waiting = new WeakMap<Call, Aimed>()
   /** The early faults that no call has taken yet. */
   private readonly early: Aimed[] = []
-  private planned = 0
+  private plannedCount = 0
 
   constructor(site: Site, allowed: readonly FaultType[], sink: FaultSink) {
     this.site = site
@@ -103,14 +112,17 @@ export class AimedFaults {
   }
 
   private plan(choices: readonly Shot[] = this.shots): Aimed {
-    const number = faultNumber('aimed', this.planned++)
+    const number = faultNumber('aimed', this.plannedCount++)
     const random = this.site.draws.for(`fault ${number}`)
     const shot = pick(random, choices)
-    const duration = between(random, 20, pick(random, durations))
+    const duration = between(random, 20, pick(random, durationLimits))
     return { ...shot, number, random, duration }
   }
 
-  /** The gaps grow, so that a program that starts over after each crash can still finish. */
+  /**
+   * Plans one fault for a random call site after a random gap, and then repeats itself. The gaps grow, so that a
+   * program that starts over after each crash can still finish.
+   */
   private planLater(longestGap: number): void {
     const aimed = this.plan()
     this.site.loop.schedule.after(between(aimed.random, 0, longestGap), () => {
@@ -138,6 +150,7 @@ export class AimedFaults {
     if (aimed !== undefined) this.waiting.set(call, aimed)
   }
 
+  /** Lets chance pick one of the early faults for a call, and removes it from the list. Undefined if none is picked. */
   private takeEarly(isWrite: boolean): Aimed | undefined {
     const isTaken = (aimed: Aimed): boolean => {
       if (needsWrite(aimed)) return isWrite && chance(aimed.random, 0.6)
@@ -148,6 +161,7 @@ export class AimedFaults {
     return index < 0 ? undefined : this.early.splice(index, 1)[0]
   }
 
+  /** The call has reached the moment at which the fault is aimed. Schedules the fault's beginning. */
   private fire({ type, moment, target, number, duration, random }: Aimed, call: Call): void {
     const { sink } = this
     const begin = (): void => {
@@ -161,11 +175,13 @@ export class AimedFaults {
     const isDelayed = moment === 'began' ? type !== 'lost-response' : moment === 'ended' && chance(random, 0.3)
     schedule.after(isDelayed ? between(random, 0, 1) : 0, begin)
 
-    // Otherwise the caller would make its next call before the fault begins.
+    // Pause the caller until the fault has begun, or it would make its next call first. `pause` takes effect at once,
+    // and returns the function that resumes the process.
     if (moment === 'ended' && !isDelayed) schedule.after(0, call.process.pause())
   }
 }
 
+/** Whether the shot can hit only a write, and not a read. */
 function needsWrite({ type, moment }: Shot): boolean {
   return type === 'lost-response' || moment === 'applied'
 }

@@ -19,7 +19,10 @@ export interface Backup {
   readonly kvs: readonly KeyValue[]
 }
 
-/** The state that `synod snapshot restore --bump-revision BUMP --mark-compacted` makes from a backup of the store. */
+/**
+ * The state that `synod snapshot restore --bump-revision BUMP --mark-compacted` makes from a backup of the store. Its
+ * revision is `bump` higher than the store's, and all earlier revisions count as compacted.
+ */
 export function backupOf(store: Store, bump: number): Backup {
   const state = new ReplicatedStore(nativeChecksum)
   const revision = store.revision + bump
@@ -40,11 +43,12 @@ export function backupOf(store: Store, bump: number): Backup {
 }
 
 function keysInWriteOrder(store: Store): KeyValue[] {
-  const kvs = present(keysAt(store, 0), 'the newest revision is readable')
+  const newestRevision = 0
+  const kvs = present(keysAt(store, newestRevision), 'the newest revision is readable')
   return kvs.toSorted((a, b) => a.modRevision - b.modRevision)
 }
 
-/** Writes a member's data directory on the simulated disk. */
+/** Restores the backup: writes a member's data directory on the simulated disk of the process's machine. */
 export async function restoreIn(process: Process, config: ServerConfig, { state }: Backup): Promise<void> {
   const { directory, engine } = config
   const cluster = restoredCluster(config.cluster, String(state.store.revision))

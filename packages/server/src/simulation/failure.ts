@@ -8,7 +8,7 @@ import { timelineLines, timelineText } from './timeline/text.ts'
 /** Limits the work of shrinking. It counts callbacks and not time, so that the result is the same on every machine. */
 const shrinkCallbacksMax = 1_500_000
 
-/** A failed seed, reduced to few faults. */
+/** A failed seed after shrinking, which repeats the seed with fewer and fewer faults for as long as it still fails. */
 export interface Failure {
   readonly run: Run
   /** A sentence on the result of shrinking. */
@@ -24,7 +24,7 @@ function firstLineOf(error: unknown): string {
   return messageOf(error).split('\n', 1).join()
 }
 
-/** Failures count as the same if their first lines differ only in numbers. */
+/** Two failures are of the same kind if their first lines differ only in numbers. Undefined if the run has passed. */
 function kindOf({ failure }: Run): string | undefined {
   if (failure === undefined) return undefined
 
@@ -44,31 +44,33 @@ export function shrinkingNotice({ seed, failure, randomFaults }: Run): string {
 export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure> {
   const { seed, randomFaults } = failed
   const isAborted = (): boolean => setup.signal?.aborted === true
-  const stopped = (run: Run): Failure => {
+  const stoppedEarly = (run: Run): Failure => {
     const caveat = run.randomFaults.length > 0 ? ' Shrinking stopped early, so fewer may be enough.' : ''
     return { run, remark: shrunkText(failed, run) + caveat }
   }
 
   let run = await runSeed(setup, seed, randomFaults)
-  if (isAborted()) return stopped(failed)
+  if (isAborted()) return stoppedEarly(failed)
 
-  // Values may differ, such as IDs from a library's pool, as long as the same events lead to the same failure.
+  // Shrinking needs a failure that repeats. Values may differ between the two runs, such as IDs from a library's pool,
+  // as long as the same events lead to the same failure.
   if (kindOf(run) !== kindOf(failed) || run.checksum !== failed.checksum)
     return { run: failed, remark: differenceBetween(failed, run) ?? differenceCauses }
 
   // Try to remove all faults at once, then each half, each quarter and so on, down to single faults.
-  let spent = 0
+  let callbacksSpent = 0
   for (let size = randomFaults.length; size > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < run.randomFaults.length;) {
-      if (spent > shrinkCallbacksMax || isAborted()) return stopped(run)
+      if (callbacksSpent > shrinkCallbacksMax || isAborted()) return stoppedEarly(run)
 
       const candidate = await runSeed(setup, seed, run.randomFaults.toSpliced(at, size))
-      spent += candidate.callbacks
+      callbacksSpent += candidate.callbacks
       if (kindOf(candidate) === kindOf(failed)) run = candidate
       else at += size
     }
   }
 
+  // Then try to remove the bottlenecks (slow links, disks and state machines), one type at a time.
   let { bottlenecks = [] } = setup
   for (const type of new Set(bottlenecks.map((bottleneck) => bottleneck.type))) {
     const fewer = bottlenecks.filter((bottleneck) => bottleneck.type !== type)
@@ -79,7 +81,7 @@ export async function shrinkFailure(setup: Setup, failed: Run): Promise<Failure>
     }
   }
 
-  return isAborted() ? stopped(run) : { run, remark: shrunkText(failed, run) }
+  return isAborted() ? stoppedEarly(run) : { run, remark: shrunkText(failed, run) }
 }
 
 function shrunkText({ randomFaults: before }: Run, { randomFaults: after }: Run): string {
@@ -93,7 +95,7 @@ export const differenceCauses: string =
   'The scenario depends on something outside the simulation, so its failures may not replay. Look for a variable ' +
   'that an earlier run has changed, or a library that was imported before synod/server/testing.'
 
-/** Describes the first difference between two runs of one seed. */
+/** Describes the first difference between two runs of one seed. Returns undefined if they were the same. */
 export function differenceBetween(first: Run, second: Run): string | undefined {
   const firstLines = timelineLines(first)
   const secondLines = timelineLines(second)

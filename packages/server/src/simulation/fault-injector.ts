@@ -40,6 +40,7 @@ export class FaultInjector {
   start(types: readonly FaultType[], only: readonly number[] | undefined, leader: () => Machine | undefined): void {
     const { draws, loop } = this.site
     const startedAt = loop.now
+    // Random faults come in active periods, with quiet ones in between. This is what is left of the active period.
     const timeLeft = (): number => timeUntilQuiet(loop.now - startedAt)
 
     const sink: FaultSink = {
@@ -77,7 +78,7 @@ export class FaultInjector {
     })
   }
 
-  /** Returns why the target cannot have this fault now. */
+  /** Returns why the target cannot have this fault now, or undefined if it can. */
   obstacleTo(type: FaultType, target: Machine): string | undefined {
     return faultKinds[type].obstacle?.(target, this.operator)
   }
@@ -94,7 +95,8 @@ export class FaultInjector {
     const when = call?.outcome === undefined ? 'during' : 'right after'
     timeline.note(source, () => faultText(record) + aimText(record, when), 'fault', call?.source ?? target.name)
 
-    // A fault that lingers is over only some time after it has been ended.
+    // `end` removes the fault's cause, and `over` records that its effects have stopped. Usually both happen at once,
+    // but a fault that "lingers", such as the replacement of a member, calls `over` itself some time later.
     const over = (): void => {
       record.end = loop.now
       if (kind.isBrief !== true) timeline.note(source, () => `end of ${faultText(record)}`, 'fault', target.name)

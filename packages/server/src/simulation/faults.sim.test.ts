@@ -6,9 +6,12 @@ import { faultNumber } from './random-faults.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 import type { World } from './world.ts'
 
-// Each scripted fault has the effect that the manual describes, and random faults find the bugs that were planted in
-// small programs.
+// Each scripted fault of `simulateCluster` has the effect that the manual describes, and random faults find the bugs
+// that were planted in small programs. `producer`, `consumer`, `cron` and `cache` return such a program as a scenario.
+// Their string argument names the bug to plant, and without it they are correct. `world.inject` begins a fault, and
+// returns the function that ends it.
 
+/** One seed, one member, and no random faults. */
 const calm = { seeds: 1, faults: [], members: 1 } as const
 
 describe('scripted faults', () => {
@@ -62,21 +65,24 @@ describe('scripted faults', () => {
   })
 
   test('the timeline shows the rate of a clock-drift, and that world.heal ended it', async () => {
-    let gain = 0
+    let percentFast = 0
     const report = await simulateCluster({ ...calm, members: 0 }, async (world) => {
       const finished = world.process('worker', async () => sleep(100_000))
       const start = performance.now()
 
       world.inject('clock-drift', 'worker')
       await finished
-      // The percentage by which the worker's clock was fast.
-      gain = 100 * (100_000 / (performance.now() - start) - 1)
+      // The worker has slept for 100 s by its own clock. The scenario's clock has no drift.
+      percentFast = 100 * (100_000 / (performance.now() - start) - 1)
 
       await world.heal()
+      // Only a failure's report shows the timeline.
       throw new Error('stop')
     }).then(() => 'passed', String)
 
-    expect(report).toContain(`clock-drift at worker, ${Math.abs(gain).toFixed(2)}% ${gain < 0 ? 'slow' : 'fast'}`)
+    expect(report).toContain(
+      `clock-drift at worker, ${Math.abs(percentFast).toFixed(2)}% ${percentFast < 0 ? 'slow' : 'fast'}`,
+    )
     expect(report).toMatch(/world\.heal\(\) ends all faults\n.*end of clock-drift/)
   })
 
@@ -157,6 +163,7 @@ describe('scripted faults', () => {
 
 describe('random faults', () => {
   test('no two have the same number', () => {
+    // There are three sequences of random faults. Each takes its numbers in blocks of 1,000, so 2,500 span several.
     const numbers = (['timed', 'aimed', 'extra'] as const).flatMap((sequence) =>
       Array.from({ length: 2500 }, (_, i) => faultNumber(sequence, i)),
     )
@@ -172,7 +179,7 @@ describe('random faults', () => {
       const start = Date.now()
       const ticks: number[] = []
       void world.process('worker', async () => {
-        // A crash ends with its minute at the latest, so a restart exactly at the border counts for that minute.
+        // A crash ends with its minute at the latest. Subtracting 10 ms counts a restart at the border for that minute.
         minutesWithRestart.add(Math.floor(Math.max(0, Date.now() - start - 10) / minute))
         setInterval(() => ticks.push(Date.now() - start), 1000)
       })
@@ -188,7 +195,8 @@ describe('random faults', () => {
   test.each([1, 21, 41])(
     'a blind retry of a single write is found, shrunk and replayed, from seed %i',
     async (first) => {
-      const scenario = producer(1, 'blind retry')
+      const jobCount = 1
+      const scenario = producer(jobCount, 'blind retry')
 
       const report = await simulateCluster({ members: 1, seed: first, seeds: 20 }, scenario).then(
         () => 'passed',

@@ -71,7 +71,10 @@ export interface Fault {
   readonly call?: Call
 }
 
-/** A seed has three independent sequences of random faults: at random times, at calls, and of the optional types. */
+/**
+ * A seed has three independent sequences of random faults. `timed` faults begin at random times, `aimed` ones at some
+ * moment of a call, and `extra` ones are timed faults of the types that are off by default.
+ */
 export type Sequence = 'timed' | 'aimed' | 'extra'
 
 interface FaultContext {
@@ -94,17 +97,20 @@ interface FaultKind {
   readonly membersMin?: number
   /** Its end is not worth a line in the timeline. */
   readonly isBrief?: boolean
-  /** Ending it takes time, so it reports through `over` when it has ended. */
+  /** Its effects go on for a while after it is ended. It calls `FaultContext.over` when they have stopped. */
   readonly lingers?: boolean
-  /** Returns why the target cannot have this fault now. */
+  /** Returns why the target cannot have this fault now, or undefined if it can. */
   obstacle?(target: Machine, operator: Operator): string | undefined
-  /** Draws the details that the timeline shows. */
+  /** Returns the fault with its random details, such as a clock's rate, filled in, so that the timeline shows them. */
   complete?(fault: Fault, random: RandomState): Fault
   /** Returns the function that ends the fault. */
   begin(fault: Fault, context: FaultContext): () => void
 }
 
-/** Delays or drops the packets of the routes on which the target has one of these roles. */
+/**
+ * A network fault on the routes on which the target has one of these roles: sender, receiver, or opener of the
+ * connection. `delay` draws the extra delay of their packets. The default, `Infinity`, drops them.
+ */
 function onLinks(roles: readonly (keyof Route)[], delay: (random: RandomState) => number = () => Infinity): FaultKind {
   return {
     affects: 'links',
@@ -118,6 +124,7 @@ function onLinks(roles: readonly (keyof Route)[], delay: (random: RandomState) =
   }
 }
 
+/** The `half-open` fault. The connections stay dead, so ending it does nothing. */
 function severConnections({ target, peer }: Fault): () => void {
   for (const handle of target.process.handles) {
     if (!(handle instanceof Socket)) continue
@@ -168,6 +175,7 @@ const compaction: FaultKind = {
   lingers: true,
   membersMin: 1,
   begin: ({ target }, { operator, over }) => {
+    // Drop what members send to clients, as far as the target is involved, so that their watches fall behind.
     const { network } = target.site
     const blocked = new WeakSet<Route>()
     const repair = network.disturb((route) => {
@@ -180,9 +188,10 @@ const compaction: FaultKind = {
       return Infinity
     })
 
+    // When the fault ends, compact first, and only then repair the links.
     return () =>
       operator.run(operator.compact(), () => {
-        // Otherwise TCP would now deliver the changes that a watch has missed.
+        // Reset the blocked connections. Otherwise TCP would now deliver the changes that a watch has missed.
         const stopResets = network.resetOn((route) => blocked.has(route))
         network.schedule.after(retransmissionMs, stopResets)
         repair()
@@ -191,6 +200,7 @@ const compaction: FaultKind = {
   },
 }
 
+/** Why the operator cannot replace this member or take a backup from it now, or undefined if it can. */
 function obstacleToOperation(target: Machine, operator: Operator): string | undefined {
   if (!operator.isMember(target)) return 'name a member'
   if (operator.isBusy || !operator.hasData(target))

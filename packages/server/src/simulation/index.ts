@@ -1,4 +1,5 @@
-// For the benchmarks, which need other member settings than `simulateCluster` has.
+// The internals of the cluster simulation that the benchmarks use. They need member settings that the public
+// `simulateCluster` does not offer, so they call `intercept` and `runSeed` themselves.
 export { clientUrlOf, installed, memberConfigs } from './member-program.ts'
 export { intercept } from './node/interception.ts'
 export { runSeed } from './run.ts'

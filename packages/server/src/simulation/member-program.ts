@@ -94,6 +94,7 @@ export class MemberProgram implements Program {
   private config: ServerConfig
   /** The backup that must be restored before the member starts. */
   private backup: Backup | undefined
+  /** How many new data directories it has been given. Each one has its number in its name. */
   private directories = 0
   private readonly note: (text: string) => void
   /** The latest process that has completed its startup. Until then, a signal ends a process at once. */
@@ -109,7 +110,7 @@ export class MemberProgram implements Program {
     this.note = note
   }
 
-  /** The ID of the leader that the member last logged, if it is serving. */
+  /** The ID of the leader that the member last logged. Undefined if it knows of none, or is not serving. */
   get leader(): unknown {
     const { serving, followed } = this
     if (serving?.process.isAlive !== true || followed?.process !== serving.process) return undefined
@@ -121,7 +122,10 @@ export class MemberProgram implements Program {
     return this.config.self.peerUrl
   }
 
-  /** The next process starts from the backup. Without one, it joins the cluster with an empty directory. */
+  /**
+   * Gives the member a new, empty data directory. Its next process restores the backup into it, or joins the running
+   * cluster if there is no backup.
+   */
   reinstall(backup: Backup | undefined): void {
     this.directories++
     const directory = `${devNull}/${this.config.name}-${this.directories}`
@@ -140,7 +144,7 @@ export class MemberProgram implements Program {
     try {
       const { backup } = this
       if (backup !== undefined) {
-        // An interrupted restore has left files behind.
+        // Use a new directory for each attempt, because an interrupted restore may have left files behind.
         this.reinstall(backup)
         await restoreIn(process, this.config, backup)
         this.backup = undefined
@@ -166,6 +170,7 @@ export class MemberProgram implements Program {
     }
   }
 
+  /** Records the member's changes in the run's history, and lets each take as long as this member needs to apply it. */
   private observe(process: Process, member: LocalMember): StoreObserver {
     const { name, site } = machineOf(process)
     const history = site.history.observe(member)
@@ -187,6 +192,7 @@ export class MemberProgram implements Program {
     })
   }
 
+  /** Stops the server with a grace period in milliseconds, checks that it has left nothing open, and exits. */
   private async stop(process: Process, grace: number): Promise<void> {
     const { serving } = this
     if (serving?.process !== process) return

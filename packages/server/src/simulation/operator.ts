@@ -28,6 +28,7 @@ export class Operator {
   private readonly programs: ReadonlyMap<string, MemberProgram>
   private readonly leader: () => string | undefined
 
+  /** `programs` has the members by name. `leader` returns the leader's name, or undefined while there is none. */
   constructor(site: Site, programs: ReadonlyMap<string, MemberProgram>, leader: () => string | undefined) {
     this.site = site
     this.programs = programs
@@ -64,7 +65,7 @@ export class Operator {
     )
     this.site.timeline.note(clusterSource, `compacted the history before revision ${revision}`)
 
-    // Healthy followers learn of it with the next heartbeat.
+    // Healthy followers learn of the compaction with the next heartbeat. Wait for them, but only briefly.
     const deadline = this.site.loop.now + retryMs
     const isBehind = ({ member }: MemberProgram): boolean => member !== undefined && !isDone(member)
     while (this.site.loop.now < deadline && programs.some(isBehind)) yield
@@ -77,6 +78,7 @@ export class Operator {
     const requestChange = (change: MembershipChange) => (leader: LocalMember) =>
       leader.replica.change([change], () => undefined)
 
+    // A member has no ID until it has started.
     while (program.id === undefined) yield
     const oldId = program.id
     const isRemoved = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => !ids.includes(oldId))
@@ -84,16 +86,17 @@ export class Operator {
     this.site.timeline.note(clusterSource, `removed ${machine.name}`)
 
     while (!mayReturn()) yield
-    const start = machine.crash()
+    const restart = machine.crash()
     program.reinstall(undefined)
 
+    // The new member's ID is random, but never 0.
     const id = hexadecimal(BigInt(1 + Math.floor(random(draws) * 2 ** 52)))
     const contact = writeContact({ peerUrls: [program.peerUrl] })
     const isAdded = (leader: LocalMember): boolean => membershipsOf(leader).every((ids) => ids.includes(id))
     yield* this.untilLeader(isAdded, requestChange({ type: 'addVoter', id, contact }))
     this.site.timeline.note(clusterSource, `added ${machine.name} as a new member, with an empty disk`)
 
-    start()
+    restart()
     yield* this.untilLeader(({ replica }) => replica.status.committedMembership.voters.includes(id))
     this.isBusy = false
   }
@@ -115,9 +118,9 @@ export class Operator {
 
       for (const member of machines.values()) {
         if (!this.isMember(member)) continue
-        const start = member.crash()
+        const restart = member.crash()
         this.programOf(member).reinstall(backup)
-        start()
+        restart()
       }
       this.isBusy = false
     }

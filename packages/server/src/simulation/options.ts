@@ -63,7 +63,7 @@ const rules: Rules<SimulateClusterOptions> = {
   ...speedRules,
 }
 
-/** Throws a `TypeError` that says what to change. */
+/** Checks the options of `simulateCluster`. If one is invalid, throws a `TypeError` that says what to change. */
 export function checkSimulateOptions(options: SimulateClusterOptions): void {
   checkOptions('simulateCluster', options, rules)
 

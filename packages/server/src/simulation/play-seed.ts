@@ -7,7 +7,7 @@ import { timelineText } from './timeline/text.ts'
 /** One seed to run. It may be sent to another thread. */
 export interface SeedTask {
   readonly seed: number
-  /** Makes the task a replay, which runs exactly once. */
+  /** If set, the task is a replay: it runs exactly once, with only the random faults that have these numbers. */
   readonly onlyFaults: readonly number[] | undefined
   /** Whether a run that passes is repeated and compared. */
   readonly isRepeated: boolean
@@ -15,7 +15,7 @@ export interface SeedTask {
 
 /** A seed that has passed. */
 export interface Pass extends Pick<Run, 'duration' | 'faults' | 'sideEffects'> {
-  /** The report on a second run that was different. */
+  /** The report on a second run that was different. Undefined if that run was the same, or if there was none. */
   readonly difference: string | undefined
 }
 

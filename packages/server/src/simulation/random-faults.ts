@@ -7,13 +7,13 @@ import type { Machine } from './os/machine.ts'
 
 /** A random fault whose target is chosen only when it begins, because a scenario may start processes at any time. */
 export interface PlannedFault {
-  /** Each fault has its own random numbers, so the others stay the same if it is left out. */
+  /** Identifies the fault. It also seeds the fault's random draws, so the others stay the same if it is left out. */
   readonly number: number
   readonly type: FaultType
   /** Milliseconds since the previous fault began. */
   readonly after: number
   readonly duration: number
-  /** Returns undefined if no machine can have this fault. */
+  /** Chooses the target among the machines. Returns undefined if none of them can have this fault. */
   aim(machines: readonly Machine[], leader: Machine | undefined): Fault | undefined
 }
 
@@ -40,7 +40,10 @@ export function timeUntilQuiet(elapsed: number): number {
 const numbersPerBlock = 1000
 const sequences: readonly Sequence[] = ['timed', 'aimed', 'extra']
 
-/** The sequences count from 1, 1001 and 2001. In a very long run they take further blocks of numbers in turn. */
+/**
+ * The number of a sequence's fault at this index. Timed faults count from 1, aimed ones from 1001, and extra ones from
+ * 2001. In a very long run, the three take further blocks of 1,000 numbers in turn.
+ */
 export function faultNumber(sequence: Sequence, index: number): number {
   const round = Math.floor(index / numbersPerBlock)
   const block = round * sequences.length + sequences.indexOf(sequence)

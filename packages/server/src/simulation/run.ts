@@ -9,10 +9,13 @@ import type { TimelineEntry } from './timeline/timeline.ts'
 
 /** What all seeds of a test have in common. */
 export interface Setup {
+  /** One for each member. */
   readonly configs: readonly ServerConfig[]
+  /** The types of random faults. */
   readonly faults: readonly FaultType[]
   readonly bottlenecks?: readonly Bottleneck[]
   readonly speeds?: SpeedOptions
+  /** How long the scenario may take, in milliseconds of simulated time. */
   readonly timeLimit: number
   readonly hasFullTimeline?: boolean
   /** Fails the run with its reason. */
@@ -25,12 +28,14 @@ export interface Setup {
 /** The outcome of one seed. */
 export interface Run {
   readonly seed: number
+  /** The first error, and the process in which it occurred. Undefined if the seed has passed. */
   readonly failure: { readonly error: unknown; readonly process: string | undefined } | undefined
   readonly timeline: readonly TimelineEntry[]
   /** Whether the timeline is printed without folding. Undefined if the user has no such option. */
   readonly hasFullTimeline: boolean | undefined
   /** Who waited for what, if the run has reached its time limit. */
   readonly waits: readonly string[]
+  /** The numbers of the random faults that have begun. */
   readonly randomFaults: readonly number[]
   /** The number of faults, random and scripted. */
   readonly faults: number
@@ -103,6 +108,7 @@ async function waitForStartup(world: SimulatedWorld): Promise<void> {
   await world.followedBy(world.members.length)
   clearTimeout(deadline)
 
-  // The members publish their metadata after the first election, in fewer round trips and syncs than it took.
+  // After the first election, the members publish their metadata. That takes fewer round trips and syncs than the
+  // election did, so it is enough to wait as long again as the run has lasted so far.
   if (world.members.length > 0) await sleep(Math.max(200, loop.now))
 }

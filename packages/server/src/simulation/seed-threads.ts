@@ -14,11 +14,12 @@ export interface SeedWorkerData {
 
 export type SeedReply = Pass | Error
 
+/** A thread that shows no sign of life for this long is terminated. */
 const hangsAfterMs = 60_000
 /** How many seeds each thread may be ahead of the earliest one that is still running. */
 const seedsAhead = 8
 
-/** A thread, and the end of its queue of seeds. */
+/** A thread with its queue of seeds. The queue is a chain of promises, and `last` is the reply to its last seed. */
 interface Lane {
   readonly thread: TaskThread<SeedTask, SeedReply>
   last: Promise<unknown>
@@ -44,7 +45,10 @@ export async function* playInThreads(
   const stop = async (): Promise<unknown> => Promise.all(lanes.map(async ({ thread }) => thread.stop()))
   const abort = (): void => void stop()
 
-  /** Waits for the oldest replies, until only `length` are outstanding. A thread that was stopped replies undefined. */
+  /**
+   * Yields the oldest replies, until only `length` are outstanding. A reply is undefined if its thread was stopped,
+   * which the signal does when it is aborted.
+   */
   async function* drainTo(length: number): AsyncGenerator<Pass> {
     for (const { seed, reply } of replies.splice(0, replies.length - length)) {
       const result = await reply
@@ -59,6 +63,7 @@ export async function* playInThreads(
     let count = 0
     for (const task of tasks) {
       const { seed } = task
+      // The seeds go to the lanes in turn. A lane's thread starts with its first seed.
       const lane = lanes[count % cores] ?? {
         thread: new TaskThread(program, data, hangsAfterMs),
         last: Promise.resolve(),

@@ -11,7 +11,8 @@ import type { Setup } from './run.ts'
 import type { SeedReply, SeedWorkerData } from './seed-threads.ts'
 
 // The program of a thread of `playInThreads`. It imports the scenario's module, and then runs one seed for each
-// message. `beats` changes for as long as no callback of the scenario hangs.
+// message. It increments `beats`, a counter that the parent watches, every second. If a callback of the scenario never
+// returns, the counter stops, and the parent terminates the thread.
 
 const { options, module, beats } = workerData as SeedWorkerData & { readonly beats: Int32Array }
 setInterval(() => Atomics.add(beats, 0, 1), 1000)
@@ -32,7 +33,7 @@ async function load(): Promise<Setup> {
   return setupOf(options, scenario)
 }
 
-/** A scenario may throw a value that cannot be sent to another thread. */
+/** Replaces the error's cause with a copy or a text, because a scenario may throw what cannot be sent to the parent. */
 function transferable(error: Error): Error {
   const { cause } = error
   if (isError(cause)) error.cause = Object.assign(new Error(cause.message), { stack: cause.stack })

@@ -3,8 +3,10 @@ import { describe, expect, test, vi } from 'vitest'
 import type { SimulateClusterOptions } from './options.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 
-// Which seeds `simulateCluster` runs, how often, and on which threads, and how a signal stops them.
+// Which seeds `simulateCluster` runs, how often, and on which threads, and how a signal stops them. A seed that fails
+// is shrunk: it runs again with fewer and fewer random faults. `onlyFaults` makes a run a replay.
 
+/** No cluster, and no random faults. */
 const alone = { members: 0, faults: [] } as const
 
 test.each<[SimulateClusterOptions, number[]]>([
@@ -49,6 +51,7 @@ describe('a passing seed that does not repeat', () => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     let runs = 0
 
+    // Seeds 1 and 51 are repeated, and both differ from their first run.
     await simulateCluster({ ...alone, seeds: 51 }, async (world) => world.log(`run ${++runs}`))
 
     expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(/seed 1 was different.\n.*run 1\n.*run 2\n/))
@@ -89,6 +92,7 @@ describe('a signal', () => {
     let runs = 0
 
     const simulation = simulateCluster({ ...alone, signal: controller.signal }, async () => {
+      // The second run is the first of shrinking.
       if (++runs === 2) controller.abort()
       throw new Error('wrong')
     })
@@ -111,7 +115,8 @@ describe('a signal', () => {
         })
       })
 
-    // The first simulation counts the runs that shrinking needs. The second is aborted in the last of them.
+    // The first simulation counts the runs that shrinking needs. `runs` keeps counting in the second, which is aborted
+    // in its last run.
     await expect(simulate()).rejects.toThrow('restarted')
     lastRun = 2 * runs
 

@@ -18,9 +18,13 @@ import type { SimulateClusterOptions } from './options.ts'
 import type { World } from './world.ts'
 
 // `simulateCluster` as a user meets it: simulated time, repeatable seeds, the reports of failures, and scripted faults.
+// `world.process(name, main)` runs `main` on a simulated machine, and `world.inject(type, name)` begins a fault there.
 
+/** One seed, with the default three members and no random faults. */
 const calm = { seeds: 1, faults: [] } as const
+/** The same without any members. */
 const alone = { ...calm, members: 0 } as const
+/** Already a replacement, which follows the simulation. Its prototype is the real `setTimeout`. */
 const savedSetTimeout = setTimeout
 
 /** Returns the message with which the simulation rejects. */
@@ -119,6 +123,7 @@ describe('time and randomness', () => {
     realTime = Date.now()
     await simulation
 
+    // The simulated clock is in 2030, years away from the real one.
     expect(realTime - start).toBeLessThan(3_600_000)
     expect(globals()).toEqual(before)
   })
@@ -186,6 +191,7 @@ describe('failures', () => {
 
   test('waiting for a promise from outside the simulation fails the seed', async () => {
     let isWaiting = false
+    // This promise belongs to the test, and a real timer resolves it once the scenario is waiting.
     const outside = vi.waitUntil(() => isWaiting, { interval: 1, timeout: 60_000 })
 
     const message = await failureOf({ ...alone, timeLimit: 1e12 }, async () => {
@@ -232,6 +238,7 @@ describe('failures', () => {
   test('a scenario that keeps state between runs is reported as unrepeatable', async () => {
     let runs = 0
 
+    // The first run fails. Shrinking repeats it, and the second run passes.
     const message = await failureOf(alone, async () => expect(runs++).toBe(1))
 
     expect(message).toContain('A second run of seed 1 was different')
@@ -332,6 +339,7 @@ describe('scripted faults', () => {
       for (const node of Object.keys(members)) world.inject('power-failure', node, { duration: 1000 })
       await sleep(8000)
 
+      // Each of the three processes adds 1 at each of its two starts. A lost command would repeat a sum.
       expect(sums.toSorted((a, b) => a - b)).toEqual([1, 2, 3, 4, 5, 6])
     })
   })

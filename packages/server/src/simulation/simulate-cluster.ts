@@ -13,6 +13,7 @@ import type { Setup } from './run.ts'
 import { playInThreads } from './seed-threads.ts'
 import type { World } from './world.ts'
 
+// This runs on import, before the test loads libraries that save functions such as `setTimeout`.
 interceptSavedFunctions()
 
 /** The totals of all seeds of a `simulateCluster` call. */
@@ -56,7 +57,7 @@ export async function simulateCluster(
       scenario instanceof URL ? playInThreads(options, scenario, tasks) : playHere(setupOf(options, scenario), tasks)
     return await summarize(passes, options)
   } catch (error) {
-    // A test runner ignores the result of a test that has timed out.
+    // A test runner aborts the signal when the test times out, and then ignores its result. So print the error too.
     if (signal?.aborted === true && isError(error)) process.emitWarning(error.message)
     throw error
   }
@@ -89,7 +90,10 @@ async function* playHere(setup: Setup, tasks: Iterable<SeedTask>): AsyncGenerato
   }
 }
 
-/** Jest gives each test file copies of the named exports of Node.js, so it would keep the real timers. */
+/**
+ * Throws unless the named import `sleep` has followed the replacement of the timers. Jest gives each test file copies
+ * of the named exports of Node.js, which would remain the real timers.
+ */
 function checkNamedImports(): void {
   if (sleep === timerPromises.setTimeout) return
 
@@ -127,7 +131,10 @@ async function summarize(passes: AsyncIterable<Pass>, options: SimulateClusterOp
   return summary
 }
 
-/** The scenario may well write a report. But a process that keeps its data in real files is not tested under faults. */
+/**
+ * The warning for the first process that has changed real files or run a real program, if any. Such a process is not
+ * tested under faults. The scenario itself is exempt, because it may well write a report.
+ */
 function warningAbout(sideEffects: Pass['sideEffects']): string | undefined {
   const first = [...sideEffects].find(([host]) => host !== scenarioHost)
   if (first === undefined) return undefined

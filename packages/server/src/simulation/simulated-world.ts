@@ -48,6 +48,7 @@ export class SimulatedWorld implements World {
   private readonly programs = new Map<string, MemberProgram>()
   private readonly operator: Operator
 
+  /** `planned` are the run's slow links, disks and state machines. */
   constructor(
     seed: number,
     configs: readonly ServerConfig[],
@@ -90,7 +91,7 @@ export class SimulatedWorld implements World {
 
   private addMachine(name: string, program: Program): void {
     const { machines, network } = this.site
-    // An invalid speed must throw here. In `net.connect`, it would look like a network error.
+    // Create the links now, so that an invalid speed throws here. In `net.connect`, it would look like a network error.
     for (const other of machines.keys()) {
       network.link(other, name)
       network.link(name, other)
@@ -116,6 +117,7 @@ export class SimulatedWorld implements World {
       process.onUncaught = (error) => raiseException(process, error)
       if (starts++ > 0) this.site.timeline.note(name, 'restarted')
       const result = await main()
+      // Fail the seed if `main` was resumed by something real, from outside the simulation.
       checkTurn(process)
       resolve(result)
     }
@@ -180,6 +182,7 @@ export class SimulatedWorld implements World {
   async heal(): Promise<void> {
     this.faults.heal()
 
+    // Wait until TCP has retransmitted, and until the faults that take time to end, such as a replacement, are over.
     const lingering = this.faults.active
     await sleep(retransmissionMs)
     while (lingering.some(({ end }) => end === Infinity)) await sleep(pollMs)
@@ -214,7 +217,7 @@ export class SimulatedWorld implements World {
     return Math.floor(this.members.length / 2) + 1
   }
 
-  /** The member that leads, if at least this many members follow it, including itself. */
+  /** The member that leads, if at least this many members follow it, including itself. Otherwise undefined. */
   private leaderOf(followers: number): string | undefined {
     const programs = [...this.programs.values()]
     for (const [name, { id, leader }] of this.programs) {

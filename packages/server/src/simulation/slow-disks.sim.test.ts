@@ -13,6 +13,7 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
     const leader = await world.leader()
     const lease = await client.lease(15)
 
+    // One put per second, without waiting for the earlier ones.
     const puts: Promise<number>[] = []
     for (let i = 0; i < 40; i++) {
       const sentAt = performance.now()
@@ -22,7 +23,7 @@ test.each(['raft', 'multi-paxos'] as const)('a new %s cluster with syncs of 3 s 
     const durations = await Promise.all(puts)
     const median = durations.toSorted((a, b) => a - b)[20]
 
-    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(6500)
+    expect(median, 'a put waits for a sync in progress and for its own').toBeLessThan(2 * 3000 + 500)
     expect(lease.signal.aborted).toBe(false)
     expect(await world.leader()).toBe(leader)
   })
@@ -38,12 +39,15 @@ test('a pause of all members does not count against leases', async () => {
       const response = await fetch(`http://${leader}:2379/v3/lease/${method}`, { method: 'POST', body })
       return response.json()
     }
+
+    // The gateway is used because the client would renew both leases by itself. Only lease 1 is renewed below.
     await callLease('grant', { ID: 1, TTL: 10 })
     await callLease('grant', { ID: 2, TTL: 10 })
     await client.put('abandoned', '', { lease: 2n })
     // The countdowns begin once the new leader has taken the leases over.
     await sleep(1000)
 
+    // The pause is longer than the TTL of 10 s.
     for (const member of ['m1', 'm2', 'm3']) world.inject('pause', member, { duration: 15_000 })
     await sleep(17_000)
     const renewal = await callLease('keepalive', { ID: 1 })

@@ -7,13 +7,14 @@ export class ThreadDied extends Error {
   override readonly name = 'ThreadDied'
 }
 
+/** The caller of `ask` that waits for the thread's reply. */
 interface Waiting<Reply> {
   readonly resolve: (reply: Reply | undefined) => void
   readonly reject: (error: ThreadDied) => void
   readonly isProgress: ((reply: Reply) => boolean) | undefined
 }
 
-/** The number of consecutive checks without an event after which a thread counts as hung. */
+/** After this many consecutive checks in which `beats` has not changed, a thread counts as hung. */
 const idleChecksMax = 10
 
 /**
@@ -45,7 +46,10 @@ export class TaskThread<Task, Reply> {
     await this.worker.terminate()
   }
 
-  /** Sends a task. Resolves to the first reply that is not a progress report, or to undefined after `stop`. */
+  /**
+   * Sends a task, and resolves with its reply. Messages for which `isProgress` returns true are only progress reports,
+   * and the wait goes on. Resolves with undefined after `stop`, and rejects with `ThreadDied` if the thread dies.
+   */
   async ask(task: Task, isProgress?: (reply: Reply) => boolean): Promise<Reply | undefined> {
     if (this.stopped) return undefined
     if (this.death !== undefined) throw this.death

@@ -1,6 +1,7 @@
 /**
- * The wording for people of the coverage goals whose names are hard to understand. Scripts look up a goal by its name
- * in `--json`, so released names do not change.
+ * Plainer wording for some coverage goals, by their names. A coverage goal is a situation that a test should reach,
+ * such as an election. Reports for people use this wording. The names cannot change, because scripts look them up in
+ * `--json`.
  */
 export const goalTexts: ReadonlyMap<string, string> = new Map(
   Object.entries({

@@ -6,7 +6,11 @@ const forbidden = [
   [globalThis, 'setInterval', 'setInterval', 'env.setTimer'],
 ] as const
 
-/** Makes those functions throw. Returns a function that restores them, which must be called before the next `await`. */
+/**
+ * Makes those functions throw the error that `errorFor` creates, while `synod explore` or `synod exercise` runs a
+ * user's code. Returns a function that restores them. Call it before the next `await`, or other code would be affected
+ * too.
+ */
 export function forbidNondeterminism(errorFor: (what: string) => Error): () => void {
   const restores = forbidden.map(([owner, key, name, replacement]) => {
     const original: unknown = Reflect.get(owner, key)

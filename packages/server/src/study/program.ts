@@ -10,7 +10,10 @@ import { exploreSettings, type ExploreOptions } from './explore/settings.ts'
 import type { PlayOptions } from './play/play.ts'
 import { simulateHelp, simulateSettings, type SimulateOptions } from './simulate/settings.ts'
 
-/** Adds the commands that test protocols and histories. Their code is loaded only when they run. */
+/**
+ * Adds the commands that test protocols and histories to the command line. Their code is loaded only when they run, and
+ * `done` receives the exit code. `environment: false` means that a flag has no environment variable.
+ */
 export function addLab(program: Command, done: Done): void {
   addSimulate(program, done)
   addPlay(program, done)

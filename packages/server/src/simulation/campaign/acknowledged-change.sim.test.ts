@@ -7,8 +7,10 @@ import { checkAcknowledgedChange } from './acknowledged-change.ts'
 import { enableAuthentication } from './permissions.ts'
 import { Trial } from './trial.ts'
 
-// Goal: a crash never takes back a change to the permissions at the member that acknowledged it. Method: the campaign's
-// check alone, on an idle cluster.
+// Goal: a crash never takes back a change to the permissions at the member that acknowledged it.
+// Method: run `checkAcknowledgedChange`, a check of `synod simulate server`, in a simulated cluster of three. It makes
+// a change, crashes all members, restarts that one alone, and throws if it serves a call that the change forbids. With
+// users, the change withdraws a permission. Without them, it enables authentication.
 
 test.each([
   { engine: 'raft', hasUsers: false },
@@ -24,10 +26,12 @@ test.each([
     }
     const setup = { configs: memberConfigs(3, engine), faults: [], timeLimit: 100_000, scenario }
 
-    const restore = intercept()
-    const { failure } = await runSeed(setup, 1).finally(restore)
+    const seed = 1
+    const restoreNode = intercept()
+    const { failure } = await runSeed(setup, seed).finally(restoreNode)
 
     expect(failure).toBeUndefined()
+    // The count shows that the check got as far as its verdict.
     expect(counts.get('lone members that had to enforce an acknowledged change')).toBe(1)
   },
 )

@@ -10,12 +10,13 @@ import { addUser } from './permissions.ts'
 import { isFailure, root, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+/** The user whose permissions are changed, and the one key that this user may read. */
 const visitor: Credentials = { name: 'visitor', password: 'visitor' }
 const key = Buffer.from('visited')
 
-/** Longer than a restarted member looks for a leader before it serves its own data. */
+/** The timeout of a probe. It is longer than a restarted member looks for a leader before it serves its own data. */
 const callMs = 3000
-/** The slowest state machine needs about half of this to replay its log. */
+/** How long a restarted member may take to serve reads. The slowest state machine replays its log in half of this. */
 const restartMs = 30_000
 
 /** A call of the JSON gateway, which has the same handlers as gRPC. */
@@ -28,7 +29,7 @@ const range = { key: key.toString('base64'), serializable: true }
 const readKey: Probe = { path: 'kv/range', body: range }
 const logIn = (user: Credentials): Probe => ({ path: 'auth/authenticate', body: user })
 
-// The calls that a member can serve without a quorum, by what they need.
+// The calls that a member can serve without a quorum. They need a permission for the key, any login, or root's login.
 const keyCalls: readonly Probe[] = [readKey, { path: 'kv/txn', body: { success: [{ request_range: range }] } }]
 const userCalls: readonly Probe[] = [
   ...keyCalls,
@@ -54,6 +55,7 @@ const enabling: Change = {
   forbids: [...userCalls, ...rootCalls],
 }
 
+/** The changes for a cluster in which authentication is already enabled. */
 const withdrawals: readonly Change[] = [
   {
     name: 'revoked a permission',
@@ -123,12 +125,13 @@ async function admitVisitor(trial: Trial, admin: Cluster): Promise<string | unde
   }
 
   await addUser(admin, visitor)
-  await admin.change(...rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: visitor.name, perm: { type: 0, key } }))
+  const readPermission = { type: 0, key }
+  await admin.change(...rpc('/etcdserverpb.Auth/RoleGrantPermission', { name: visitor.name, perm: readPermission }))
   const { token } = await admin.ask(...rpc('/etcdserverpb.Auth/Authenticate', visitor))
   return token
 }
 
-/** Tries the forbidden calls from the start of the process until it serves root, and once more after that. */
+/** Tries the forbidden calls from the member's restart until it serves root a read, and once more after that. */
 async function probeLoneMember(trial: Trial, member: string, change: Change, token: string | undefined): Promise<void> {
   const deadline = trial.now + restartMs
   trial.inForce('no call is served under permissions older than an acknowledged change')
@@ -162,7 +165,7 @@ async function servedAmong(member: string, probes: readonly Probe[], token: stri
   return probes.filter((_, i) => responses[i] !== undefined).map(({ path }) => path)
 }
 
-/** Returns the first piece of the response, or undefined if the call was refused or the member did not respond. */
+/** Returns the first chunk of the response's body, or undefined if the call was refused or got no response. */
 async function responseTo(member: string, { path, body }: Probe, token?: string): Promise<string | undefined> {
   const headers = { 'grpc-metadata-synod-serializable': 'true', ...(token !== undefined && { authorization: token }) }
   const request = { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(callMs) }

@@ -9,11 +9,13 @@ import { planOf } from './plan.ts'
 import type { Outage } from './plan.ts'
 import { campaignSetup } from './scenario.ts'
 
-// These tests run the whole campaign of `synod simulate server` with chosen plans. Besides the absence of a violation,
-// they check the campaign's counts, which show that the relevant checks were made.
+// `synod simulate server` runs clients against a simulated cluster, and checks its guarantees. A plan says what one
+// seed does, and these tests choose their plans. A broken guarantee becomes the run's `failure`. The tests also look at
+// the run's counts, which show that the relevant checks were made. `intercept` makes Node.js follow the simulation
+// until the function that it returns is called.
 
-/** Runs the campaign's clients through one outage, without random faults. */
-async function expectNoViolation(type: Outage['type'], at: Outage['at'], hasUsers = false): Promise<void> {
+/** Runs the clients through one lasting fault at the leader or at a follower, without random faults. */
+async function expectNoViolation(type: Outage['type'], at: Outage['at'], { hasUsers = false } = {}): Promise<void> {
   const counts = new Map<string, number>()
   const outage = { type, at, sparesClients: true }
   const setup = campaignSetup(
@@ -36,9 +38,10 @@ test('all guarantees hold while a follower cannot reach its peers', async () =>
   expectNoViolation('firewall', 'follower'))
 test('all guarantees hold while a follower reads slowly', async () => expectNoViolation('slow-reader', 'follower'))
 test('all guarantees hold with users, after the leader has crashed', async () =>
-  expectNoViolation('crash', 'leader', true))
+  expectNoViolation('crash', 'leader', { hasUsers: true }))
 
 test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
+  // Find a seed whose plan has large values, and three members with the slowest link between each pair.
   const isSlowestLink = (bottleneck: Bottleneck): boolean =>
     bottleneck.type === 'link' && bottleneck.roundTrip === 300 && bottleneck.megabits === 10
   const candidates = Array.from({ length: 1000 }, (_, seed) => ({ seed, plan: planOf(seed) }))
@@ -61,9 +64,10 @@ test('all guarantees hold on links of 300 ms and 10 Mbit/s', async () => {
 })
 
 test('a value may cross a link twice if a member with a higher priority takes over', async () => {
+  // In this seed, the leadership moves during the burst of large values.
   const seed = 1_963_000_094
   const counts = new Map<string, number>()
-  // The burst is part of the preparation.
+  // The burst is part of the preparation, so the scenario after it is left out.
   const setup = { ...campaignSetup(planOf(seed), counts), scenario: async () => undefined }
 
   const restore = intercept()
@@ -74,10 +78,11 @@ test('a value may cross a link twice if a member with a higher priority takes ov
 })
 
 test('every guarantee is in force in some run', { timeout: 300_000 }, async () => {
+  // A guarantee is in force if its precondition holds, so that a bug would break it.
   const seeds = Array.from({ length: 200 }, (_, seed) => seed)
   const promising = seeds.filter((seed) => planOf(seed).hasUsers && planOf(seed).largeValueBytes !== undefined)
   // These two are enough as long as the members behave as they do: one has an overload and a restore of the volumes,
-  // and the other a rejected write.
+  // and the other a rejected write. The promising seeds are the fallback.
   const known = [23, 45]
   const inForce = new Set<Guarantee>()
 

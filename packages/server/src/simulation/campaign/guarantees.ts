@@ -1,6 +1,6 @@
 /**
- * The checks of `synod simulate server`. Each calls `Trial.inForce` where its precondition holds, and throws
- * `violation` if it fails.
+ * The guarantees that `synod simulate server` checks. A check calls `Trial.inForce` when the precondition of its
+ * guarantee holds, which records that the seed has tested it. It throws `violation` if the guarantee is broken.
  */
 export const guarantees = [
   'a call ends within its timeout',

@@ -16,7 +16,10 @@ export class Health {
     this.world = world
   }
 
-  /** Clock drift stays within what Synod tolerates, and nothing may depend on the wall clock. Neither is an excuse. */
+  /**
+   * The faults that were active at some time since then. Clock faults are left out, because they excuse no failure:
+   * drift stays within what Synod tolerates, and nothing may depend on the wall clock.
+   */
   private faultsSince(since: number): FaultRecord[] {
     return this.world.faults.records.filter(({ type, end }) => end >= since && !type.startsWith('clock'))
   }
@@ -31,7 +34,7 @@ export class Health {
     )
   }
 
-  /** Whether this process and one majority of the members have had no fault since then. */
+  /** Whether the process `client` and one majority of the members have had no fault since then. */
   hasMajority(client: string, since: number): boolean {
     const { members } = this.world
     const faults = this.faultsSince(since)
@@ -44,6 +47,8 @@ export class Health {
     // A fault on a link to another process does not concern this client.
     const concerns = ({ peer }: FaultRecord): boolean =>
       peer === undefined || peer.name === client || members.includes(peer.name)
+
+    // A fault counts against its target if that is a member, and otherwise against the other end of its link.
     const unhealthy = new Set<string | undefined>()
     for (const { target, peer } of faults.filter(concerns))
       unhealthy.add(members.includes(target.name) ? target.name : peer?.name)
@@ -61,11 +66,13 @@ export class Health {
     return this.hasMajority(client, from) && !this.faultsSince(from).filter(isRelevant).some(isChange)
   }
 
-  /** Whether both have been running since then, and able to talk to each other. */
-  areConnected(one: string, other: string, since: number): boolean {
+  /** Whether both hosts have been running since then, and able to talk to each other. Disk faults do not matter. */
+  areConnected(host: string, otherHost: string, since: number): boolean {
     return this.faultsSince(since).every(({ type, target, peer }) => {
-      if (![one, other].includes(target.name) || faultKinds[type].affects === 'disk') return true
-      return peer !== undefined && ![one, other].includes(peer.name)
+      if (![host, otherHost].includes(target.name) || faultKinds[type].affects === 'disk') return true
+
+      // A fault at one of the two is harmless only if it is limited to the link to a third host.
+      return peer !== undefined && ![host, otherHost].includes(peer.name)
     })
   }
 

@@ -4,12 +4,13 @@ import type { Client, Lease, Lock } from '@synod/client'
 import { isFailure, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-/** Long enough for the slowest failover between two renewals. */
+/** The TTL of the leases. It is long enough for the slowest failover between two renewals. */
 const leaseSeconds = 20
 
 /**
  * A workload of the campaign that holds one lease after another, each with a key. The key must exist while the lease is
- * valid, and a healthy majority must keep it valid.
+ * valid, and a healthy majority must keep it valid. `name` is the simulated process that runs it, and `think` is a
+ * random pause between two steps.
  */
 export async function holdLease(trial: Trial, name: string): Promise<void> {
   await using client = trial.connect()
@@ -19,6 +20,7 @@ export async function holdLease(trial: Trial, name: string): Promise<void> {
     const lease = await trial.call(name, 'lease grant', async () => client.lease(leaseSeconds))
     if (isFailure(lease)) continue
 
+    // The client aborts the lease's signal to tell its holder that the lease is lost.
     let lostAt: number | undefined
     lease.signal.addEventListener('abort', () => (lostAt = trial.now))
 
@@ -45,7 +47,10 @@ async function keepKey(trial: Trial, name: string, client: Client, { id, signal 
   }
 }
 
-/** A lease must last if, for twice its TTL, its holder had a healthy majority and the members had one fault at most. */
+/**
+ * A lease must last if, for twice its TTL, its holder had a healthy majority and the members had one fault at most.
+ * `lostAt` is when the holder was told of the loss, or undefined if the lease has lasted.
+ */
 function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt: number | undefined): void {
   const since = (lostAt ?? trial.now) - 2 * 1000 * leaseSeconds
   const memberFaults = trial.world.faults.records.filter(
@@ -63,6 +68,7 @@ function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt:
 /** A workload that takes turns at one lock. A holder whose signal is not aborted must have the highest token so far. */
 export class Locks {
   private readonly trial: Trial
+  /** The highest fencing token that any process has got for the lock, or 0 before the first. */
   private highestToken = 0
 
   constructor(trial: Trial) {
@@ -85,6 +91,7 @@ export class Locks {
     }
   }
 
+  /** Keeps the lock for up to six seconds, and checks all the while that nobody else has got it. */
   private async hold(name: string, { token, signal }: Lock): Promise<void> {
     this.trial.count('locks that were held')
     if (this.highestToken > 0) {

@@ -8,12 +8,13 @@ import type { Trial } from './trial.ts'
 // The campaign's checks of replication: that values cross each link once, and that every member catches up.
 
 /**
- * The size of a burst. It occupies the narrowest link for 1.6 s, and crosses two of them within a request's timeout.
+ * The total size of a burst of large values. It occupies the narrowest link for 1.6 s, and crosses two such links
+ * within a request's timeout.
  */
 const burstBytes = 2_000_000
 /** How many times a link may carry a burst. Headers and heartbeats add far less than the excess over 1. */
 const copiesMax = 1.25
-/** The slowest state machine needs about half of this to replay its log and apply what it has missed. */
+/** How long a member may take to serve reads again. The slowest state machine catches up in about half of this. */
 const catchUpMs = 30_000
 
 /** Writes large values at one member, all at once. */
@@ -25,7 +26,10 @@ export async function writeLargeValues(trial: Trial, valueBytes: number): Promis
   await Promise.all(Array.from({ length: burstBytes / valueBytes }, write))
 }
 
-/** Checks that a burst of large values crosses each link only once. There must be no faults and no other writes. */
+/**
+ * Checks that a burst of large values crosses each link only once. There must be no faults and no other writes.
+ * `priorities` are the members' leader priorities, in the order of their names.
+ */
 export async function checkCopies(trial: Trial, valueBytes: number, priorities: readonly number[] = []): Promise<void> {
   const { members, site } = trial.world
   const priorityOf = (member: string): number => priorities[members.indexOf(member)] ?? 0
@@ -36,7 +40,7 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
 
   await writeLargeValues(trial, valueBytes)
   await checkEveryMember(trial)
-  // Copies would be queued behind the values.
+  // If a member has sent extra copies, they are queued behind the values. Give them time to cross the link.
   await sleep(2000)
 
   trial.inForce('a link without faults carries a value once')
@@ -60,17 +64,21 @@ export async function checkCatchUp(trial: Trial): Promise<void> {
   const followers = world.members.filter((name) => name !== leader)
   const restart = world.inject('crash', pick(world.site.draws.for('catch-up'), followers))
 
-  // Between distant members, it misses more appends than the leader may have in flight.
-  await writeBurst(trial, world.site.bottlenecks.longestRoundTrip > 100 ? 300 : 1)
+  // If the members are far apart, the follower misses more appends than the leader may have in flight.
+  const areMembersDistant = world.site.bottlenecks.longestRoundTrip > 100
+  await writeBurst(trial, areMembersDistant ? 300 : 1)
   await sleep(1000)
 
   restart()
   await checkEveryMember(trial)
 }
 
-/** Checks that each member soon serves several linearizable reads in a row. Other clients would just use its peers. */
+/**
+ * Checks that each member soon serves three linearizable reads in a row. Each read goes to one member only, because a
+ * client that knows all members would hide a stuck one by failing over.
+ */
 export async function checkEveryMember(trial: Trial): Promise<void> {
-  // Before the first fault, no read may fail.
+  // Before the first fault, no read may fail, so the deadline is already past.
   const deadline = trial.world.faults.records.length === 0 ? 0 : trial.now + catchUpMs
 
   const readAt = async (member: string): Promise<void> => {

@@ -14,6 +14,7 @@ export interface Overload {
   readonly valueBytes: number
   /** The burst has as many writes as the cluster completes in this time. */
   readonly burstSeconds: number
+  /** The members to which the writers connect. */
   readonly through: 'leader' | 'follower' | 'all'
   readonly timeoutMs: number
   /** A writer without a deadline just cancels its call, so the member cannot know when that will happen. */
@@ -40,12 +41,14 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
   await using bystander = trial.connectTo(present(members[0], 'the writers use a member'))
   const lease = await bystander.lease(leaseSeconds)
 
+  // A normal load, at half of the capacity.
   await writers.writeSteadily(capacity / 2, 1000)
 
-  // The members begin to shed once the first writers have timed out.
+  // The burst, and then the overload. The members begin to refuse writes once the first writers have timed out.
   for (let i = 0; i < overload.burstSeconds * capacity; i++) void writers.write()
   await writers.writeSteadily(2 * capacity, 3 * timeoutMs)
 
+  // Measure the goodput: the writes per second that succeed while the overload goes on.
   const before = writers.succeeded
   await writers.writeSteadily(2 * capacity, measuredMs)
   const goodput = (1000 * (writers.succeeded - before)) / measuredMs
@@ -55,7 +58,7 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
     throw violation('an overloaded cluster spends its capacity on writes that succeed', details)
   }
 
-  // The last writers of the overload are still retrying at first.
+  // Back to the normal load. Once the last writers of the overload have stopped retrying, no write may fail.
   await writers.writeSteadily(capacity / 2, attemptsMax * timeoutMs)
   const { finished } = await writers.writeSteadily(capacity / 2, 2000)
   const outcomes = await finished
@@ -92,7 +95,7 @@ class Writers {
     this.value = new Uint8Array(overload.valueBytes)
   }
 
-  /** Returns whether one of the attempts succeeded. */
+  /** Makes one write, with retries. Returns whether one of the attempts succeeded. */
   async write(): Promise<boolean> {
     const { hasDeadline, timeoutMs } = this.overload
     const client = present(this.clients[this.started % this.clients.length], 'there is a client for each member')
@@ -112,7 +115,10 @@ class Writers {
     return false
   }
 
-  /** Returns once the last write has started. */
+  /**
+   * Starts writes at a fixed rate, and returns once the last one has started. `finished` then tells for each write
+   * whether it succeeded. It is wrapped in an object so that awaiting this method does not wait for it.
+   */
   async writeSteadily(perSecond: number, durationMs: number): Promise<{ finished: Promise<boolean[]> }> {
     const start = performance.now()
     const writes: Promise<boolean>[] = []

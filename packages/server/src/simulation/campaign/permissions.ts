@@ -33,14 +33,19 @@ export async function enableAuthentication(trial: Trial): Promise<void> {
  */
 export class Permissions {
   private readonly trial: Trial
-  /** Each key is granted only once, because a grant with an unknown outcome may take effect later. */
+  /**
+   * Each round uses a new key, `secret/ROUND`. No key is granted twice, because a grant with an unknown outcome may
+   * take effect later.
+   */
   private round = 0
+  /** The keys whose revocation has been acknowledged. */
   private readonly revoked = new Set<string>()
 
   constructor(trial: Trial) {
     this.trial = trial
   }
 
+  /** The administrator's workload, in the simulated process `name`. */
   async administer(name: string): Promise<void> {
     const { trial } = this
     const admin = trial.connectAdmin()
@@ -66,6 +71,7 @@ export class Permissions {
     admin.close()
   }
 
+  /** The guest's workload: it reads and writes the current key, and watches each key that it could access. */
   async intrude(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect(guest)
@@ -101,6 +107,7 @@ async function watchSecret(trial: Trial, client: Client, key: string, signal: Ab
       if (changes.some(({ value }) => value !== 'guest'))
         throw violation(guarantee, `a watch saw a later write to ${key}`)
   } catch (error) {
+    // The watch may be rejected. It may fail as compacted only if the seed has had a compaction.
     const isExpected = error instanceof Compacted ? trial.mayBeCompacted : error instanceof Rejected
     if (!isExpected) throw error
   }

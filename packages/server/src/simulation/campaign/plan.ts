@@ -18,12 +18,14 @@ export interface Outage {
 export interface Plan {
   readonly members: number
   readonly engine: EngineName
+  /** Whether authentication is enabled. */
   readonly hasUsers: boolean
   /** How long the random faults go on before the outage, in milliseconds. */
   readonly randomFaultsMs: number
-  /** Never `restore`, which breaks most of the guarantees that are checked. */
+  /** Random faults beyond the default types. Never `restore`, which breaks most of the guarantees that are checked. */
   readonly extraFaults?: readonly FaultType[]
   readonly outage: Outage
+  /** The links, disks and state machines that are slow for the whole run. */
   readonly bottlenecks: readonly Bottleneck[]
   /** If set, there are bursts of values of this size. */
   readonly largeValueBytes?: number | undefined
@@ -35,7 +37,7 @@ export interface Plan {
   readonly overload?: Overload | undefined
 }
 
-/** The two faults that are hardest to detect appear twice. */
+/** `firewall` and `full-disk` are the hardest to detect, so they appear twice and are drawn twice as often. */
 const outageTypes: readonly FaultType[] = [
   'crash',
   'power-failure',
@@ -53,7 +55,7 @@ const outageTypes: readonly FaultType[] = [
   'full-disk',
 ]
 
-/** Milliseconds per revision. Every member must keep up with the clients in the long run. */
+/** The slowest state machine, in milliseconds per revision. Every member must keep up with the clients in the end. */
 const applyMax = 16
 
 /** Links at the supported limits, which uniform draws rarely reach. */
@@ -80,7 +82,7 @@ function narrowLinks(random: RandomState, names: readonly string[]): Bottleneck[
   )
 }
 
-/** An overload of `narrowLinks`. */
+/** Draws an overload for a cluster with `narrowLinks`, which determine its capacity. */
 function drawOverload(random: RandomState): Overload {
   return {
     capacity: 25,
@@ -97,28 +99,32 @@ export function planOf(seed: number): Plan {
   const random = draws.for('campaign')
   const members = chance(random, 0.1) ? 5 : 3
   const names = memberNames(members)
-  const drawn = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
+  const drawnBottlenecks = drawBottlenecks(draws, names, { limits: { apply: applyMax } })
 
-  const links = draws.for('campaign: links')
-  const isDistant = chance(links, 0.25)
-  const priorities = draws.for('campaign: priorities')
-  const extras = draws.for('campaign: extra faults')
+  // Each aspect of the plan draws from a random generator of its own.
+  const linkRandom = draws.for('campaign: links')
+  const isDistant = chance(linkRandom, 0.25)
+  const priorityRandom = draws.for('campaign: priorities')
+  const extraFaultRandom = draws.for('campaign: extra faults')
 
-  const load = draws.for('campaign: overload')
-  const overload = !isDistant && chance(load, 0.15) ? drawOverload(load) : undefined
-  let bottlenecks = drawn
-  if (isDistant) bottlenecks = [...drawn.filter(({ type }) => type !== 'link'), ...distantLinks(links, names)]
+  const overloadRandom = draws.for('campaign: overload')
+  const overload = !isDistant && chance(overloadRandom, 0.15) ? drawOverload(overloadRandom) : undefined
+  let bottlenecks = drawnBottlenecks
+  if (isDistant)
+    bottlenecks = [...drawnBottlenecks.filter(({ type }) => type !== 'link'), ...distantLinks(linkRandom, names)]
   // The capacity is known only if the links are the bottleneck, and not the disks.
   if (overload !== undefined)
-    bottlenecks = [...drawn.filter(({ type }) => type === 'apply'), ...narrowLinks(load, names)]
+    bottlenecks = [...drawnBottlenecks.filter(({ type }) => type === 'apply'), ...narrowLinks(overloadRandom, names)]
 
   return {
     members,
     overload,
-    extraFaults: (['clock-jump', 'compaction', 'replace-member'] as const).filter(() => chance(extras, 0.4)),
-    leaderPriorities: chance(priorities, 1 / 3) ? names.map(() => pick(priorities, [0, 1, 2])) : undefined,
+    extraFaults: (['clock-jump', 'compaction', 'replace-member'] as const).filter(() => chance(extraFaultRandom, 0.4)),
+    leaderPriorities: chance(priorityRandom, 1 / 3) ? names.map(() => pick(priorityRandom, [0, 1, 2])) : undefined,
     bottlenecks,
-    largeValueBytes: chance(links, isDistant ? 0.6 : 0.2) ? pick(links, [20_000, 100_000, 1_000_000]) : undefined,
+    largeValueBytes: chance(linkRandom, isDistant ? 0.6 : 0.2)
+      ? pick(linkRandom, [20_000, 100_000, 1_000_000])
+      : undefined,
     engine: pick(random, simulatedEngines),
     hasUsers: chance(random, 0.5),
     restoresVolumes: chance(draws.for('campaign: volumes'), 0.4),

@@ -26,12 +26,14 @@ export class Registers {
     this.trial = trial
   }
 
+  /** The workload of the simulated process `name`. Several processes run it at once. */
   async run(name: string): Promise<void> {
     const { trial } = this
     await using client = trial.connect()
     // After a crash, the process is a new client, whose earlier call may still take effect.
     this.lastSession++
     const session = `${name}/${this.lastSession}`
+    // What this client believes each key to hold. A compare-and-set expects that value.
     const seen = new Map<string, RegisterResult>()
 
     while (!trial.isEnding) {
@@ -58,6 +60,7 @@ export class Registers {
     }
   }
 
+  /** Returns the value for a read (null if the key is absent), null for a write, and whether a `cas` succeeded. */
   private async perform(client: Client, key: string, operation: RegisterOperation): Promise<RegisterResult> {
     if (operation.type === 'read') return (await client.get(key))?.value ?? null
 
@@ -101,7 +104,8 @@ function drawOperation(value: string, lastSeen: RegisterResult): RegisterOperati
  */
 export async function writeBulk(trial: Trial, name: string, first: number): Promise<void> {
   const value = new Uint8Array(12_000)
-  // A new client returns to that member before the outage, so that each member has a writer when it begins.
+  // The first client writes until the random faults are over, and may fail over meanwhile. The second one starts at
+  // the member `first` again, so that each member has a writer when the lasting outage of one member begins.
   for (const isOver of [() => trial.isHealed, () => trial.isEnding]) {
     await using client = trial.connect(root, first)
     while (!isOver()) {

@@ -7,10 +7,13 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-/** Checkpoints for such leases are further apart than the grace period of a new leader, which hides small errors. */
+/**
+ * The leader records the remaining time of leases in the log now and then, in checkpoints. With this TTL, they are
+ * further apart than the grace period that a new leader gives each lease, which would otherwise hide small errors.
+ */
 const ttlSeconds = 100
 const leaseCount = 8
-/** The leases together span more than two checkpoints. */
+/** The pause between two renewals. The renewals of all leases together span more than two checkpoints. */
 const pauseMs = 3000
 
 /** An acknowledged renewal: the lease must last until this time. */
@@ -52,6 +55,7 @@ export async function checkRenewals(trial: Trial): Promise<void> {
   client.close()
 }
 
+/** Returns the new lease's ID, or undefined if the call failed. */
 async function grant(client: Cluster): Promise<bigint | undefined> {
   const response = await unlessFailed(client.ask(...rpc('/etcdserverpb.Lease/LeaseGrant', { ttl: ttlSeconds })))
   return response?.id
@@ -72,7 +76,7 @@ async function checkTimeLeft(trial: Trial, client: Cluster, { id, until }: Renew
   throw violation('a new leader honors an acknowledged renewal', details)
 }
 
-/** A call that fails promises nothing. Other checks demand that calls succeed. */
+/** Returns undefined if the call fails, since it then promises nothing. Other checks demand that calls succeed. */
 async function unlessFailed<Response>(call: Promise<Response>): Promise<Response | undefined> {
   try {
     return await call

@@ -6,9 +6,12 @@ import { checkEveryMember } from './links.ts'
 import { isFailure, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-/** Longer than a member takes to save its peers' watermarks. */
+/**
+ * Longer than a member takes to save its peers' watermarks: its record of how far each peer's data has come, by which
+ * it later notices that a peer's volume has gone back in time.
+ */
 const watermarksSavedMs = 6500
-/** Enough for two starts of the slowest state machine. */
+/** How long the cluster may take to accept a write. It is enough for two starts of the slowest state machine. */
 const recoveryMs = 90_000
 /** How long a client may take to reconnect, and to renew its lease. */
 const noticeMs = 30_000
@@ -26,11 +29,13 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   await putUntilAcknowledged(trial, client, 'volumes/kept')
   const lease = await client.lease(60)
 
+  // `volumes/kept` is in every copy, and `volumes/lost` in none.
   const restoreCopies = await copyVolumes(trial, client)
   const lostRevision = await putUntilAcknowledged(trial, client, 'volumes/lost')
   const watched = client.watch('volumes/never', { from: lostRevision + 1 }).next()
   const watchEnd = watched.catch((error: unknown) => error)
 
+  // Stop all members, put the copies back, and start the members again.
   const restarts = world.members.map((name) => world.inject('crash', name))
   for (const restore of restoreCopies) restore()
   world.acceptRevertedMajority()
@@ -58,7 +63,10 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
   trial.count('recoveries from restored volumes')
 }
 
-/** Returns the functions that put the copies back. A majority of the copies is old enough for a peer to notice. */
+/**
+ * Copies the volumes of all members but one, and in most seeds that one's too, some time later. Returns the functions
+ * that put the copies back. The earlier copies are a majority, and are old enough for a peer to notice their return.
+ */
 async function copyVolumes(trial: Trial, client: Client): Promise<(() => void)[]> {
   const { world } = trial
   const draws = world.site.draws.for('restored volumes')

@@ -25,9 +25,9 @@ const closeMs = 3000
 const stopMs = 10_000
 
 /**
- * One seed of `synod simulate server`. Clients work through random faults, and then through a lasting outage of one
- * member. At the end everything is closed. `counts` collects how often each check was made, and `inForce` the
- * guarantees that could have failed.
+ * Sets up one seed of `synod simulate server`. Clients work through random faults, and then through a lasting outage of
+ * one member. At the end everything is closed. The run fills in two statistics: `counts` says how often each check was
+ * made, and `inForce` has the guarantees whose preconditions held at some time, so that a bug would have broken them.
  */
 export function campaignSetup(plan: Plan, counts: Map<string, number>, inForce: Set<Guarantee> = new Set()): Setup {
   const { members, engine, hasUsers, randomFaultsMs, bottlenecks } = plan
@@ -67,7 +67,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
   // One member has an outage that lasts long enough for the others to owe service without it.
   await sleep(settleMs / 2)
   await beginOutage(world, outage)
-  // A follower that cannot respond still gets new entries, until the leader has too many appends in flight.
+  // Behind a firewall, a follower gets new entries but cannot respond. The burst fills the leader's window of appends.
   await Promise.all([sleep(outageMs), outage.type === 'firewall' && writeBurst(trial, 300)])
   await world.heal()
   await checkEveryMember(trial)
@@ -143,6 +143,7 @@ async function stopMembers(trial: Trial): Promise<void> {
   const others = world.members.filter((name) => name !== first)
   await using client = trial.connectTo(first)
 
+  // A new client logs in before its first call, so this read is what puts the login in flight.
   for (const name of others) world.inject('pause', name, { duration: 300 })
   const read = client.get('kv/a').catch((error: unknown) => {
     if (!isFailure(error)) throw error

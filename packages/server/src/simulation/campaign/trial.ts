@@ -7,16 +7,20 @@ import type { SimulatedWorld } from '../simulated-world.ts'
 import type { Guarantee } from './guarantees.ts'
 import { Health, settleMs } from './health.ts'
 
-/** The client's default. */
+/** The client's default timeout for a call. */
 const timeoutMs = 10_000
 
 export const root: Credentials = { name: 'root', password: 'root' }
 
-/** Fails the seed. The first line names the guarantee, so that shrinking keeps the same kind of failure. */
+/**
+ * The error that a check throws to fail the seed. Its first line names the guarantee, because a failed seed is repeated
+ * with fewer faults for as long as that line stays the same.
+ */
 export function violation(guarantee: Guarantee, details: string): Error {
   return new Error(`violated: ${guarantee}\n${details}`)
 }
 
+/** Whether this is one of the two errors with which a client's call may fail under faults. */
 export function isFailure(outcome: unknown): outcome is Rejected | Unknown {
   return outcome instanceof Rejected || outcome instanceof Unknown
 }
@@ -33,6 +37,7 @@ export async function think(meanMs: number): Promise<void> {
 export class Trial {
   readonly world: SimulatedWorld
   readonly health: Health
+  /** Whether authentication is enabled. */
   readonly hasUsers: boolean
   /** Set when the random faults are over. */
   isHealed = false
@@ -45,7 +50,7 @@ export class Trial {
   private readonly counts: Map<string, number>
   private readonly guaranteesInForce: Set<Guarantee>
 
-  /** `counts` collects how often each check was made, and `inForce` the guarantees that could have failed. */
+  /** The trial adds to `counts` and `inForce`, which belong to the caller. See the methods `count` and `inForce`. */
   constructor(
     world: SimulatedWorld,
     hasUsers: boolean,
@@ -63,6 +68,7 @@ export class Trial {
     return this.world.site.loop.now
   }
 
+  /** Whether a `compaction` fault has begun, after which a watch may fail as `Compacted`. */
   get mayBeCompacted(): boolean {
     return this.world.faults.records.some(({ type }) => type === 'compaction')
   }
@@ -102,7 +108,8 @@ export class Trial {
 
   /**
    * Makes a call for the process `client`, and returns its result or its failure. Checks that it ends within its
-   * timeout, and that it succeeds if the cluster owes service. `isExpected` selects refusals that count as responses.
+   * timeout, and that it succeeds if the client has had a healthy majority for a while. `what` names the call in
+   * reports. `isExpected` selects the errors that are proper responses, such as a denied permission.
    */
   async call<Result>(
     client: string,

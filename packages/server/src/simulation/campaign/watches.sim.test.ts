@@ -6,7 +6,9 @@ import { runSeed, type Setup } from '../run.ts'
 import { Trial } from './trial.ts'
 import { Follower } from './watches.ts'
 
-// The campaign's check for lost and rejected writes must still work after the store has compacted them.
+// `synod simulate server` records in a `Trial` which writes under `kv/` were acknowledged and which were rejected. At
+// the end, `Follower.check` compares that with the store's history. It must still work after the store has compacted
+// them.
 
 /**
  * Writes revisions 2 to 4, of which 3 is outside `kv/`, and compacts them. `record` then claims outcomes of writes.
@@ -15,7 +17,8 @@ import { Follower } from './watches.ts'
 async function checkAfterCompaction(record: (trial: Trial) => void): Promise<string | undefined> {
   let violation: string | undefined
   const scenario: Setup['scenario'] = async (world) => {
-    const trial = new Trial(world, false, new Map())
+    const hasUsers = false
+    const trial = new Trial(world, hasUsers, new Map())
     await using client = trial.connect()
     await client.put('kv/a', 'first')
     await client.put('other', '')
@@ -44,6 +47,7 @@ test('a compacted write does not count as lost', async () => {
 })
 
 test('a compaction does not hide a lost write', async () => {
+  // Claim an acknowledged write at revision 3, at which nothing under `kv/` has changed.
   const violation = await checkAfterCompaction(({ writes }) => writes.push({ revision: 3, at: 0 }))
 
   expect(violation).toContain('is never lost')

@@ -17,6 +17,7 @@ const createRequest = encode('WatchRequest', {
 interface Write {
   readonly revision: number
   readonly key: string
+  /** The checksum of the value, or undefined for a deletion. */
   readonly checksum: number | undefined
 }
 
@@ -34,13 +35,15 @@ function writeText({ revision, key, checksum }: Write): string {
 
 /**
  * A workload of the campaign that watches `kv/` with the client, across failovers and its own restarts. At the end,
- * `check` verifies that it has seen each change once, and that the store has kept exactly the right writes.
+ * `check` verifies that it has seen each change once, and that the store has kept exactly the right writes. It follows
+ * the changes as a client does, and has nothing to do with a follower in consensus.
  */
 export class Follower {
   private readonly trial: Trial
   private readonly seen: Write[] = []
   /** The revisions that were compacted before the watch reached them. */
   private readonly skipped = new Set<number>()
+  /** The watch has delivered or skipped everything up to this revision. An empty store is at revision 1. */
   private revision = 1
 
   constructor(trial: Trial) {
@@ -74,17 +77,18 @@ export class Follower {
   private checkProgress(name: string, stop: AbortController): void {
     const { trial } = this
     const since = trial.now - settleMs
-    const isOwed = trial.health.owesService(name, since)
-    if (isOwed && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
+    const mustProgress = trial.health.owesService(name, since)
+    if (mustProgress && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
 
-    const next = trial.writes.find(({ revision }) => revision > this.revision)
-    if (next === undefined) {
+    const unseen = trial.writes.find(({ revision }) => revision > this.revision)
+    if (unseen === undefined) {
       if (trial.isEnding) stop.abort()
-    } else if (next.at < since && isOwed) {
-      throw violation("a client's watch makes progress", `${name} has not seen revision ${next.revision}`)
+    } else if (unseen.at < since && mustProgress) {
+      throw violation("a client's watch makes progress", `${name} has not seen revision ${unseen.revision}`)
     }
   }
 
+  /** Continues after the revisions that a compaction has taken away, if the error was justified. */
   private skipTo({ oldest, message }: Compacted): void {
     if (!this.trial.mayBeCompacted || oldest <= this.revision)
       throw violation('a watch fails as Compacted only if its changes are gone', `after ${this.revision}: ${message}`)
@@ -96,7 +100,7 @@ export class Follower {
     }
   }
 
-  /** The revision of the last compaction, or 0. */
+  /** The revision of the last compaction, or 0 if there was none. A watch from the first revision reveals it. */
   private async findCompactedRevision(client: Client): Promise<number> {
     const watch = client.watch({ prefix: 'kv/' }, { from: 1 })
     try {
@@ -186,6 +190,7 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
   const metadata = await metadataAt(trial, channel)
 
   const { promise: over, resolve: end } = withResolvers<void>()
+  // The revision that the last response has reached, and when it came. Undefined until the first response.
   let reached: { readonly revision: number; readonly at: number } | undefined
   const message = (bytes: Uint8Array): void => {
     const { header, events, canceled } = decode('WatchResponse', bytes)

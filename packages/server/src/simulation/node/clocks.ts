@@ -7,7 +7,10 @@ import type { Original } from './redirect.ts'
 /** Every simulation starts at this wall-clock time. */
 const epoch = Date.UTC(2030, 0, 1)
 
-/** Makes the functions that read the wall clock or the monotonic clock return the time of the caller's machine. */
+/**
+ * Makes the functions that read the wall clock or the monotonic clock return the time of the caller's machine.
+ * `redirect` affects only calls from a simulated process, and passes that process before the call's own arguments.
+ */
 export function redirectClocks(): void {
   const nanoseconds = ({ host }: Process): number => Math.round(host.clock.now() * 1e6)
 
@@ -23,7 +26,10 @@ export function redirectClocks(): void {
   redirectTemporal()
 }
 
-/** The APIs that use the current time if they are given none. They read it in native code, so it is passed to them. */
+/**
+ * Covers the APIs that use the current time if they are given none, such as `new Date()`. They would read the real
+ * clock in native code, so the simulated time is passed to them as an argument.
+ */
 export function redirectDefaultTimes(): void {
   const dates: ProxyHandler<Original> = {
     construct: (original, values, target) =>
@@ -58,6 +64,7 @@ export function redirectDefaultTimes(): void {
   })
 }
 
+/** The options of `performance.measure`. */
 type Measure = Partial<Record<'start' | 'end' | 'duration', unknown>>
 
 /** In a simulated process, the method is called with the arguments that `complete` returns. */

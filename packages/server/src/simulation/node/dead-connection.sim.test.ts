@@ -12,6 +12,11 @@ const hour = 3_600_000
 const options = { members: 0, seed: 1, faults: [], timeLimit: 2 * hour } as const
 const keepAlive = { keepAlive: true, keepAliveInitialDelay: 5000 }
 
+/** Linux retransmits data for 15 minutes before it gives up. */
+const retransmissionSeconds = 900
+/** With the `keepAlive` above, a socket waits for 5 s, and then probes for 10 s. */
+const keepAliveSeconds = 15
+
 type DeadlyFault = 'half-open' | 'power-failure'
 
 /** The first error of a socket, and the seconds from the fault to that error. */
@@ -25,6 +30,7 @@ interface Peers {
   readonly duration?: number
 }
 
+/** Starts both peers, and injects the fault one second later. */
 async function outcomeOf(
   fault: DeadlyFault,
   { server = silentServer, client, duration = 1000 }: Peers,
@@ -67,11 +73,12 @@ describe('without keepalive', () => {
     const outcome = await outcomeOf('half-open', {
       client: (report) => {
         const socket = connect(report)
+        // 100 s after the fault.
         setTimeout(() => socket.write('ping'), 101_000)
       },
     })
 
-    expect(outcome).toEqual(['ETIMEDOUT', 100 + 900])
+    expect(outcome).toEqual(['ETIMEDOUT', 100 + retransmissionSeconds])
   })
 
   test.each(['write', 'end'] as const)(
@@ -80,6 +87,7 @@ describe('without keepalive', () => {
       const outcome = await outcomeOf('power-failure', {
         client: (report) => {
           const socket = connect(report)
+          // 100 s after the fault.
           setTimeout(() => (method === 'write' ? socket.write('ping') : socket.end()), 101_000)
         },
       })
@@ -91,7 +99,7 @@ describe('without keepalive', () => {
   test('a writer that waits for the reader times out', async () => {
     const outcome = await outcomeOf('half-open', { client: (report) => connect(report).write(Buffer.alloc(1_000_000)) })
 
-    expect(outcome).toEqual(['ETIMEDOUT', 900])
+    expect(outcome).toEqual(['ETIMEDOUT', retransmissionSeconds])
   })
 })
 
@@ -109,7 +117,7 @@ describe('with keepalive', () => {
   }
 
   test.each(Object.entries(clients))('from %s, the probes time out 10 s after the delay', async (_, client) => {
-    expect(await outcomeOf('half-open', { client })).toEqual(['ETIMEDOUT', 15])
+    expect(await outcomeOf('half-open', { client })).toEqual(['ETIMEDOUT', keepAliveSeconds])
   })
 
   test("a server's option applies to the connections that it accepts", async () => {
@@ -118,7 +126,7 @@ describe('with keepalive', () => {
       client: connect,
     })
 
-    expect(outcome).toEqual(['ETIMEDOUT', 15])
+    expect(outcome).toEqual(['ETIMEDOUT', keepAliveSeconds])
   })
 
   test('fetch has it by default, with a delay of a minute', async () => {
@@ -126,16 +134,17 @@ describe('with keepalive', () => {
       client: async (report) => fetch('http://server').catch((error: { cause: Error }) => report(error.cause)),
     })
 
-    expect(outcome).toEqual(['ETIMEDOUT', 70])
+    expect(outcome).toEqual(['ETIMEDOUT', 60 + 10])
   })
 
+  // A machine that is up again responds to a probe with a reset. One that is still down does not respond.
   test.each([
     ['ECONNRESET', 1000],
     ['ETIMEDOUT', 60_000],
   ])('the error is %s after a power failure of %i ms', async (code, duration) => {
     const outcome = await outcomeOf('power-failure', { client: (report) => connect(report, keepAlive), duration })
 
-    expect(outcome).toEqual([code, 15])
+    expect(outcome).toEqual([code, keepAliveSeconds])
   })
 
   test('turning it off stops the probes', async () => {

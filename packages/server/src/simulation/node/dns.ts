@@ -10,7 +10,7 @@ import { setImmediateIn } from './timers.ts'
 
 // Name resolution within a simulation. Only `localhost`, the members and the processes have names.
 
-/** Resolves a host name. A machine has one IPv4 address, apart from loopback. An unknown name has none. */
+/** Resolves a host name to its addresses. An IP address resolves to itself, and an unknown name to an empty list. */
 export function addressesOf(process: Process, host: string): string[] {
   const name = host.toLowerCase().replace(/\.$/, '')
   if (name === 'localhost') return ['127.0.0.1', '::1']
@@ -18,7 +18,8 @@ export function addressesOf(process: Process, host: string): string[] {
   const machine = machineOf(process).site.machines.get(name)
   if (machine !== undefined) return [machine.address]
 
-  return isIP(host) === 0 ? [] : [host]
+  const isIpAddress = isIP(host) !== 0
+  return isIpAddress ? [host] : []
 }
 
 export function isLoopback(address: string): boolean {
@@ -40,6 +41,7 @@ export function unknownHost(hostname: string): Error {
 type Options = LookupOptions | number | undefined
 type Callback = (error: Error | null, address?: string | LookupAddress[], family?: number) => void
 
+/** `dns.lookup`. The option `family` is 4, 6, `IPv4` or `IPv6`, or 0 for any. */
 function lookup(process: Process, host: string, options: Options, done: Callback): void {
   const { family = 0, all = false }: LookupOptions = typeof options === 'number' ? { family: options } : (options ?? {})
 

@@ -9,7 +9,10 @@ import type { Original } from './redirect.ts'
 // Left alone, a listener would run in whichever process emits the event, even if its own is paused or has crashed. So
 // each listener on a shared object is wrapped in a `Delivery`, which runs it in the process that added it.
 
-/** Members share no objects, so their listeners are left alone. */
+/**
+ * The running process, if it is the scenario or one of its processes. Undefined outside the simulation, and in a
+ * member: members share no objects, so their listeners are left alone.
+ */
 function userProcess(): Process | undefined {
   const process = running.getStore()
   return process?.runsUserCode === true ? process : undefined
@@ -19,6 +22,9 @@ function userProcess(): Process | undefined {
 class Delivery {
   /** Set when the process removes the listener, which then does not get the events that a pause has delayed. */
   isCanceled = false
+  /**
+   * What is registered in place of the listener. It waits while the process is paused, and does nothing after its end.
+   */
   readonly deliver: Original
 
   constructor(process: Process, listener: Original) {
@@ -45,7 +51,10 @@ class Delivery {
   }
 }
 
-/** `once` passes a wrapper to `on`. `removeListener` recognizes a wrapper by its `listener`. */
+/**
+ * A listener, or a wrapper whose `listener` is the original. Node.js's `once` passes such a wrapper to `on`, and
+ * `removeListener` finds it by that field.
+ */
 type Listener = Original & { listener?: Original }
 
 /** A process's listener on a shared emitter. */
@@ -60,6 +69,7 @@ interface Subscription extends Handle {
 const creators = new WeakMap<object, Process>()
 /** Only shared emitters have an entry. */
 const subscriptions = new WeakMap<object, Set<Subscription>>()
+/** The listeners that `subscribe` has created, which must not be wrapped again. */
 const wrappers = new WeakSet<object>()
 
 /** Wraps a listener only if its emitter is shared: if another process has created it, or emits its events. */
@@ -124,10 +134,11 @@ export function isolateEmitters(): void {
 }
 
 /**
- * Another process emits an event, so the emitter is not private after all: a fake may have created it for its caller.
+ * Wraps the listeners that the emitter's creator has added for this event. Another process is emitting it, so the
+ * emitter is not private after all: a fake may have created it for its caller.
  */
 function share(creator: Process, emitter: EventEmitter, event: string): void {
-  // Removing and adding the listeners would emit events of its own.
+  // Edit Node.js's table of listeners in place. Removing and adding the listeners would emit events of its own.
   const events = Reflect.get(emitter, '_events') as Record<string, Listener | Listener[] | undefined>
   const listeners = events[event]
   if (listeners === undefined || [listeners].flat().every((listener) => wrappers.has(listener))) return
@@ -137,7 +148,7 @@ function share(creator: Process, emitter: EventEmitter, event: string): void {
   else events[event] = wrap(listeners)
 }
 
-/** Returns the listener to register. It is removed when the process ends, as a closed connection would be. */
+/** Returns a wrapper to register in place of the listener. It is removed when the process ends. */
 function subscribe(process: Process, emitter: EventEmitter, event: string, listener: Listener): Listener {
   if (typeof listener !== 'function' || wrappers.has(listener)) return listener
 
@@ -160,7 +171,8 @@ function subscribe(process: Process, emitter: EventEmitter, event: string, liste
     event,
     wrapper,
     description: 'a listener on a shared emitter',
-    // A fake stands for a connection, which keeps a process running. An emitter such as `process.stdout` does not.
+    // An emitter that another process has created stands for a connection, which keeps this process running. One from
+    // outside the simulation, such as `process.stdout`, does not.
     hasRef: () => (creators.get(emitter) ?? process) !== process && emitter.rawListeners(event).includes(wrapper),
     cancel() {
       delivery.isCanceled = true
@@ -186,11 +198,13 @@ type Deliveries = Map<Process | undefined, Delivery>
 /** By target, listener, and type of event. Processes that run the same code may add the same function. */
 const registered = new WeakMap<object, WeakMap<EventListener, Map<string, Deliveries>>>()
 
+/** An `EventTarget` tells two registrations of one listener apart by their type and their `capture` option. */
 function keyOf(type: string, options: EventOptions): string {
   const capture = typeof options === 'object' ? options?.capture : options
   return `${type} ${capture === true}`
 }
 
+/** The process's delivery for this listener. Adding a listener twice must register the same function, so it is kept. */
 function deliveryOf(process: Process, target: object, key: string, listener: EventListener): Delivery {
   const listeners = registered.get(target) ?? new WeakMap<EventListener, Map<string, Deliveries>>()
   const types = listeners.get(listener) ?? new Map<string, Deliveries>()

@@ -37,6 +37,7 @@ export function timeoutError(phase: 'Connect' | 'Headers' | 'Body'): Error {
  */
 class FetchCall extends HttpCall {
   private readonly process: Process
+  /** The request's own timeouts in milliseconds. Undefined means that of its undici client, and 0 means none. */
   private readonly timeouts: Record<'Headers' | 'Body', number | undefined>
   private socket: Duplex | undefined
   private timer: Timer | undefined
@@ -61,6 +62,7 @@ class FetchCall extends HttpCall {
     this.startTimeout('Body')
   }
 
+  /** Replaces the running timeout with that for the response's headers, or for the next data of its body. */
   private startTimeout(phase: 'Headers' | 'Body'): void {
     const { socket } = this
     this.timer?.close()
@@ -69,7 +71,7 @@ class FetchCall extends HttpCall {
     const client = hiddenField(socket, 'client') as object
     const delay = this.timeouts[phase] ?? (hiddenField(client, `${phase.toLowerCase()} timeout`) as number)
 
-    // Unread data means that the program is slow, not the server.
+    // If there is unread data, the program is slow and not the server, so the timeout starts over.
     const expire = (): unknown =>
       socket.readableLength > 0 ? this.timer?.refresh() : socket.destroy(timeoutError(phase))
     if (delay > 0) this.timer = setTimeoutIn(this.process, expire, delay).unref()
@@ -104,7 +106,7 @@ export function observeFetches(): void {
     const process = running.getStore()
     if (process === undefined) return
 
-    // undici does not report the end of a WebSocket's handshake.
+    // A request with an upgrade is a WebSocket's handshake. It is not recorded, because undici does not report its end.
     if (request.upgrade === null) calls.set(request, new FetchCall(process, request))
 
     // The `FetchCall` has read the timeouts, so undici's own are turned off.

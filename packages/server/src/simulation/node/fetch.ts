@@ -42,7 +42,8 @@ function copyOf(agent: Agent, connect: (target: Target, done: Connected) => void
 }
 
 /**
- * `fetch` runs Node.js's own code, with an agent for each process. A saved reference to `fetch` therefore works too.
+ * Makes `fetch` use simulated sockets. `fetch` itself is not replaced, so a saved reference to it works too. Instead,
+ * its global agent hands each request to a copy that belongs to the calling process.
  */
 export function redirectFetch(): void {
   for (const agent of globalAgents()) {
@@ -52,7 +53,8 @@ export function redirectFetch(): void {
 
   observeFetches()
 
-  // undici cancels an unread response when it is garbage-collected, at a moment that no seed determines.
+  // undici cancels an unread response when it is garbage-collected, at a moment that no seed determines. So finalizers
+  // are turned off in simulated processes.
   redirect(FinalizationRegistry.prototype, 'register', () => undefined)
 }
 
@@ -82,6 +84,7 @@ const prepared = new WeakSet<object>()
  */
 export async function prepareFetch(): Promise<void> {
   for (const agent of globalAgents()) {
+    // The versions of undici that have version 2 of the agent's API need no preparation.
     const isCurrent = agent === Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.2'))
     if (isCurrent || prepared.has(agent.constructor)) continue
 

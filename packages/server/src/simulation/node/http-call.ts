@@ -6,7 +6,7 @@ import type { Call } from '../timeline/timeline.ts'
 import { Socket } from './socket.ts'
 import type { Tap } from './socket.ts'
 
-/** Enough for the headers and the start of the body. */
+/** How much of each message is kept. It is enough for the headers and the start of the body. */
 const recordedBytes = 2048
 const shownCharacters = 60
 
@@ -15,6 +15,7 @@ const shownCharacters = 60
  * simulated socket for the bodies, so it does not depend on how the client sends or reads them.
  */
 export class HttpCall implements Tap {
+  /** The response's status code, or 0 until it has arrived. */
   status = 0
   private readonly call: Call
   private readonly messages = { sent: '', received: '' }
@@ -43,7 +44,10 @@ export class HttpCall implements Tap {
     if (socket instanceof Socket) socket.tap = this
   }
 
-  /** If the program has constructed the socket itself, any route may be the right one. */
+  /**
+   * Whether the response can arrive on this route. It cannot before the request has a connection. If the program has
+   * constructed a real `net.Socket` itself, its route is not known, and any may be the right one.
+   */
   private isAnsweredOn(route: Route): boolean {
     const { connection } = this
     return connection instanceof Socket ? connection.incoming === route : connection !== undefined

@@ -26,9 +26,13 @@ export function redirectHttpClient(): void {
   })
 }
 
+/** The agents that `dividePool` has already changed. */
 const divided = new WeakSet<http.Agent>()
 
-/** An agent at module level, such as the global one, gets a pool for each process. Other code keeps the real pool. */
+/**
+ * Gives each simulated process its own connection pool within the agent, because processes share an agent at module
+ * level, such as the global one. Code outside the simulation keeps the real pool.
+ */
 function dividePool(agent: http.Agent): void {
   if (divided.has(agent)) return
   divided.add(agent)
@@ -53,7 +57,8 @@ function dividePool(agent: http.Agent): void {
 }
 
 /**
- * Records a request by wrapping its methods. It adds no listeners, because Node.js treats a request differently then.
+ * Records a request in the timeline by wrapping its methods. It adds no listeners, because Node.js treats a request
+ * differently if it has some.
  */
 function record(process: Process, request: http.ClientRequest): HttpCall {
   const host = String(request.getHeader('host') ?? request.host)
@@ -67,6 +72,7 @@ function record(process: Process, request: http.ClientRequest): HttpCall {
       return
     }
 
+    // The body is still to come. Node.js pushes null into a stream to mark its end.
     const push = response.push.bind(response)
     response.push = (chunk, encoding) => {
       if (chunk === null) call.completed()
@@ -77,7 +83,7 @@ function record(process: Process, request: http.ClientRequest): HttpCall {
   request.emit = (event: string, ...values: unknown[]) => {
     if (['response', 'upgrade', 'connect'].includes(event)) responded(values[0] as http.IncomingMessage)
     else if (event === 'error') call.failed(values[0])
-    // The end of the connection may be what completes the response.
+    // The end of the connection may be what completes the response, so let that go first. Only one outcome counts.
     else if (event === 'close') queueMicrotask(() => call.failed('the connection closed'))
     return emit(event, ...values)
   }

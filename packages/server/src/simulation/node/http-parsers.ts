@@ -6,7 +6,10 @@ interface HttpSocket {
   parser?: { remove(): void; close(): void } | null
 }
 
-/** The HTTP sockets of each process. A handle frees their parsers when the process ends. */
+/**
+ * The HTTP sockets of each simulated process. The first use also gives the process a handle, whose `abandon` is called
+ * when the process ends, and frees the sockets' parsers.
+ */
 const socketsOf = perProcess((process) => {
   const sockets = new Set<HttpSocket>()
   const free = (): void => {
@@ -17,7 +20,7 @@ const socketsOf = perProcess((process) => {
     }
   }
 
-  // A parser may be on the stack when its process ends.
+  // A parser may be on the stack when its process ends, so it is freed later, from the real event loop.
   const abandon = (): void => void outside(() => setImmediate(free))
   process.handles.add({ description: 'HTTP parsers', hasRef: () => false, abandon })
   return sockets

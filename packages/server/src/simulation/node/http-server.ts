@@ -15,11 +15,12 @@ export function redirectHttpServer(): void {
     try {
       return original(event, ...values)
     } finally {
-      if (event === 'listening') adoptConnections(process, self)
+      if (event === 'listening') makeDeterministic(process, self)
     }
   })
 
-  // Node.js caches the Date header, and refreshes it with a real timer.
+  // Node.js caches the Date header, and refreshes it with a real timer. So let it build the headers without a date, and
+  // then add the simulated one.
   redirectMethod(http.OutgoingMessage.prototype, '_storeHeader', ({ self, original }, ...values) => {
     const { sendDate } = self
     self.sendDate = false
@@ -34,8 +35,8 @@ export function redirectHttpServer(): void {
   })
 }
 
-/** Removes the two sources of nondeterminism from a server that has begun to listen. */
-function adoptConnections(process: Process, server: http.Server): void {
+/** Makes a server that has begun to listen independent of the real clock and of memory addresses. */
+function makeDeterministic(process: Process, server: http.Server): void {
   // This timer would enforce `headersTimeout` and `requestTimeout` by the real clock.
   clearInterval(hiddenField(server, 'http.server.connectionsCheckingInterval') as NodeJS.Timeout)
 

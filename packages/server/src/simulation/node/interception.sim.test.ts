@@ -8,6 +8,7 @@ import { simulateCluster } from '../simulate-cluster.ts'
 // Inside a scenario, the clocks, timers and random functions of Node.js follow the simulation, which starts on 1
 // January 2030.
 
+/** One seed, without a cluster and without random faults. */
 const alone = { members: 0, seed: 1, faults: [] } as const
 /** References that are taken when a module is loaded, before any simulation. */
 const saved = { random: Math.random, now: Date.now, bytes: crypto.randomFillSync, delay: promisify(setTimeout) }
@@ -46,6 +47,7 @@ test('functions that a module has saved follow the seed', async () => {
   const otherSeed = await valuesOf(2)
 
   const [, partlyFilled, , uuid] = first
+  // Only the middle element was filled. A version 7 UUID begins with the time, which is 01b8… in January 2030.
   expect(partlyFilled).toMatch(/^0,\d{4,},0$/)
   expect(uuid).toMatch(/^01b8.{4}-.{4}-7.{3}-8.{3}-.{12}$/)
   expect(repeated).toEqual(first)
@@ -53,6 +55,7 @@ test('functions that a module has saved follow the seed', async () => {
 })
 
 test('a timer is the receiver of its callback, and has the same number in every run', async () => {
+  // The first seed runs twice, and `determinism: 'fail'` rejects if the logged number differs between the runs.
   await simulateCluster({ ...alone, seeds: 2, determinism: 'fail' }, async (world) => {
     const callback = vi.fn<(value: string) => void>()
     const timer = setTimeout(callback, 1, 'value')

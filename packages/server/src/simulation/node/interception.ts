@@ -27,12 +27,12 @@ let simulations = 0
 export function intercept(): () => void {
   simulations++
   if (simulations === 1) {
-    // A test's mocks may have replaced the functions that `interceptSavedFunctions` installed.
+    // `interceptSavedFunctions` has done this before, but a test's mocks may have replaced those functions since.
     redirectFunctions()
     redirectDefaultTimes()
     isolateProcesses()
     redirectIo()
-    redirectReports()
+    redirectUncaughtErrors()
     recordClientCalls()
     recordReplicateCalls()
     realIoDetector.enable()
@@ -51,8 +51,8 @@ export function intercept(): () => void {
 }
 
 /**
- * Libraries save functions such as `Math.random` and `setTimeout` when they are loaded. From now on they get versions
- * that follow the simulation inside a simulated process, and call the original everywhere else.
+ * Libraries save functions such as `Math.random` and `setTimeout` when they are loaded, so these are replaced early and
+ * permanently. The replacements follow the simulation inside a simulated process, and call the original elsewhere.
  */
 export function interceptSavedFunctions(): void {
   if (simulations > 0) return
@@ -67,7 +67,7 @@ function redirectFunctions(): void {
   redirectClocks()
   redirectRandomness()
   redirectSideEffects()
-  // A write to standard output is not a file change, so this must come afterwards.
+  // This wraps `fs.write` again, so that a write to standard output is handled before it counts as a file change.
   redirectOutputDescriptors()
 }
 
@@ -78,7 +78,8 @@ function redirectTimers(): void {
     redirect(owner, 'setImmediate', simulated.setImmediateIn)
     for (const name of ['clearTimeout', 'clearInterval', 'clearImmediate']) {
       replace(owner, name, (original) => (timer: unknown) => {
-        if (!simulated.clearTimer(running.getStore(), timer)) original(timer)
+        const wasSimulated = simulated.clearTimer(running.getStore(), timer)
+        if (!wasSimulated) original(timer)
       })
     }
   }
@@ -113,14 +114,15 @@ function redirectRandomness(): void {
   redirect(crypto, 'randomUUID', randomUuidIn)
   if ('randomUUIDv7' in crypto) redirect(crypto, 'randomUUIDv7', timedUuidIn)
 
-  // `replicate()` wraps these on the prototype, where a property of the object itself would hide its wrappers.
+  // Patch the prototype and not the object. `replicate()` wraps these methods on the prototype, and a property of the
+  // object itself would hide its wrappers.
   const web = Object.getPrototypeOf(crypto.webcrypto) as object
   redirect(web, 'randomUUID', randomUuidIn)
   redirect(web, 'getRandomValues', fillIn)
 }
 
-function redirectReports(): void {
-  // These errors go to the simulated process that caused them, instead of reaching the test runner.
+/** Sends an uncaught error to the simulated process that caused it, instead of to the test runner. */
+function redirectUncaughtErrors(): void {
   replace(process, 'emit', (original) => (event: unknown, ...values: unknown[]) => {
     const culprit = event === 'unhandledRejection' || event === 'uncaughtException' ? running.getStore() : undefined
     if (culprit === undefined) return original.call(process, event, ...values)
@@ -128,6 +130,8 @@ function redirectReports(): void {
     const [error, promise] = values
     if (event === 'unhandledRejection') raiseRejection(culprit, error, promise)
     else raiseException(culprit, error)
+
+    // This tells Node.js that a listener has handled the error.
     return true
   })
 }

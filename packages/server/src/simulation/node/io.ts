@@ -32,7 +32,8 @@ export function redirectIo(): void {
   redirect(dataDirectories, 'lock', async (process, path: string) => machineOf(process).storage.lock(path, process))
   redirect(dataDirectories, 'nativePath', () => undefined)
 
-  // The client then renews its leases on the event loop, as it does in a bundled application.
+  // The client would renew its leases in a worker thread. If it does not find that thread's program, it renews them on
+  // the event loop, as it does in a bundled application.
   redirect(renewalProgram, 'find', () => undefined)
 
   const workers: ProxyHandler<Original> = {

@@ -7,8 +7,10 @@ import { describe, expect, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 
 // Simulated processes share one heap. These tests check that a promise or an event of a shared object still cannot make
-// a process run while it is paused, or after it has crashed.
+// a process run while it is paused, or after it has crashed. `world.process` starts a process, whose host name is its
+// name. The scenario's own is `test`. `world.inject` begins a fault, and returns the function that ends it.
 
+/** One seed, without a cluster and without random faults. */
 const alone = { members: 0, seed: 1, faults: [] } as const
 
 /** A shared object of each kind. `wake` triggers all of them. */
@@ -45,6 +47,7 @@ const waits: Record<string, (shared: ReturnType<typeof fakes>, handle: (value?: 
 }
 
 describe.each(Object.entries(waits))('a process that waits on a shared fake with %s', (_, wait) => {
+  // A crashed process never handles the event. A paused one handles it once, when it resumes.
   test.each([
     ['crash', 0],
     ['pause', 1],
@@ -131,7 +134,7 @@ test('promises and listeners behave as usual inside a process', async () => {
 
       let calls = 0
       const count = (): void => void calls++
-      // Only the last one-time listener stays.
+      // Each `off` removes one of the first two listeners, so only the last one-time listener stays.
       bus.on('job', count).once('job', count).off('job', count).off('job', count).once('job', count)
       signal.addEventListener('abort', count)
       signal.removeEventListener('abort', count)
@@ -144,6 +147,7 @@ test('promises and listeners behave as usual inside a process', async () => {
   })
 })
 
+// After a pause, the permanent listener gets both events, and the one-time listener gets the first.
 test.each([
   ['crash', []],
   ['pause', ['worker', 'worker', 'worker']],
@@ -219,6 +223,7 @@ test('a listener that removes itself gets only the first event that a pause has 
 })
 
 test('a request that the test runner makes on behalf of a process completes after the process has ended', async () => {
+  // `runner` stands for the test runner's module loader, which responds only after the simulation is over.
   const runner = new EventEmitter()
   const response = once(runner, 'response')
   let isDone = false

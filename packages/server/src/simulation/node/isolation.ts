@@ -18,21 +18,27 @@ export function isolateProcesses(): void {
 
 const NativePromise = Promise
 
-/** Behaves as `Promise` does, and creates native promises. Only its identity differs. */
+/**
+ * A stand-in for `Promise` in a user's process. It behaves the same and creates native promises. Only its identity
+ * differs, which makes `await` call the `then` that `isolatePromises` has wrapped.
+ */
 const PromiseAlias = function Promise(executor: unknown): unknown {
   return Reflect.construct(NativePromise, [executor], new.target === PromiseAlias ? NativePromise : new.target)
 }
 PromiseAlias.prototype = NativePromise.prototype
 Object.setPrototypeOf(PromiseAlias, NativePromise)
 
-// `then` is much faster with the native constructor.
+// `then` creates its result with the constructor's species, and is much faster if that is the native one.
 Object.defineProperty(PromiseAlias, Symbol.species, {
   get(this: unknown): unknown {
     return this === PromiseAlias ? NativePromise : this
   },
 })
 
-/** No fault hits the scenario, so it keeps native promises, and with them its asynchronous stack traces. */
+/**
+ * Wraps the promise callbacks of processes from `world.process`. No fault hits the scenario itself, so it keeps native
+ * promises, and with them its asynchronous stack traces.
+ */
 function isolatePromises(): void {
   // `await` bypasses `then`, unless the promise's `constructor` is something other than the native one.
   const alias = (process: Process, original: unknown): unknown =>
@@ -59,7 +65,8 @@ function reactionIn(process: Process, reaction: unknown): unknown {
   const react = reaction as Original
 
   return (value: unknown) => {
-    // A test runner's module loader may wait for real I/O on behalf of a process, and would hang if that were dropped.
+    // The callback always runs if the real event loop has its turn. A test runner's module loader may wait for real I/O
+    // on behalf of a process, and would hang if its callback were dropped.
     if (process.canRun || EventLoop.current === undefined) return react(value)
 
     const resumed = new NativePromise<void>((resolve) => process.enter(resolve))

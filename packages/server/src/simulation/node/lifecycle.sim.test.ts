@@ -3,8 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 
-// A simulated process exits, and handles uncaught errors, as it would under a supervisor such as systemd.
+// A simulated process exits, and handles uncaught errors, as it would under a supervisor such as systemd. The scenario
+// of `simulateCluster` starts one with `world.process`, and the supervisor calls its function again after an exit.
 
+/** One seed, without a cluster and without random faults. */
 const alone = { members: 0, seed: 1, faults: [] } as const
 
 /** Runs `firstStart` in a process, and returns how often that process has started five seconds later. */
@@ -86,6 +88,7 @@ describe('process.exitCode', () => {
         process.exit()
       })
       await sleep(100)
+      // Only a failure's report shows the timeline, which has the exit code.
       fail()
     })
 

@@ -9,6 +9,7 @@ import { systemError } from './system-error.ts'
 
 /** The time from SIGTERM to SIGKILL, as in `docker stop`. */
 const graceMs = 10_000
+/** How often a process that was asked to stop is checked for having nothing left to do. */
 const idlePollMs = 10
 
 /**
@@ -21,7 +22,10 @@ const eventsOf = perProcess(() => new EventEmitter())
 /** The processes whose grace period has begun. */
 const terminated = new WeakSet<Process>()
 
-/** Gives each simulated process its own host name, process ID, signals and exit. */
+/**
+ * Gives each simulated process its own host name, process ID, signals and exit. In this file, a parameter named
+ * `process` is the simulated process that makes the call, and hides Node.js's global one.
+ */
 export function redirectLifecycle(): void {
   redirect(os, 'hostname', ({ host }) => host.name)
   redirect(os, 'networkInterfaces', ({ host }) => ({
@@ -69,6 +73,7 @@ export function terminate(process: Process): void {
 }
 
 function sendSignal(process: Process, signal: string): void {
+  // A process "is held" while a timer or a socket keeps it running. As in Node.js, it exits when nothing does.
   const exitIfIdle = (): void => (process.isHeld ? process.post(exitIfIdle, idlePollMs) : exit(process))
   const asksToStop = signal === 'SIGTERM' || signal === 'SIGINT'
   machineOf(process).isStopping ||= asksToStop
@@ -88,6 +93,7 @@ function sendSignal(process: Process, signal: string): void {
 /** `process.kill`. A process is alone on its machine, so it can signal only itself. */
 function killIn(process: Process, pid: number, signal: string | number = 'SIGTERM'): true {
   if (pid !== machineOf(process).pid) throw systemError('kill', 'ESRCH')
+  // Signal 0 only tests that the process exists.
   if (signal === 0) return true
 
   // The signal may be given by its name or its number.

@@ -84,6 +84,7 @@ export class Listener extends ReferencedObject implements Handle {
     this.process.handles.delete(this)
   }
 
+  /** The process has ended. Its server may outlive it, and must be able to listen again. */
   abandon(): void {
     this.server._handle = null
   }
@@ -113,6 +114,7 @@ function bind(process: Process, server: NodeServer, host: string, port: number):
   const overlaps = (other: Listener): boolean => covers(other.address, address) || covers(address, other.address)
   if (!listenersAt(process, chosen).some(overlaps)) return new Listener(process, server, address, chosen)
 
+  // The address is taken. If any port will do, try the next one.
   return port === 0 ? bind(process, server, host, 0) : failure('EADDRINUSE', 'address already in use')
 }
 
@@ -125,6 +127,7 @@ export function listenIn(process: Process, given: Server, values: readonly unkno
     throw Object.assign(error, { code: 'ERR_SERVER_ALREADY_LISTEN' })
   }
 
+  // The connections of an earlier process ended with it, without the `close` events that would have counted them down.
   if (lastProcesses.get(server) !== process) server._connections = 0
   lastProcesses.set(server, process)
   if (listener !== undefined) server.once('listening', listener)

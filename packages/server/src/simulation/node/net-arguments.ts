@@ -10,12 +10,17 @@ interface Options {
 }
 
 export interface NetArguments extends Options {
+  /** Undefined if no host was given. `connect` and `listen` have different defaults. */
   readonly host: string | undefined
   readonly port: number
+  /** The callback for the `connect` or `listening` event. */
   readonly listener: (() => void) | undefined
 }
 
-/** Reads the arguments of `connect` or `listen`: an options object, or a port and a host. */
+/**
+ * Reads the arguments with which a simulated process calls `net.connect` or `server.listen`: an options object, or a
+ * port and a host. Fails the seed if they ask for anything but TCP.
+ */
 export function readArguments(process: Process, values: readonly unknown[]): NetArguments {
   // Node.js's own `net.connect` passes its arguments on as one array.
   const given = values.flat()

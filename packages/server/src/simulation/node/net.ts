@@ -13,7 +13,7 @@ import { systemError } from './system-error.ts'
 /** Linux retransmits a SYN after the first pause, doubles the pause each time, and gives up after the last. */
 const firstSynPauseMs = 1000
 const lastSynPauseMs = 64_000
-/** How long Linux looks for an address on its local network. */
+/** How long Linux looks for an address on its local network before it reports the host as unreachable. */
 const arpMs = 3000
 
 /** Makes `node:net` open simulated sockets and listeners in a simulated process. */
@@ -79,6 +79,7 @@ function dial(socket: Socket, host: string, port: number): void {
 
   const there = { from, to, opener: from }
   const back = { from: to, to: from, opener: from }
+  // Sends a SYN. If it or its response is dropped, the next one follows after `pause` milliseconds.
   const attempt = (pause: number): void => {
     if (!socket.isOpen) return
     if (network.drops(there) || network.drops(back)) {
@@ -97,6 +98,7 @@ function dial(socket: Socket, host: string, port: number): void {
       return
     }
 
+    // Nothing listens at that address. The hints explain two likely mistakes.
     if (listeners[0] !== undefined) fail('ECONNREFUSED', `"${to.name}" listens only on ${listeners[0].address}`)
     else fail('ECONNREFUSED', isLoopback(address) ? `${host} is the simulated machine "${from.name}"` : '')
   }

@@ -9,8 +9,9 @@ import { redirectMethod } from './redirect.ts'
 type Data = string | Uint8Array
 
 /**
- * What a process logs goes to the timeline. The console also prints, for debugging, but loggers do not: they would
- * print every line of every seed. The scenario's own output is only printed.
+ * Sends what a simulated process prints to the timeline. Calls of `console` are also really printed, for debugging.
+ * Writes to `stdout` and `stderr` are not, because a logger would print every line of every seed. What the scenario
+ * itself prints is really printed, and stays out of the timeline.
  */
 export function redirectOutput(): void {
   for (const name of ['log', 'info', 'warn', 'error', 'debug', 'trace', 'dir', 'table']) {
@@ -56,7 +57,10 @@ export function redirectOutputDescriptors(): void {
   )
 }
 
-/** Calls back within the same event. If a crash came in between, a logger at module level would wait forever. */
+/**
+ * Reports a write as complete to its callback, if it has one. This happens within the same simulated event: if a crash
+ * came in between, a logger at module level would wait forever.
+ */
 function complete(callback: unknown, ...results: unknown[]): void {
   if (typeof callback === 'function') process.nextTick(callback, null, ...results)
 }
@@ -68,7 +72,7 @@ function write(process: Process, stream: NodeJS.WriteStream, data: Data): void {
 
 /**
  * The top-level fields of a JSON log line that are left out. The timeline has the time and the host, and pino read the
- * real host name and process ID when it was loaded.
+ * real host name and process ID when it was loaded. The lookbehind at the end rules out fields of nested objects.
  */
 const redundantFields = /"(?:time|pid|hostname)":(?:\d+|"[^"]*"),(?<=^\{[^{]*)/g
 

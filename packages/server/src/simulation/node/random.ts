@@ -1,7 +1,8 @@
 import { choose } from 'synod/internal/core'
 import type { Process } from '../os/process.ts'
 
-// Replacements for the random functions of `node:crypto`. They draw from the process's seeded generator.
+// Replacements for the random functions of `node:crypto`. `xIn(process, …)` is what `x(…)` does in that simulated
+// process: it draws from the process's seeded generator.
 
 /** `crypto.getRandomValues`. */
 export function fillIn<View extends ArrayBufferView>(process: Process, view: View): View {
@@ -58,7 +59,7 @@ export function randomUuidIn(process: Process): string {
   return digits.replace(/^(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-')
 }
 
-/** `crypto.randomUUIDv7`. */
+/** `crypto.randomUUIDv7`: 48 bits of time, the version digit 7, and the rest of a random UUID. */
 export function timedUuidIn(process: Process): string {
   const time = Date.now().toString(16).padStart(12, '0')
   return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUuidIn(process).slice(15)}`

@@ -15,13 +15,13 @@ export class RealIo extends Error {
 
   constructor(what: string, remedy: string = 'Do it before simulateCluster, or replace it with a fake') {
     const { stackTraceLimit } = Error
-    // The caller's frame lies below those of Node.js.
+    // Keep more frames than usual, because the program's own frame lies below many of Node.js.
     Error.stackTraceLimit = 30
     super(`real I/O in a simulation: ${what}. ${remedy}.`)
     Error.stackTraceLimit = stackTraceLimit
 
     const frames = (this.stack ?? '').split('\n').filter((line) => line.startsWith('    at '))
-    // The first real operation of a gRPC client, such as a DNS query, is not the reason why it cannot run.
+    // A gRPC client may first be caught at a DNS query, but the reason why it cannot run is HTTP/2. Say that instead.
     if (frames.some((line) => /@grpc[/\\]grpc-js/.test(line))) this.message = grpcMessage
 
     const internalFrame = /node:|<anonymous>\)|[/\\]simulation[/\\](?:node|os)[/\\]/
@@ -37,7 +37,10 @@ export function refuseRealIo(process: Process, what: string, remedy?: string): n
   throw error
 }
 
-/** Fails the simulation if something other than one of its events has resumed the process. */
+/**
+ * Fails the simulation if the process is running although it is not its simulation's turn. Something real, such as a
+ * promise for a file, has then resumed it.
+ */
 export function checkTurn(process: Process): void {
   if (EventLoop.current !== process.loop)
     process.fail(new RealIo('waiting for a promise or an event from outside the simulation'))
@@ -59,6 +62,7 @@ const operations: Readonly<Record<string, string>> = {
 
 /** Whether Node.js is setting a timer for its own upkeep. These never call the program, and depend on earlier seeds. */
 function isHousekeeping(): boolean {
+  // The error is created only for its long stack trace.
   const functions = /(setupConnectionsTracking|freeParser|bufferResourceTiming|queuePending) \(node:/
   return functions.test(new RealIo('a timer').stack ?? '')
 }
@@ -68,6 +72,7 @@ export const realIoDetector: AsyncHook = createHook({
   // Where Node.js has this option, promises then run at their usual speed.
   trackPromises: false,
   init(_id, type, _trigger, resource) {
+    // `type` names the asynchronous resource that Node.js is creating. These three never wait for anything real.
     if (type === 'PROMISE' || type === 'SimulatedTimer' || type === 'TickObject') return
 
     const process = running.getStore()

@@ -9,7 +9,7 @@ export type Original = (this: unknown, ...values: unknown[]) => unknown
 
 const restorers: (() => void)[] = []
 
-/** Undoes every `replace` and `redirect`. */
+/** Undoes every `replace` and `redirect` since the last `keepReplacements`. */
 export function restoreOriginals(): void {
   for (const restore of restorers.splice(0).toReversed()) restore()
 }
@@ -31,7 +31,8 @@ function define(owner: object, name: string, descriptor: PropertyDescriptor): vo
 
   restorers.push(() => {
     const current = Object.getOwnPropertyDescriptor(owner, name)
-    // `before` may be a mock that the test has removed in the meantime, as its hooks do after a timeout.
+    // If someone else has changed the property since, leave it. `before` may be a mock that the test has removed in the
+    // meantime, as its hooks do after a timeout, and must not come back.
     if (current?.value !== descriptor.value) return
 
     if (before === undefined) Reflect.deleteProperty(owner, name)
@@ -63,7 +64,10 @@ export function redirectProperty(
   })
 }
 
-/** In a simulated process, calls of the function go to `substitute`. */
+/**
+ * In a simulated process, calls of the function go to `substitute`, with the process before their own arguments. The
+ * seed fails if something outside the simulation has resumed the process (`checkTurn`).
+ */
 export function redirect(
   owner: object,
   name: string,
@@ -82,7 +86,10 @@ export function redirect(
   })
 }
 
-/** Like `redirect`, for a substitute that needs the receiver, or the original, which it gets bound to the receiver. */
+/**
+ * In a simulated process, calls of the method go to `substitute`, which also gets the receiver, and the original method
+ * bound to it. Unlike `redirect`, this does not call `checkTurn`.
+ */
 export function redirectMethod<Owner extends object>(
   owner: Owner,
   name: string,

@@ -9,7 +9,10 @@ interface Reference {
 
 export type Referenced<Base extends Class> = Base & Class<Reference>
 
-/** Adds the methods that control whether a Node.js handle keeps its process alive. */
+/**
+ * A mixin for simulated timers, sockets and threads. It returns a subclass of `base` with `ref`, `unref` and `hasRef`,
+ * the methods that control whether a Node.js handle keeps its process alive.
+ */
 export function referenced<Base extends Class>(base: Base): Referenced<Base> {
   abstract class WithReference extends base implements Reference {
     private isReferenced = true

@@ -15,7 +15,10 @@ function refuse(owner: object, name: string, what: string, remedy?: string): voi
   redirect(owner, name, (process) => refuseRealIo(process, what, remedy))
 }
 
-/** `realIoDetector` sees an operation only once it has started. These calls are refused before they have an effect. */
+/**
+ * Makes TLS, HTTP/2, child processes and Web Crypto fail the seed if a simulated process uses them. `realIoDetector`
+ * catches other real I/O, but only once it has started. These calls are refused before they have an effect.
+ */
 export function refuseRealOperations(): void {
   redirect(tls, 'connect', refuseTls)
   redirect(tls.TLSSocket.prototype, 'connect', refuseTls)
@@ -24,7 +27,8 @@ export function refuseRealOperations(): void {
   for (const name of ['connect', 'createServer']) refuse(http2, name, `http2.${name}()`, 'Use HTTP/1.1 in the test')
   refuse(childProcess.ChildProcess.prototype, 'spawn', 'a child process')
 
-  // On recent versions of Node.js, the detector cannot tell these from synchronous cryptography.
+  // These complete in a thread pool. On recent versions of Node.js, `realIoDetector` cannot tell them from synchronous
+  // cryptography, which is allowed.
   const { subtle } = crypto.webcrypto
   for (const name of Object.keys(Object.getPrototypeOf(subtle) as object))
     refuse(subtle, name, `crypto.subtle.${name}()`, 'Use the synchronous functions of node:crypto, such as createHash')

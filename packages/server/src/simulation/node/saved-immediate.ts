@@ -9,13 +9,15 @@ interface RealImmediate extends NodeJS.Immediate {
 }
 
 /**
- * Moves an immediate that Node.js is creating into the simulation. Express saves `setImmediate` when it is loaded,
- * which may be before the simulator is, and calls it only when a client has already disconnected.
+ * Replaces a real immediate, which Node.js is just creating, with a simulated one. A process gets a real one from a
+ * library that saved `setImmediate` before the simulator was loaded. Express does that, and calls it only when a client
+ * has already disconnected.
  */
 export function adoptImmediate(process: Process, resource: object): void {
   const real = resource as RealImmediate
   const callback = real._onImmediate
   const timer = setImmediateIn(process, callback, ...(real._argv ?? []))
+  // This also serves as the getter of `_destroyed` below, so it returns true.
   const cancel = (): boolean => {
     timer.close()
     return true
@@ -25,7 +27,8 @@ export function adoptImmediate(process: Process, resource: object): void {
   globalThis.process.nextTick(() => {
     if (real._destroyed) cancel()
     clearImmediate(real)
-    // From now on, only `clearImmediate` reads these fields, so a read of `_destroyed` means that it was called.
+    // The program still holds the real immediate, and may pass it to `clearImmediate`. From now on only that function
+    // reads these fields, so a read of `_destroyed` means that the simulated immediate must be canceled.
     real._onImmediate = callback
     Object.defineProperty(real, '_destroyed', { get: cancel, enumerable: false })
   })

@@ -19,8 +19,11 @@ import { simulateCluster } from '../simulate-cluster.ts'
 import type { World } from '../world.ts'
 
 // Ordinary services run unchanged in a simulation: plain HTTP, Express, Hono and pino. The tests cover their requests,
-// machines and shutdown, and the I/O that is refused.
+// machines and shutdown, and the I/O that is refused. `world.process(name, main)` runs `main` on a simulated machine
+// with that host name. `world.inject` begins a fault and returns the function that ends it, so `inject(…)()` restarts
+// at once.
 
+/** One seed, without a cluster and without random faults. */
 const alone = { members: 0, seeds: 1, faults: [], determinism: 'fail' } as const
 /**
  * References as a library would save them when it is loaded. The prototype of a redirected function is the original.
@@ -72,6 +75,7 @@ function shapeOf({ name, code, errno, syscall, cause }: NodeJS.ErrnoException): 
   return { name, code, errno, syscall, cause: cause instanceof Error && shapeOf(cause) }
 }
 
+/** Each path responds, or fails, in its own way. `/port` returns the client's port, which identifies its connection. */
 const routes: Record<string, http.RequestListener> = {
   '/echo': (request, response) => request.pipe(response),
   '/port': (request, response) => response.end(String(request.socket.remotePort)),
@@ -130,6 +134,7 @@ async function observeHttp(): Promise<unknown[]> {
   return results
 }
 
+/** Echoes an order after a random delay, and shuts down gracefully. */
 async function startExpress(): Promise<void> {
   const app = express().use(express.json())
   app.post('/', (request, response) => {
@@ -140,6 +145,7 @@ async function startExpress(): Promise<void> {
   process.once('SIGTERM', () => server.close(() => process.exit(0)))
 }
 
+/** Forwards each order to the host `express`. */
 async function startHono(): Promise<void> {
   const log = pino()
   const app = new Hono().post('/', async (context) => {
@@ -267,6 +273,7 @@ describe('machines', () => {
 
       // The restarted process has a new ID.
       expect([...hosts.values()]).toEqual(['a', 'b', 'a'])
+      // A process cannot see those of other machines. Signal 0 only tests whether one exists.
       for (const pid of hosts.keys()) expect(() => process.kill(pid, 0)).toThrow('ESRCH')
     })
     expect([hostname(), process.pid]).toEqual(real)
@@ -326,7 +333,8 @@ describe('machines', () => {
         socket.connect(7, 'echo').write(word)
         expect(await once(socket, 'data')).toEqual([word])
         await once(socket, 'timeout')
-        expect(await once(socket.end(), 'close')).toEqual([false])
+        const hadError = false
+        expect(await once(socket.end(), 'close')).toEqual([hadError])
       }
 
       expect(await text(saved.connect(7, 'echo').end('x'.repeat(1e6)))).toHaveLength(1e6)

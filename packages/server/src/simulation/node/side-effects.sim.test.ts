@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 
+// Files and child processes are not simulated, so a synchronous call really happens. `simulateCluster` normally runs
+// its first seed twice, to check that it repeats. After such a call it must not, or the effect would happen twice.
+
 const twoSeeds = { members: 0, seeds: 2, faults: [] } as const
 
 /** What a library such as graceful-fs keeps when it is loaded. */
@@ -71,6 +74,7 @@ describe('a synchronous call that is not simulated', () => {
       await world.process('worker', async () => fs.writeSync(1, 'ready\n'))
     })
 
+    // Seed 1 was repeated, so nothing counted as a side effect.
     expect(seeds).toEqual([1, 1, 2])
     expect(warnings).toEqual([])
   })

@@ -5,10 +5,13 @@ import type { Process } from '../os/process.ts'
 import { refuseRealIo } from './real-io.ts'
 import { redirect, redirectMethod } from './redirect.ts'
 
-// A synchronous call takes no simulated time, so a run can go on after it, and it reaches the real machine. An
-// asynchronous one would complete in real time, and is refused before it has an effect.
+// What happens if a simulated process changes real files or runs real programs. A synchronous call takes no simulated
+// time, so it is let through to the real machine, and recorded for a warning. An asynchronous one would complete in
+// real time, so it fails the seed before it has an effect.
 
-/** The functions of `fs` that can change a file. `import()` uses the others, and caches its failures. */
+/**
+ * The functions of `fs` that can change a file. The others are left alone: `import()` uses them, and caches failures.
+ */
 const fileChanges =
   /^(open$|(writeFile|appendFile|writev?|f?truncate|copyFile|cp|rename|rm|rmdir|(un|sym)?link|mkdir|mkdtemp(Disposable)?|[fl]?(chmod|chown|utimes))(Sync)?$)/
 

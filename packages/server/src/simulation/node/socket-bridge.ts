@@ -30,6 +30,7 @@ export function bridge(outer: net.Socket, inner: Socket): void {
   for (const name of fields) Object.defineProperty(outer, name, { get: () => inner[name], configurable: true })
   copyKeepAlive(outer, inner)
 
+  // Replace the methods that would use a native handle. `chained` makes one that returns the socket, as `ref` must.
   const chained = (call: () => unknown) => (): net.Socket => {
     call()
     return outer
@@ -76,12 +77,16 @@ export function bridge(outer: net.Socket, inner: Socket): void {
   })
   inner.on('error', (error) => outer.destroy(error))
   inner.on('end', () => {
+    // End the stream, and read from it so that it emits `end` even if nobody is reading.
     outer.push(null)
     outer.read(0)
   })
 }
 
-/** A `net.Socket` without a native handle only stores the setting, from its constructor or from `setKeepAlive`. */
+/**
+ * Applies the keepalive setting of `outer` to `inner`. A `net.Socket` without a native handle only stores the setting
+ * that it gets from its constructor or from `setKeepAlive`, in these hidden fields.
+ */
 function copyKeepAlive(outer: net.Socket, inner: Socket): void {
   const isEnabled = hiddenField(outer, 'kSetKeepAlive') as boolean
   const seconds = hiddenField(outer, 'kSetKeepAliveInitialDelay') as number

@@ -56,6 +56,7 @@ export class Socket extends ReferencedDuplex implements Handle {
   /** Segments that have arrived, and that the process has not read yet. */
   private readonly inbox: Segment[] = []
   private isReadPosted = false
+  /** False while the stream's buffer is full, because the program is not reading. */
   private wantsData = true
   /** Continues a write that waits for the connection, or for the peer to read. */
   private blocked: (() => void) | undefined
@@ -108,7 +109,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     return this.link?.peer.link?.out.route
   }
 
-  /** Completes the handshake for this end. */
+  /** Completes the handshake for this end. `opener` is the machine that has opened the connection. */
   join(peer: Socket, opener: Host): void {
     const { network } = machineOf(this.process).site
     const route = { from: this.process.host, to: peer.process.host, opener }
@@ -188,6 +189,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     else this.blocked = done
   }
 
+  /** Whether the writer may go on: what the peer has not read yet fits into the buffers and onto the link. */
   private get hasWindow(): boolean {
     const unreadBytes = this.bytesWritten - (this.link?.peer.bytesRead ?? 0)
     return unreadBytes <= windowBytes + (this.link?.out.capacity ?? 0)
@@ -201,6 +203,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     blocked()
   }
 
+  /** The peer's pipe has delivered a segment. A socket that is gone responds with a reset, as the kernel would. */
   private arrived(segment: Segment): void {
     if (this.isGone) {
       // A closed socket still accepts its peer's FIN, but a machine that has rebooted does not know the connection.
@@ -256,6 +259,7 @@ export class Socket extends ReferencedDuplex implements Handle {
       return
     }
 
+    // A FIN. End the stream, and read from it so that it emits `end` even if nobody is reading.
     this.push(null)
     this.read(0)
   }
@@ -267,7 +271,7 @@ export class Socket extends ReferencedDuplex implements Handle {
     else this.wantsData = this.push(data)
   }
 
-  /** Returns undefined if the next segment is not data. */
+  /** Takes up to `bytesMax` bytes from the front of the inbox. Returns undefined if a FIN or a reset is next. */
   private takeData(bytesMax: number): Buffer | undefined {
     const { inbox } = this
     const parts: Buffer[] = []

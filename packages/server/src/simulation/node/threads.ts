@@ -15,7 +15,7 @@ const ReferencedEventEmitter: Referenced<typeof EventEmitter> = referenced(Event
 export class PasswordThread extends ReferencedEventEmitter implements Handle {
   readonly description = 'a password thread'
   private readonly process: Process
-  /** Even at its lowest cost, bcrypt would be the most expensive part of a login. */
+  /** Caches the results of comparing a password with a hash. Even at its lowest cost, bcrypt would dominate a login. */
   private readonly comparisons = new Map<string, PasswordAnswer>()
 
   constructor(process: Process) {
@@ -32,6 +32,7 @@ export class PasswordThread extends ReferencedEventEmitter implements Handle {
   }
 
   private run(task: PasswordTask): PasswordAnswer {
+    // A task without a hash asks for a new one, and is not cached.
     if (task.hash === undefined) return runPasswordTask(task)
 
     const pair = `${task.hash} ${task.password}`
@@ -47,7 +48,7 @@ export class PasswordThread extends ReferencedEventEmitter implements Handle {
   }
 }
 
-/** `new Worker`. No other thread can be simulated. */
+/** What `new Worker(source)` does in a simulated process. Any thread but a member's password thread fails the seed. */
 export function startThreadIn(process: Process, source: unknown): PasswordThread {
   if (/[/]password-worker[.](?:[jt]s|cjs)$/.test(String(source))) return new PasswordThread(process)
   return refuseRealIo(process, 'a worker thread')

@@ -6,7 +6,7 @@ import { ReferencedObject } from './referenced.ts'
 /** An immediate takes this long, so that time advances even in a program that polls with immediates. */
 const immediateMs = 0.01
 
-/** The numbers that stand for timers. Like those of Node.js, they are assigned only when a program asks. */
+/** The last timer ID of each simulation. As in Node.js, a timer gets its ID only when it is converted to a number. */
 const lastIds = new WeakMap<EventLoop, number>()
 
 /**
@@ -14,7 +14,7 @@ const lastIds = new WeakMap<EventLoop, number>()
  */
 export class Timer extends ReferencedObject implements Handle {
   id: number | undefined
-  /** The caller's asynchronous context. Members have none of their own, and set most of the timers. */
+  /** The caller's asynchronous context. It is not kept for members, which need none and set most of the timers. */
   private readonly scope: AsyncResource | undefined
   private readonly process: Process
   private readonly callback: () => void
@@ -22,8 +22,11 @@ export class Timer extends ReferencedObject implements Handle {
   private readonly repeats: boolean
   /** The time on the machine's clock at which it fires. */
   private due = 0
-  /** Identifies the latest scheduled event, so that earlier ones are ignored. */
-  private arming = 0
+  /**
+   * A scheduled event cannot be withdrawn. So this number rises whenever the timer is rescheduled or closed, and an
+   * event that carries an older number is ignored.
+   */
+  private generation = 0
   private isCleared = false
 
   constructor(process: Process, callback: () => void, delay: number, repeats = false) {
@@ -53,16 +56,16 @@ export class Timer extends ReferencedObject implements Handle {
   clockChanged(): void {
     const { process } = this
     const { clock, rate } = process.host
-    const arming = ++this.arming
+    const generation = ++this.generation
 
     const worldDelay = (this.due - clock.now()) / rate
     process.loop.schedule.at(clock.worldTime + worldDelay, () => {
-      if (arming === this.arming) process.enter(() => this.fire(arming), this.scope)
+      if (generation === this.generation) process.enter(() => this.fire(generation), this.scope)
     })
   }
 
-  private fire(arming: number): void {
-    if (arming !== this.arming) return
+  private fire(generation: number): void {
+    if (generation !== this.generation) return
 
     if (this.repeats) this.refresh()
     else this.process.handles.delete(this)
@@ -71,7 +74,7 @@ export class Timer extends ReferencedObject implements Handle {
 
   close(): this {
     this.isCleared = true
-    this.arming++
+    this.generation++
     this.process.handles.delete(this)
     return this
   }
@@ -118,7 +121,7 @@ export function setImmediateIn(process: Process, callback: Callback, ...values: 
   return new Timer(process, withArguments(callback, values), immediateMs)
 }
 
-/** Returns false if `timer` is neither a simulated timer nor the number of one. */
+/** Clears a simulated timer, given as an object or an ID. Returns false if it is none, and may thus be a real one. */
 export function clearTimer(process: Process | undefined, timer: unknown): boolean {
   let found = timer
   if (typeof timer === 'number' || typeof timer === 'string') {

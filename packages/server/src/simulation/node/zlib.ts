@@ -8,7 +8,7 @@ interface Codec {
   writeSync(...values: unknown[]): void
 }
 
-/** One for each native class. Node.js 20 has no Zstandard. */
+/** One kind of stream for each native class, named as in `zlib.createGunzip`. Node.js 20 has no Zstandard. */
 const factories = ['Gunzip', 'BrotliCompress', 'BrotliDecompress', 'ZstdCompress', 'ZstdDecompress']
 
 /** Node.js does not export the native classes, so this creates a stream of each kind to find their prototypes. */
@@ -23,8 +23,12 @@ function codecPrototypes(): Codec[] {
   })
 }
 
-/** Asynchronous compression runs at once instead of in the thread pool, and reports its result in an immediate. */
+/**
+ * Makes `node:zlib` deterministic in a simulated process. Asynchronous compression runs at once instead of in the
+ * thread pool, and reports its result in a simulated immediate.
+ */
 export function redirectZlib(): void {
+  // Node.js gives each codec one callback in `init`, which the codec calls whenever a write has completed.
   const callbacks = new WeakMap<Codec, () => void>()
   for (const prototype of codecPrototypes()) {
     redirectMethod(prototype, 'init', ({ self, original }, ...values: unknown[]) => {

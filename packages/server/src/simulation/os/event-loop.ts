@@ -40,7 +40,7 @@ export class EventLoop {
     this.isOver = true
   }
 
-  /** Resolves after `stop` or `fail`. The signal makes it fail. */
+  /** Runs the events, and resolves after `stop` or `fail`. Aborting the signal fails the simulation. */
   async run(signal?: AbortSignal): Promise<void> {
     while (!this.isOver) {
       for (let i = 0; i < callbacksPerBatch; i++) realSetImmediate(this.step)
@@ -52,7 +52,9 @@ export class EventLoop {
     }
   }
 
-  /** Advances until a process has run a callback. */
+  /**
+   * Runs events until one of them has called a process's code. Others, such as a packet's arrival, need no immediate.
+   */
   private readonly step = (): void => {
     const { callbacks } = this
     EventLoop.current = this

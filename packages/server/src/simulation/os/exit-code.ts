@@ -1,6 +1,7 @@
 /** The type of `process.exitCode`. */
 export type ExitCode = typeof process.exitCode
 
+/** A simulated process, which keeps its exit code here while it is not running. */
 interface Owner {
   exitCode: ExitCode
 }
@@ -8,6 +9,7 @@ interface Owner {
 // Node.js does not allow `process.exitCode` to be redefined, so it cannot be redirected like other properties. Instead,
 // its value is swapped for the duration of each simulated callback and of the promise reactions that follow it.
 
+/** The simulated process whose exit code is in `process.exitCode` now. Undefined if the test's own is. */
 let owner: Owner | undefined
 let realExitCode: ExitCode
 

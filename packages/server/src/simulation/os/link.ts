@@ -9,7 +9,7 @@ export interface Sender {
   transmit(bytesMax: number): number
 }
 
-/** A turn lasts this long, but carries at least this much. Single packets would only slow the simulation. */
+/** One sender's turn lasts `ms`, but carries at least `bytesMin`. Single packets would only slow the simulation. */
 const turn = { ms: 0.5, bytesMin: 4096 }
 
 /**
@@ -23,6 +23,7 @@ export class Link extends ScheduledEvent {
   private readonly schedule: Schedule
   /** The senders that have data, in the order of their turns. */
   private readonly waiting = new Set<Sender>()
+  /** The sender whose turn it is. Undefined while the link is idle. */
   private current: Sender | undefined
 
   constructor(schedule: Schedule, speed: LinkSpeed) {
@@ -31,7 +32,7 @@ export class Link extends ScheduledEvent {
     this.speed = speed
   }
 
-  /** Gives the sender turns until it has sent everything. A link without a bandwidth limit needs no turns. */
+  /** Gives the sender turns until it has sent everything. Senders bypass this if the link has no bandwidth limit. */
   serve(sender: Sender): void {
     if (sender === this.current) return
 

@@ -17,6 +17,7 @@ export interface Site {
   readonly speeds: Speeds
   readonly draws: Draws
   readonly timeline: Timeline
+  /** Every revision that the members have applied. */
   readonly history: StoreHistory
   readonly machines: Map<string, Machine>
   /** Each host's first call that changed a real file or ran a real program. */
@@ -48,6 +49,7 @@ export class Machine implements Host {
   readonly address: string
   readonly clock: VirtualClock
   readonly storage: Storage
+  // `Host` describes `powerFailures`, `slowReads` and `wallOffset`, which the faults set.
   powerFailures = 0
   slowReads = 0
   /** Whether the process has been asked to exit. */
@@ -56,6 +58,7 @@ export class Machine implements Host {
   /** The latest process, which may have ended. */
   process: Process
   private readonly program: Program
+  /** Its position among the machines, from 1. Its address and its process IDs are made from it. */
   private readonly number: number
   private starts = 0
   /** The number of reasons why the program must not be started. */
@@ -124,6 +127,7 @@ export class Machine implements Host {
     return this.keepDown()
   }
 
+  /** Asks the program to exit, as SIGTERM does. A program that has finished can no longer react, and is killed. */
   terminate(): () => void {
     if (this.isFinished) return this.crash()
 
@@ -174,7 +178,7 @@ export class Machine implements Host {
   }
 }
 
-/** Every process runs on a `Machine`. `Host` exists only so that the two modules do not import each other. */
+/** Every process runs on a `Machine`. `Host` exists only so that process.ts does not have to import this module. */
 export function machineOf(process: Process): Machine {
   return process.host as Machine
 }

@@ -29,7 +29,9 @@ export class Network {
   private readonly speeds: Speeds
   private readonly links = new Map<string, Link>()
   private readonly faults = new Set<LinkFault>()
+  /** The conditions that `resetOn` has added. */
   private readonly resetters = new Set<(route: Route) => boolean>()
+  /** The callbacks that `afterRepair` has added. */
   private readonly retries: (() => void)[] = []
   /** The usual one-way latency of this network, in milliseconds. */
   private readonly latency: number
@@ -51,6 +53,8 @@ export class Network {
 
   /** Draws the time from a packet's departure to its arrival, if it is not dropped. */
   delay(route: Route, { speed }: Link = this.link(route.from.name, route.to.name)): number {
+    // If the test has set the latency (`isExact`), it varies by 1%. Otherwise the network's own random latency is
+    // added.
     const fixedDelay = speed.isExact ? speed.latency * between(this.random, 1, 1.01) : speed.latency
 
     let variableDelay = speed.isExact ? 0 : this.latency
@@ -88,6 +92,7 @@ export class Network {
     return () => void this.resetters.delete(matches)
   }
 
+  /** Whether data that arrives on this route now must reset its connection. */
   resets(route: Route): boolean {
     return this.resetters.size > 0 && [...this.resetters].some((matches) => matches(route))
   }

@@ -44,7 +44,7 @@ export class Pipe extends ScheduledEvent implements Sender {
     return this.unsent.length > 0
   }
 
-  /** The bandwidth-delay product, by which TCP enlarges its buffers. */
+  /** The bytes that fit onto the link at once: the bandwidth-delay product, by which TCP enlarges its buffers. */
   get capacity(): number {
     const { latency, bytesPerMs } = this.link.speed
     const delay = Math.max(latency, (this.inFlight.at(-1)?.arrival ?? 0) - this.network.schedule.now)
@@ -65,6 +65,9 @@ export class Pipe extends ScheduledEvent implements Sender {
     link.serve(this)
   }
 
+  /**
+   * Puts a segment in flight. `written` is when it was written, and `transmissionMs` how long the link takes for it.
+   */
   private depart(segment: Segment, written: number, transmissionMs: number): void {
     const { network } = this
     const arrival = Math.max(network.schedule.now, written) + transmissionMs + network.delay(this.route, this.link)
@@ -74,6 +77,9 @@ export class Pipe extends ScheduledEvent implements Sender {
     if (this.inFlight.length === 1) network.schedule.add(arrival, this)
   }
 
+  /**
+   * The link gives this pipe a turn. Sends at most `bytesMax` bytes, splitting a segment if needed. Returns how many.
+   */
   transmit(bytesMax: number): number {
     const { link, unsent } = this
     let bytes = 0
@@ -95,7 +101,7 @@ export class Pipe extends ScheduledEvent implements Sender {
     return bytes
   }
 
-  /** Loses the segments that are in flight. */
+  /** Loses all segments that have not arrived yet. */
   clear(): void {
     this.unsent.length = 0
     this.inFlight.length = 0

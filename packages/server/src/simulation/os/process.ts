@@ -54,8 +54,9 @@ export class Process {
   onUncaught: (error: unknown) => void = (error) => this.fail(error)
   /** Entering a prepared context is much faster than `running.run`. */
   private readonly scope = running.run(this, () => new AsyncResource('SimulatedProcess'))
+  /** The number of pauses that are in effect. They may overlap. */
   private pauses = 0
-  /** The number of its latest callback since it was last paused. */
+  /** The value of `loop.callbacks` at its latest callback. Undefined if it has had none since it was last paused. */
   private lastCallback: number | undefined
   /** The callbacks that became due during a pause, oldest first. */
   private readonly deferred: (() => void)[] = []
@@ -77,8 +78,8 @@ export class Process {
   }
 
   /**
-   * Runs the callback now, or when the process resumes. While the process `canRun`, only an event of the loop may call
-   * this, and only once, so that each callback's promise reactions run before the next callback.
+   * Runs the callback now, or when the process resumes. Each callback's promise reactions must run before the next
+   * callback. So while the process `canRun`, only an event of the loop may call this, and only once per event.
    */
   enter(callback: () => void, scope: AsyncResource = this.scope): void {
     if (!this.isAlive) return
@@ -111,7 +112,7 @@ export class Process {
     if (this.isAlive) this.loop.fail(error, this.host.name)
   }
 
-  /** Returns the function that resumes the process. */
+  /** Pauses the process at once, and returns the function that resumes it. */
   pause(): () => void {
     this.pauses++
     this.lastCallback = undefined
@@ -122,7 +123,7 @@ export class Process {
     }
   }
 
-  /** Lets the current callback take this long. The process runs no other in the meantime. */
+  /** Lets the current callback take `time` simulated milliseconds. The process runs no other in the meantime. */
   spend(time: number): void {
     if (time === 0) return
 

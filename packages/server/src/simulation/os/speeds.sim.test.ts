@@ -5,8 +5,10 @@ import { expect, test } from 'vitest'
 import { simulateCluster } from '../simulate-cluster.ts'
 import type { SpeedOptions } from './speeds.ts'
 
-// The options `latency`, `bandwidth` and `syncTime` determine when data arrives. All times are simulated milliseconds.
+// The options `latency`, `bandwidth` (in Mbit/s) and `syncTime` of `simulateCluster` determine when data arrives. All
+// times are simulated milliseconds.
 
+/** One seed, without random faults. */
 const calm = { seeds: 1, faults: [] } as const
 
 /**
@@ -67,6 +69,7 @@ test('one connection fills a long link, and each direction has its own speed', a
     bandwidth: (_from, to) => (to === 'sink' ? 80 : 1),
   }
 
+  // At 80 Mbit/s, five megabytes take 500 ms, after the latency of 150 ms.
   expect(await arrivals(speeds, [5_000_000])).toEqual([{ first: 150, last: 650 }])
 })
 
@@ -81,6 +84,7 @@ test('a write from the scenario to the leader takes one round trip and one sync'
     const began = performance.now()
     await client.put('key', '')
 
+    // 30 ms to a follower, 20 ms for its sync, and 30 ms back. The precision of -1 allows 5 ms more or less.
     expect(performance.now() - began).toBeCloseTo(80, -1)
   })
 })

@@ -23,6 +23,7 @@ export interface SpeedOptions {
 
 /** One direction of the link between two machines. */
 export interface LinkSpeed {
+  /** The one-way delay, in milliseconds. */
   readonly latency: number
   /** Whether `latency` replaces the network's random latency. Otherwise the two add up. */
   readonly isExact: boolean
@@ -52,7 +53,7 @@ const bytesPerMsPerMegabit = 125
 
 /**
  * The speeds of the links and disks of one run. They come from the options of `simulateCluster`, or from the
- * bottlenecks that the server's campaign has drawn.
+ * bottlenecks, the slow links and disks that `synod simulate server` draws for a seed. An option takes precedence.
  */
 export class Speeds {
   private readonly options: SpeedOptions
@@ -88,6 +89,7 @@ export class Speeds {
     return (random) => exact ?? between(random, 0.2, 3) + extra
   }
 
+  /** The option's value for these hosts, or undefined if it is not set. */
   private option(name: keyof SpeedOptions, ...hosts: string[]): number | undefined {
     const given: number | ((...hosts: string[]) => number) | undefined = this.options[name]
     if (typeof given !== 'function') return given

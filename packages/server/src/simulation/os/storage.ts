@@ -17,6 +17,7 @@ export class Storage {
   private readonly drawSyncTime: (random: RandomState) => number
   private readonly faults: DiskFaults = {}
   private readonly disks = new Map<string, VirtualDisk>()
+  /** The process that has locked each directory. The lock of a process that has ended does not count. */
   private readonly locks = new Map<string, Process>()
   /** The number of active `full-disk` faults. */
   private fillings = 0
@@ -47,6 +48,10 @@ export class Storage {
     }
   }
 
+  /**
+   * Gives a process the directory's disk. The owner of the disk supplies two functions: `enter` wraps each completion
+   * callback, and `mayBlock` says whether it would currently run a sync on its main thread.
+   */
   private open(
     directory: string,
     process: Process,
@@ -71,7 +76,7 @@ export class Storage {
     disk.world = world
 
     const close = async (): Promise<void> => {
-      // Operations complete in order, so this one completes after all that are pending.
+      // Operations complete in order, so this dummy operation completes after all that are pending.
       const idle = withResolvers<void>()
       this.perform('list', process, idle.resolve)
       return idle.promise
@@ -79,6 +84,7 @@ export class Storage {
     return Object.assign(disk, { close })
   }
 
+  /** Lets an operation take its time, after all earlier ones, and then calls `done` in the process. */
   private perform(operation: DiskOperation, process: Process, done: () => void): void {
     if (this.hangs > 0) {
       this.afterHang.push(() => this.perform(operation, process, done))

@@ -48,11 +48,13 @@ export function recordClientCalls(): void {
   for (const method of ['lock', 'tryLock', 'campaign'] as const) record(prototype, method, recordLock)
   record(prototype, 'lead', recordLeadership)
 
+  // A mirror applies each batch of changes from its watch. Such a batch is shown as an event of the mirror.
   record(Mirror.prototype, 'apply', (invocation) => {
     const batch = invocation.values[0] as Changes
     if (batch.changes.length > 0) recordItem({ ...invocation, method: 'mirror' }, resultText(batch))
     return invocation.proceed()
   })
+  // Remember which process owns each lease, so that the timeline can say whose lease has expired.
   record(Leases.prototype, 'grant', async ({ site, process, proceed }) => {
     const lease = (await proceed()) as Lease
     site.history.leaseOwners.set(lease.id, process.host.name)
@@ -75,7 +77,10 @@ function recordUnary(method: keyof Client & string, describe: (result: never, in
   )
 }
 
-/** Also tells the store's history of the write, which can then find out what became of it if its outcome is unknown. */
+/**
+ * Records a put, a delete or a transaction. It also tells the store's history of the write, so that the history can
+ * find out what became of it if its outcome is unknown.
+ */
 function recordWrite(invocation: ClientCall): unknown {
   const { history } = invocation.site
   const branches = branchesOf(invocation)
@@ -88,6 +93,7 @@ function recordWrite(invocation: ClientCall): unknown {
     return resultText(result)
   }
   return settle(call, invocation.proceed(), describe, (error) => {
+    // Any other error means that the write has created no revision.
     if (!(error instanceof Unknown)) history.writeSettled(call, undefined)
   })
 }
@@ -138,7 +144,7 @@ async function* recordedItems(
   }
 }
 
-/** Each item counts as a call, so that faults are also aimed at the code that handles it. */
+/** Records one item of a stream as a call of its own, so that faults are also aimed at the code that handles it. */
 function recordItem({ site, process, method }: Invocation<unknown>, item: Text): void {
   const text = `${method} event`
 
@@ -164,6 +170,7 @@ function beginWait(invocation: ClientCall): Call {
   return begin(invocation, { waitsFor })
 }
 
+/** Notes that the process holds the lock now, and returns the text of the call's result. */
 function recordAcquisition(invocation: ClientCall, lock: Lock): Text {
   const { lastHolders } = invocation.site.history
   const name = lockNameOf(invocation)
@@ -180,6 +187,7 @@ function recordAcquisition(invocation: ClientCall, lock: Lock): Text {
 /** Each term of leadership is recorded as one wait for the lock. */
 function recordLeadership(invocation: ClientCall): unknown {
   const { values, proceed } = invocation
+  // The third argument of `lead` is the function that runs in each term. If it is invalid, the client will say so.
   const work = values[2] as (lock: Lock) => unknown
   if (typeof work !== 'function') return proceed()
 

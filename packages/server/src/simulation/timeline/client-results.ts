@@ -22,6 +22,7 @@ export function entryText(entry: Entry | undefined): () => string {
   return () => `${quoted(value)}, written at revision ${modRevision}`
 }
 
+/** The result of one operation: a read, a delete or a put. */
 function answerText(answer: AnswerOf<Operation>): () => string {
   if ('entries' in answer) return entriesText(answer.entries)
 
@@ -31,6 +32,7 @@ function answerText(answer: AnswerOf<Operation>): () => string {
 
 export type StoreResult = (AnswerOf<Operation> & Written) | Outcome<Operation[], Operation[]>
 
+/** The result of a single operation, a batch of changes from a watch, or a transaction, which has `answers`. */
 export function resultText(result: StoreResult | Changes): () => string {
   const { revision } = result
   if (!('answers' in result)) {

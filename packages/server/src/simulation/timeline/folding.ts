@@ -10,14 +10,15 @@ const context = { before: 2, after: 4 }
 
 /**
  * Chooses the lines of a long timeline that most likely explain `error`. `timelineText` folds the others away. Every
- * fault is shown. Each rule below then nominates lines, and earlier rules come first if there is no space for all.
+ * fault is shown. Each rule below then nominates lines, and earlier rules come first if there is no space for all. An
+ * incident is an unusual event, such as a failed call or an election.
  */
 export function linesToShow(lines: readonly Line[], error: unknown): Set<Line> {
   if (lines.length <= shortLines) return new Set(lines)
 
   const having = (wanted: Line['importance']): Line[] => lines.filter(({ importance }) => importance === wanted)
   const faults = having('fault')
-  // A retry loop repeats one failure many times.
+  // A retry loop repeats one failure many times, so only the first and last two of each shape are kept.
   const incidents = groupBy(having('incident'), shapeOf).flatMap((same) => firstAndLast(same, 2))
   const bySource = groupBy(lines, ({ source }) => source)
   const calls = lines.filter(({ method }) => method !== undefined)
@@ -64,7 +65,7 @@ function shapeOf({ source, text }: Line): string {
   return `${source} ${text.replaceAll(stringsAndNumberedWords, '')}`
 }
 
-/** What the subject of the line did before and after it, and the next thing that anybody did. */
+/** What the process that the line concerns did before and after it, and the next thing that anybody did. */
 function around(lines: readonly Line[], line: Line): Line[] {
   const index = lines.indexOf(line)
   const isOfSubject = ({ source }: Line): boolean => source === line.subject
@@ -96,7 +97,8 @@ function mentioned(lines: readonly Line[], error: unknown): Line[] {
     (word) => actualWords.has(word) !== expectedWords.has(word),
   )
 
-  // The rest of an assertion's message is its diff, which also names values that are right.
+  // If an assertion's sides differ, use only the first line of its message. The rest is a diff, which also names values
+  // that are right.
   const named = wordsIn(differing.length > 0 ? String(message).split('\n', 1).join() : message)
   const words = [...differing.slice(0, 3), ...named].slice(0, 50)
   const linesByWord = words.map((word) => linesWith(lines, word))

@@ -1,10 +1,10 @@
 import { Call, textOf } from './timeline.ts'
 import type { Note, TimelineEntry } from './timeline.ts'
 
-/** An entry with its final text. */
+/** One line of a printed timeline: an entry whose text has been formatted. */
 export interface Line extends Note {
   readonly text: string
-  /** Set on one line of each call. */
+  /** The method of a call. Only the line with the call's result has it, so that each call is counted once. */
   readonly method?: string
 }
 
@@ -39,13 +39,17 @@ export function linesOf(entries: readonly TimelineEntry[]): Line[] {
     const isEnd = begun.delete(entry)
     if (!isEnd) begun.add(entry)
 
-    // What a user's server does for a request comes between the request's two entries.
+    // A request to a user's server needs a line for its beginning if anything, such as that server's work, comes before
+    // its end.
     const enclosesLines = entry.request.isServedByUser === true && entries[i + 1] !== entry
     return callLine(entry, isEnd, enclosesLines) ?? []
   })
 }
 
-/** Returns undefined for the beginning of a call that needs no line of its own. */
+/**
+ * The line for the beginning or, with `isEnd`, the end of a call. Returns undefined for the beginning of a quick call,
+ * which needs no line of its own unless other lines come before its end (`enclosesLines`).
+ */
 function callLine(call: Call, isEnd: boolean, enclosesLines: boolean): Line | undefined {
   const { source, outcome, request } = call
   const isSlow = request.isStream === true || (outcome?.at ?? Infinity) - call.at >= slowCallMs

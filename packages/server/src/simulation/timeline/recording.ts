@@ -52,7 +52,10 @@ export function begin({ site, process, method, values }: Invocation<unknown>, re
   return site.timeline.call(process, { method, isWrite: false, text: callText(method, values), ...request })
 }
 
-/** Records the outcome of `promise`, and passes it on. */
+/**
+ * Records the outcome of `promise` as that of the call, and passes it on. `describe` formats a result for the timeline.
+ * The recorded methods have many types, so `promise` is `unknown`, and `describe` may take any type of result.
+ */
 export function settle(
   call: Call,
   promise: unknown,

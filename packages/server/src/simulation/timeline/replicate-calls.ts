@@ -20,6 +20,7 @@ function recordMemberCalls(): void {
     record(Calls.prototype, name, (invocation) => {
       const [handler, input, options, caller] = invocation.values
       const named = { ...invocation, method: `${group}.${String(handler)}`, values: [input, options] }
+      // Other callers are remote clients, whose calls are recorded in their own process.
       const call = caller === 'member' ? begin(named, { isWrite: name === 'command' }) : undefined
 
       isNested = true
@@ -44,6 +45,7 @@ function recordMemberCalls(): void {
 function recordRemoteCalls(): void {
   record(Dispatcher.prototype, 'start', ({ values, site, process, proceed }) => {
     const [intent, input, resolve, reject] = values as Parameters<Dispatcher['start']>
+    // Only commands and queries are recorded.
     if (intent.type === 'position') return proceed()
 
     const isWrite = intent.type === 'command'
@@ -64,6 +66,7 @@ function recordRemoteCalls(): void {
       reject(error)
     }
 
+    // Replace the third and fourth arguments, `resolve` and `reject`.
     values.splice(2, 2, resolved, rejected)
     return proceed()
   })

@@ -15,7 +15,7 @@ interface Group {
   readonly size: number
 }
 
-/** A function returns the finished text. */
+/** A bounded copy of a value: a group, a primitive, or a function that returns the finished text. */
 type Copy = Group | (() => string) | string | number | bigint | boolean | symbol | null | undefined
 
 /**
@@ -36,7 +36,7 @@ export function leaseText(id: bigint): string {
   return `lease ${id.toString(16)}`
 }
 
-/** Lists some of `size` items. */
+/** Joins the first few texts, and says how many of `size` items in all are left out. */
 export function someOf(texts: readonly string[], size: number = texts.length): string {
   const shown = texts.slice(0, itemsMax)
   if (size > shown.length) shown.push(`… ${size - shown.length} more`)
@@ -45,6 +45,7 @@ export function someOf(texts: readonly string[], size: number = texts.length): s
 
 const elided = (): string => '…'
 
+/** `depth` is how many more levels may be copied. `budget` counts the objects that the whole sketch may still copy. */
 function copyOf(value: unknown, depth: number, budget: { parts: number }): Copy {
   if (typeof value === 'function') return elided
   if (typeof value !== 'object' || value === null) return value as Copy
@@ -65,6 +66,7 @@ function copyOf(value: unknown, depth: number, budget: { parts: number }): Copy 
   }
 
   const names = Object.keys(value)
+  // An instance of a class without visible fields would look like an empty object.
   if (names.length === 0 && !isDirectInstance(value, Object)) return elided
   for (const name of names.slice(0, itemsMax)) {
     const descriptor = Object.getOwnPropertyDescriptor(value, name)

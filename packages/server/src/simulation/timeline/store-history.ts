@@ -9,7 +9,7 @@ import type { Call, Timeline } from './timeline.ts'
 /** The source of the lines that concern all members. */
 export const clusterSource = 'cluster'
 
-/** A put, with the checksum of its value, or a deletion. */
+/** What a write asks for: a put, with the checksum of its value, or a deletion, whose checksum is undefined. */
 export interface Mutation {
   readonly keys: Interval
   readonly checksum: number | undefined
@@ -23,8 +23,9 @@ interface Revision {
   isExplained: boolean
 }
 
-/** All keys at a revision, or undefined if it was compacted. */
+/** All keys at a revision, or undefined if it was compacted. Revision 0 means the newest. */
 export function keysAt(store: Store, revision: number): readonly KeyValue[] | undefined {
+  // In etcd's API, the range from a zero byte to a zero byte means all keys.
   const result = store.range(rangeOf(Uint8Array.of(0), { rangeEnd: Uint8Array.of(0), revision }))
   return result.type === 'error' ? undefined : result.kvs
 }
@@ -70,6 +71,7 @@ export class StoreHistory {
 
   /** A member replays its journal before it can be observed, and may then be the first to apply a write. */
   private catchUp(store: Store): void {
+    // Revision 1 is the empty store, so the first change is at 2.
     for (let revision = Math.max(2, store.compacted + 1); revision <= store.revision; revision++) {
       if (this.revisions.has(revision)) continue
 
@@ -84,21 +86,23 @@ export class StoreHistory {
     }
   }
 
-  private changed(number: number, kvs: readonly KeyValue[]): void {
-    if (this.revisions.has(number)) return
+  /** Records a revision, unless another member already has. In `kvs`, version 0 marks a deletion, and lease 0 none. */
+  private changed(revisionNumber: number, kvs: readonly KeyValue[]): void {
+    if (this.revisions.has(revisionNumber)) return
 
     const changes = kvs.map((kv) => {
       const key = keyText(kv.key)
       const lease = this.leasedKeys.get(key)
-      if (lease !== undefined && kv.version === 0) this.deletions.set(lease, number)
+      if (lease !== undefined && kv.version === 0) this.deletions.set(lease, revisionNumber)
       if (kv.lease === 0n) this.leasedKeys.delete(key)
       else this.leasedKeys.set(key, kv.lease)
       return { key, checksum: kv.version === 0 ? undefined : nativeChecksum(kv.value) }
     })
 
     const revision = { at: this.loop.now, changes, isExplained: false }
-    this.revisions.set(number, revision)
+    this.revisions.set(revisionNumber, revision)
 
+    // Announce the oldest write in flight that fits this revision. Writes that have ended are dropped on the way.
     for (const call of this.unapplied) {
       if (call.outcome !== undefined || !call.process.isAlive) {
         this.unapplied.delete(call)
@@ -110,13 +114,13 @@ export class StoreHistory {
     }
   }
 
-  private leaseEnded(id: bigint, hasExpired: boolean, number: number): void {
+  private leaseEnded(id: bigint, hasExpired: boolean, revisionNumber: number): void {
     if (this.endedLeases.has(id)) return
 
     this.endedLeases.add(id)
 
     // The store's current revision is the lease's doing only if it has just deleted keys of that lease.
-    const latest = this.deletions.get(id) === number ? this.revisions.get(number) : undefined
+    const latest = this.deletions.get(id) === revisionNumber ? this.revisions.get(revisionNumber) : undefined
     const deletion = latest?.at === this.loop.now ? latest : undefined
     if (deletion !== undefined) deletion.isExplained = true
     if (!hasExpired) return
@@ -124,7 +128,7 @@ export class StoreHistory {
     const owner = this.leaseOwners.get(id)
     const text = (): string => {
       const keys = deletion?.changes.map(({ key }) => quoted(Buffer.from(keyBytes(key)).toString()))
-      const deleted = keys === undefined ? '' : `, which deleted ${someOf(keys)} at revision ${number}`
+      const deleted = keys === undefined ? '' : `, which deleted ${someOf(keys)} at revision ${revisionNumber}`
       const whose = owner === undefined ? '' : `${owner}'s `
       return `${whose}${leaseText(id)} expired${deleted}`
     }
@@ -143,7 +147,7 @@ export class StoreHistory {
     for (const { key, lease } of kvs) if (lease !== 0n) this.leasedKeys.set(keyText(key), lease)
   }
 
-  /** The process whose key is the first in the lock's queue. */
+  /** The process whose key is the first in the lock's queue, or undefined if the lock is free. */
   holderOf(lock: string): string | undefined {
     const prefix = keyText(Buffer.from(`${lock}/`))
     for (const [key, lease] of this.leasedKeys) if (key.startsWith(prefix)) return this.leaseOwners.get(lease)
@@ -160,7 +164,10 @@ export class StoreHistory {
     }
   }
 
-  /** A member is about to respond to a write from this address and port. The oldest such call is taken to be it. */
+  /**
+   * A member is about to respond to a write that has changed nothing. `peer` is the client's address and port. The
+   * oldest call of this method from that address is taken to be the write, and is announced as applied.
+   */
   responding(method: string, peer: string): void {
     for (const call of this.unapplied) {
       const { outcome, process, request } = call
@@ -174,10 +181,10 @@ export class StoreHistory {
     }
   }
 
-  /** The caller knows the outcome. `number` is the revision that the write created, if any. */
-  writeSettled(call: Call, number: number | undefined): void {
+  /** The caller knows the outcome. `revisionNumber` is the revision that the write created, if any. */
+  writeSettled(call: Call, revisionNumber: number | undefined): void {
     this.inDoubt.delete(call)
-    const revision = this.revisions.get(number ?? 0)
+    const revision = this.revisions.get(revisionNumber ?? 0)
     if (revision !== undefined) revision.isExplained = true
   }
 
@@ -197,7 +204,7 @@ export class StoreHistory {
     const unmatched = new Set(this.inDoubt.keys())
     const effects = new Map([...unmatched].map((call) => [call, 'it changed nothing']))
 
-    for (const [number, revision] of this.revisions) {
+    for (const [revisionNumber, revision] of this.revisions) {
       const candidates = revision.isExplained
         ? []
         : [...unmatched].filter((call) => this.mayHaveWritten(call, revision))
@@ -207,7 +214,7 @@ export class StoreHistory {
       unmatched.delete(latest)
       const which = candidates.length === 1 ? 'it' : 'it or an identical write'
       for (const call of candidates)
-        effects.set(call, `${which} WAS APPLIED at revision ${number}, at ${(revision.at / 1000).toFixed(3)} s`)
+        effects.set(call, `${which} WAS APPLIED at revision ${revisionNumber}, at ${(revision.at / 1000).toFixed(3)} s`)
     }
     return effects
   }

@@ -6,6 +6,7 @@ import { escaped, linesOf, seconds } from './lines.ts'
 import type { Line } from './lines.ts'
 import { someOf } from './sketch.ts'
 
+/** The run's lines. A failed run gets a last one with the text `ending`. */
 function allLines({ timeline, failure, duration }: Run, ending = 'failed'): Line[] {
   const lines = linesOf(timeline)
   const source = failure?.process ?? scenarioHost
@@ -19,7 +20,7 @@ function formatterOf(lines: readonly Line[]): (line: Line) => string {
   return ({ at, source, text }) => `${seconds(at).padStart(11)}  ${source.padEnd(width)}  ${escaped(text)}`
 }
 
-/** The lines that two runs of a seed have in common. Output is left out: libraries print some things only once. */
+/** The lines by which two runs of a seed are compared. Output is left out: libraries print some things only once. */
 export function timelineLines(run: Run): string[] {
   const lines = allLines(run).filter(({ importance }) => importance !== 'output')
   return lines.map(formatterOf(lines))
@@ -35,6 +36,7 @@ export function timelineText(run: Run, ending?: string): string {
   const shown = run.hasFullTimeline === true ? new Set(lines) : linesToShow(lines, run.failure?.error)
 
   const texts: string[] = []
+  // The lines that were not chosen since the last one that was. Two or fewer are not worth folding.
   const gap: Line[] = []
   let folded = 0
   for (const line of lines) {

@@ -9,6 +9,7 @@ import type { World } from '../world.ts'
 import { sketch } from './sketch.ts'
 
 // Each test runs a scenario with scripted faults, fails it on purpose, and reads the timeline in the failure's report.
+// `retry` repeats a call until it succeeds. A long timeline is folded: runs of unimportant lines are only counted.
 
 /** Runs the scenario once, fails it with an error that names `job-77`, and returns the report. */
 async function reportOf(
@@ -25,6 +26,7 @@ test('of two identical writes that failed as Unknown, only the applied one is ma
   const report = await reportOf(async (world) =>
     world.process('writer', async () => {
       const client = world.connect({ namespace: 'app/', timeout: 1000 })
+      // With a lost response, the write is applied. On a half-open connection, it never reaches the member.
       for (const type of ['lost-response', 'half-open'] as const) {
         world.inject(type, 'writer')
         await retry(async () => client.put('key', 'same'))
@@ -93,6 +95,7 @@ test('folding keeps an early failure and the calls that the error names', async 
 
   expect(report).toMatch(/"job-30"\) → Unknown[^]*writer put ×\d+\n.*"job-77"\)/)
   expect(report.split('\n').length).toBeLessThan(40)
+  // 200 puts, and the retry of the one whose response was lost.
   expect(fullReport.match(/ put\(/g)).toHaveLength(201)
 })
 
@@ -160,6 +163,7 @@ test("a user's text cannot forge lines or control the terminal", async () => {
   expect(report).toContain('a\\nb\\x1b[2J')
 })
 
+// `sketch` copies a part of a call's arguments, and returns the function that formats the copy for the timeline.
 test('a sketch is bounded, ignores later changes, and runs no getter', () => {
   const value = {
     list: [1, 2, 3, 4, 5, 6, 7, 8],

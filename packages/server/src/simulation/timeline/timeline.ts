@@ -5,7 +5,8 @@ import type { Process } from '../os/process.ts'
 import { sketch } from './sketch.ts'
 
 /**
- * A function is called only if the timeline is printed or compared. It must not read anything that may have changed.
+ * The text of a line, or a function that formats it. The function is called only if the timeline is printed or
+ * compared, so it must not read anything that may have changed by then.
  */
 export type Text = string | (() => string)
 
@@ -24,6 +25,7 @@ export type Importance = 'fault' | 'incident' | 'log' | 'output' | 'routine'
 export interface Note {
   /** Milliseconds of world time. */
   readonly at: number
+  /** The name in the line's second column: a member, a process, or a label such as `fault 3`. */
   readonly source: string
   readonly text: Text
   readonly importance: Importance
@@ -60,6 +62,7 @@ export class Call {
   readonly process: Process
   readonly request: Request
   readonly at: number
+  /** Undefined until the call ends. It stays so if the process ends first. */
   outcome: { readonly at: number; readonly text: Text; readonly hasFailed: boolean } | undefined
   /** For a write to the store whose caller got no result: what the write did. It is known at the end of the run. */
   effect: (() => string | undefined) | undefined

@@ -7,7 +7,10 @@ import { Call, textOf } from './timeline.ts'
 
 const callsMax = 5
 
-/** What a user's process is waiting for, one line for each call, for the report at the time limit. */
+/**
+ * Says what the process on a user's machine is waiting for, with one line for each call in flight. A scenario that has
+ * reached its time limit shows this in its report.
+ */
 export function waitsOf({ name, process, site, isFinished }: Machine): string[] {
   if (isFinished) return [`${name} has finished`]
   if (!process.isAlive) return [`${name} is down`]

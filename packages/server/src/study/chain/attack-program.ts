@@ -7,7 +7,10 @@ import type { Setting } from '../../config/options.ts'
 import type { DoubleSpendOptions, GrowthOptions, SelfishOptions, TimewarpOptions } from './attack.ts'
 import type { BalancingOptions, LeakOptions, SplitOptions, TwoBlocksOptions } from './stake-attacks.ts'
 
-/** Adds `synod chain attack`, with a subcommand for each built-in attack. Their code is loaded only when they run. */
+/**
+ * Adds `synod chain attack` to the command line, with a subcommand for each built-in attack. Their code is loaded only
+ * when they run, and `done` receives the exit code. `environment: false` means that a flag has no environment variable.
+ */
 export function addAttack(chain: Command, done: Done): void {
   const attack = addCommand(chain, 'attack', 'Simulate an attack on a blockchain.', [])
     .addHelpText(
@@ -148,6 +151,7 @@ Example:
     .action(async (options: SplitOptions) => done(await (await import('./stake-attacks.ts')).split(options)))
 }
 
+/** A flag that takes an integer from `min` to `max`. `fallback` is its default. */
 function countFlag(name: string, fallback: number, min: number, max: number, description: string): Setting {
   return {
     flag: `--${name}`,

@@ -56,6 +56,7 @@ test('timewarp prints the target under both ways of timing a period', async () =
 test("the attack in a user's module is measured", async () => {
   using folder = temporaryFolder()
   const file = join(folder.path, 'coin.mjs')
+  // An attempt gets the random generator's state. Reading its field `x` draws nothing, so every attempt succeeds.
   writeFileSync(file, "export const attack = { name: 'a coin', exact: 0.5, attempts: 1000, attempt: ({ x }) => x > 0 }")
 
   expect(await attack(file)).toEqual([

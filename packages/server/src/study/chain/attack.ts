@@ -23,6 +23,7 @@ import { isFile, moduleOf } from '../simulate/protocol-file.ts'
 // The attacks of `synod chain attack` on proof of work. Most print the exact value from theory beside a measured one,
 // and each returns the exit code. attack-program.ts explains their options, and stake-attacks.ts has the other attacks.
 
+/** An attack that is measured by random trials. */
 interface Sampled {
   readonly seed: number
 }
@@ -35,6 +36,7 @@ export interface DoubleSpendOptions extends Sampled {
 
 export interface SelfishOptions extends Sampled {
   readonly share: number
+  /** The fraction of honest miners that build on the attacker's block in a tie. */
   readonly followed: number
   readonly rounds: number
 }
@@ -53,7 +55,7 @@ export interface GrowthOptions extends Sampled {
 const labelWidth = 22
 
 /** Each attack's target protocol and effect. */
-const attacks: Readonly<Record<string, readonly [string, string]>> = {
+const attacks: Readonly<Record<string, readonly [protocol: string, effect: string]>> = {
   'double-spend': ['proof-of-work', 'Reverses a confirmed payment'],
   selfish: ['proof-of-work', 'Earns more blocks than its share of the hash power'],
   growth: ['proof-of-work', 'Network delay wastes honest work'],
@@ -114,12 +116,13 @@ function isOwnAttack(value: unknown): value is OwnAttack {
   if (typeof value !== 'object' || value === null) return false
   const { name, attempt, exact, attempts } = value as Partial<Record<keyof OwnAttack, unknown>>
 
-  const isCount = attempts === undefined || (Number.isSafeInteger(attempts) && Number(attempts) >= 2 * groups)
+  // `measure` needs at least two attempts in each of its groups.
+  const hasValidAttempts = attempts === undefined || (Number.isSafeInteger(attempts) && Number(attempts) >= 2 * groups)
   return (
     typeof name === 'string' &&
     typeof attempt === 'function' &&
     (exact === undefined || typeof exact === 'number') &&
-    isCount
+    hasValidAttempts
   )
 }
 
@@ -128,7 +131,7 @@ const groups = 100
 /** The number of samples between yields to the event loop, which lets the progress line update. */
 const samplesPerTick = 500
 
-/** Averages `count` results of `draw`, and shows the progress. */
+/** Averages `count` results of `draw`, with a margin of error. Meanwhile it shows the progress, counted in `unit`. */
 async function measure(count: number, unit: string, draw: () => number): Promise<Mean> {
   const means: number[] = []
   let done = 0
@@ -219,6 +222,7 @@ export async function selfish({ share, followed, rounds, seed }: SelfishOptions)
 
 /** The share of honest blocks that end up in the chain, when blocks take time to propagate. */
 export async function growth({ blocksPerDelay, miners, blocks, seed }: GrowthOptions): Promise<number> {
+  // Yields the chain's height after each block that is found. A wasted block leaves the height as it was.
   const heights = delayedGrowth({ blocksPerDelay, miners }, seeded(seed))
   let before = 0
   const measured = await measure(blocks, 'blocks', () => {
@@ -240,7 +244,10 @@ export async function growth({ blocksPerDelay, miners, blocks, seed }: GrowthOpt
   return exitCodes.ok
 }
 
-/** The quotient of two sums over independent rounds, with its margin by the delta method. */
+/**
+ * The sum of `parts` divided by the sum of `wholes`, which have one element for each independent round. Its margin of
+ * error is estimated by the delta method, from how far each round deviates from that quotient.
+ */
 function ratio(parts: readonly number[], wholes: readonly number[]): Mean {
   const { average: whole } = mean(wholes)
   const average = mean(parts).average / whole

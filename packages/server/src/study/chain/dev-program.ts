@@ -5,7 +5,10 @@ import { integerIn } from '../../config/options.ts'
 import type { ChainDevOptions } from './dev/dev.ts'
 import { chainEngineNames } from './dev/engine-names.ts'
 
-/** Adds `chain dev`. Its code is loaded only when it runs. */
+/**
+ * Adds `synod chain dev` to the command line. Its code is loaded only when it runs, and `done` receives the exit code.
+ * `environment: false` means that a flag has no environment variable.
+ */
 export function addDev(chain: Command, done: Done): void {
   addCommand(chain, 'dev', 'Run a blockchain with four nodes in this terminal.', [
     {
@@ -27,6 +30,7 @@ export function addDev(chain: Command, done: Done): void {
       flag: '--base-port',
       argument: 'port',
       fallback: 2479,
+      // The fourth node needs the port three above this one.
       parse: integerIn(1, 65_532),
       description: 'Port of the first node; the others use the next ones',
       environment: false,

@@ -28,6 +28,7 @@ export async function readChainFile(file: string): Promise<Uint8Array> {
   return bytes
 }
 
+/** The bytes that occur in the byte order marks of UTF-8 and UTF-16. */
 const byteOrderMarks = new Set([0xef, 0xbb, 0xbf, 0xfe, 0xff])
 
 // The kinds of bytes that are not digits. They follow the values of the digits, 0 to 15.
@@ -51,6 +52,7 @@ const kinds = Uint8Array.from({ length: 256 }, (_, byte) => {
 function decodeHexadecimal(text: Uint8Array, file: string): Uint8Array {
   const bytes = new Uint8Array(text.length >> 1)
   let digits = 0
+  // The first digit of the byte that is being decoded.
   let high = 0
 
   for (let at = 0; at < text.length; at++) {
@@ -110,6 +112,7 @@ function rejectUnsupported(file: string, bytes: Uint8Array): void {
 function undoXor(bytes: Uint8Array, keyFile: string): void {
   if (hasMagic(bytes) || !existsSync(keyFile)) return
 
+  // Change the file only if the key turns its first bytes into a network's magic number.
   const key = readBytes(keyFile)
   const begin = bytes.slice(0, 4).map((byte, i) => byte ^ (key[i] ?? 0))
   if (!hasMagic(begin)) return

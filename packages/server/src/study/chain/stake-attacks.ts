@@ -82,6 +82,7 @@ export function balancing({ slots }: BalancingOptions): number {
     'The attacker holds an eighth of the votes, and times their release to keep honest validators split in half.',
   )
 
+  // The defense is the proposer boost: extra weight for a block that arrives on time.
   for (const boost of [0, 0.4]) {
     const slotsToAgree = balance({ boost, slotsMax: slots })
     const name = boost === 0 ? 'without a boost' : `with a boost of ${100 * boost} %`
@@ -107,7 +108,10 @@ export function leak({ quotient }: LeakOptions): number {
   return exitCodes.ok
 }
 
-/** Each combination of DPoS's two defenses, with the flaws that switch the others off. */
+/**
+ * Each combination of DPoS's two defenses: making a block irreversible in two stages, and confirming each height only
+ * once. The flaws `oneStage` and `confirmsAgain` switch them off.
+ */
 const defenses: readonly (readonly [string, SplitFlaws])[] = [
   ['neither', { oneStage: true, confirmsAgain: true }],
   ['heights confirmed once', { oneStage: true }],

@@ -4,7 +4,10 @@ import type { Done } from '../../terminal/add-command.ts'
 import { integerIn } from '../../config/options.ts'
 import type { VerifyOptions } from './verify.ts'
 
-/** Adds `chain verify`. Its code is loaded only when it runs. */
+/**
+ * Adds `synod chain verify` to the command line. Its code is loaded only when it runs, and `done` receives the exit
+ * code. `environment: false` means that a flag has no environment variable.
+ */
 export function addVerify(chain: Command, done: Done): void {
   addCommand(chain, 'verify', 'Verify Bitcoin headers or blocks, and a payment in them, without a node.', [
     {

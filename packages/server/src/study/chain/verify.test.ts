@@ -6,8 +6,9 @@ import { mineAfter } from 'synod/internal/lab'
 import { afterAll, describe, expect, test } from 'vitest'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
-// Goal: the command finds a payment in the files that Bitcoin's tools write, and explains invalid files. Method: the
-// command itself, on a few regtest blocks that are mined here.
+// Goal: `synod chain verify` finds a payment in the files that Bitcoin's tools write, and explains invalid files.
+// Method: the command itself, on a few blocks of regtest, Bitcoin's test network, that are mined here. It exits with 1
+// for an invalid chain or a missing payment, and with 2 for input that it cannot use.
 
 const folder = mkdtempSync(join(tmpdir(), 'synod-chain-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -19,7 +20,7 @@ function file(name: string, content: string | Uint8Array): string {
   return path
 }
 
-/** The only transaction of the block at height 2. */
+/** The only transaction of the block at height 2: a minimal raw transaction, with one input and one output. */
 const payment = Buffer.from(
   `0100000001${'00'.repeat(32)}ffffffff0152ffffffff0101000000000000000151${'00'.repeat(4)}`,
   'hex',
@@ -36,7 +37,8 @@ const [first, second, third, fourth] = [{}, { merkleRoot: id }, {}, {}].map((cha
 
 const headers = file('headers.dat', Buffer.concat([first, second, third]))
 
-// A proof is the header, the number of transactions, the list of hashes, and the list of flag bytes.
+// A proof is the header, the number of transactions (1, in four bytes), the list of hashes (a count of 1, and the ID in
+// reversed byte order), and the list of flag bytes (a count of 1, and the flag for a match).
 const idBytes = Buffer.from(id, 'hex').toReversed()
 const proofBytes = Buffer.concat([second, Buffer.from([1, 0, 0, 0, 1]), idBytes, Buffer.from([1, 1])])
 const proof = file('proof', `${proofBytes.toString('hex')}\n`)
@@ -49,6 +51,7 @@ async function verify(...args: string[]): Promise<{ code: number | null; stdout:
 }
 
 describe('a payment', () => {
+  // Blocks 2 and 3 confirm the payment, and each regtest block takes two hashes of work.
   const found = `${id.slice(0, 8)}…${id.slice(-4)} is in block 2, with 2 confirmations and 2^2.0 hashes of work\n`
   const valid = "3 blocks after regtest's genesis, to 2011-02-02 23:46:42 UTC: valid\n"
 
@@ -99,7 +102,7 @@ describe('a payment', () => {
 })
 
 describe('files with gaps', () => {
-  // Electrum leaves zeros in place of the headers that it has not downloaded.
+  // Electrum's file has one header for each height from 0, and zeros in place of those that it has not downloaded.
   const empty = Buffer.alloc(80)
 
   test('prove a payment before a gap, and name the gap', async () => {

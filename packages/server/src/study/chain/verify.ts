@@ -49,6 +49,7 @@ export async function verify(files: readonly string[], options: VerifyOptions): 
   const proof = options.proof === undefined ? undefined : await parseFile(options.proof, readProof)
 
   const { height, network } = options
+  // Without a Merkle proof, the reader must look for the transaction in the full blocks.
   const searchesBlocks = transaction !== undefined && proof === undefined
   const reader = new ChainReader({
     now: Date.now() / 1000,
@@ -149,7 +150,10 @@ function findInProof(reader: ChainReader, proof: MerkleProof, transaction: Wante
   return proven.map(({ id }) => ({ id, tree, block, open: openQuestions(proof, known) }))
 }
 
-/** Throws unless the block is on the best chain. If there is a chain from genesis, an unlinked block proves nothing. */
+/**
+ * Throws unless the block is on the best chain. If the files have a chain from genesis, the block must also be linked
+ * to it, because it proves nothing otherwise. `subject` begins the error message.
+ */
 function checkConfirmed(
   reader: ChainReader,
   location: BlockLocation,
@@ -172,6 +176,7 @@ interface Gap {
 
 /** The heights that are missing before and between the segments whose heights are known. */
 function gapsOf({ segments }: ChainReader): Gap[] {
+  // `from` is the lowest height above the segments so far.
   const gaps: Gap[] = []
   let from = 0
   const known = segments.filter(({ heightsKnown }) => heightsKnown)
@@ -241,6 +246,7 @@ const openTexts: Readonly<Record<OpenQuestion, string>> = {
   depth: "Not proven: the depth of the Merkle tree. Include the block's first transaction in gettxoutproof.",
 }
 
+/** Says which blocks the segment covers. */
 function extent(tree: HeaderTree): string {
   const blocks = tree.best.height - tree.start.height
   if (tree.fromGenesis) return `${blocks} blocks after ${chainName(tree)} genesis`

@@ -9,7 +9,9 @@ import { chromiumOptions } from '../../../../../scripts/programs.ts'
 import { runHere } from '../../../test/fixtures/processes.ts'
 
 // Opens the timeline of `synod check --html` in a real browser, at phone and desktop sizes. The violation must be
-// visible at once, and every operation reachable by pointer and by keyboard.
+// visible at once, and every operation reachable by pointer and by keyboard. Each client has a lane, in which each of
+// its operations is a `.call`. `.tip` is the panel with the details of one, and `.route` is the line through a partial
+// linearization: a valid order of some of the operations.
 
 const history = join(import.meta.dirname, '../../../../synod/testdata/histories/register-stale-read.jsonl')
 const folder = mkdtempSync(join(tmpdir(), 'synod-picture-'))
@@ -150,6 +152,7 @@ describe.each([
 })
 
 test("a client's back-to-back operations do not overlap, even with zero duration", async () => {
+  // The start and end times of four writes by one client.
   const intervals = [
     [1, 5],
     [5, 5],
@@ -172,6 +175,7 @@ test("a client's back-to-back operations do not overlap, even with zero duration
   const edges = await page.evaluate<[number, number][]>(`[...document.querySelectorAll('.call .box')]
     .map((box) => box.getBoundingClientRect()).map(({ left, right }) => [left, right]).toSorted((a, b) => a[0] - b[0])`)
 
+  // Each box begins to the right of where the one before it ends.
   expect(edges).toHaveLength(4)
   for (const [i, [left]] of edges.entries()) expect(left).toBeGreaterThan(edges[i - 1]?.[1] ?? 0)
 })

@@ -24,7 +24,10 @@ export function checkPage(title: string, pictures: readonly Picture[]): string {
 `
 }
 
-/** The script for the browser: the compiled file beside this module, or the source with its types removed. */
+/**
+ * The script for the browser, which is picture/page. It is read in the same form in which this module runs: compiled,
+ * bundled, or as TypeScript, whose types are then removed.
+ */
 function pageScript(): string {
   const extension = extname(import.meta.filename)
   // All files of the bundle are in one folder.
@@ -57,8 +60,9 @@ function escapeScript(text: string): string {
   return text.replaceAll(/<(?=[!/a-z])/gi, String.raw`\u003c`)
 }
 
-// The panel below a chart stays visible, and covers what is behind it: scrolling stops above it. Its height is
-// constant. If it grew with its text, it would move under the pointer and change the text again.
+// `.tip`, the panel with an operation's details, sticks to the bottom of the window and covers what is behind it, so
+// scrolling stops above it. Its height is constant: if it grew with its text, it would move under the pointer, which
+// would change the text again.
 const style = `
 :root { color-scheme: light dark; --panel: min(128px, 40vh); scroll-padding-bottom: calc(var(--panel) + 8px); --back: #fff; --text: #1c1e21; --soft: #5a6069; --line: #d5d9df; --box: #e8ecf2;
   --edge: #8a93a0; --bad: #b3261e; --bad-back: #fbdcd9; --proof: #8a5a00; --proof-back: #fff0cc; --route: #1257b0; }

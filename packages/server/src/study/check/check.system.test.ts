@@ -9,14 +9,15 @@ import type { Picture } from '../picture/page.ts'
 import { checkFile } from './check.ts'
 
 // Goal: `synod check` reports the verdict by its exit code, explains errors, and writes a timeline that is safe from
-// markup in the history. Method: run the command on recorded and on small histories.
+// markup in the history. Method: run the command on recorded and on small histories. `runHere` runs it in this process,
+// and `run`, `synod` and `Running` start a process of their own.
 
 const histories = join(import.meta.dirname, '../../../../synod/testdata/histories')
-const good = join(histories, 'register-right.jsonl')
-const bad = join(histories, 'register-stale-read.jsonl')
+const linearizable = join(histories, 'register-right.jsonl')
+const staleRead = join(histories, 'register-stale-read.jsonl')
 /** Its search needs more than a few megabytes. */
 const hard = join(histories, 'appends-right.jsonl')
-const badAndGood = `${readFileSync(bad, 'utf8')}${readFileSync(good, 'utf8')}`
+const bothHistories = `${readFileSync(staleRead, 'utf8')}${readFileSync(linearizable, 'utf8')}`
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'synod-check-'))
@@ -26,32 +27,33 @@ function folder(): string {
 
 describe('the exit code is the verdict', () => {
   test('an internal error exits with 2, without a stack trace', async () => {
+    // Options that throw when they are read stand in for a bug in the checker.
     const faulty = {
       get model(): string {
         throw new RangeError('Map maximum size exceeded')
       },
     }
 
-    await expect(checkFile(good, faulty)).rejects.toMatchObject({
+    await expect(checkFile(linearizable, faulty)).rejects.toMatchObject({
       exitCode: 2,
       message: expect.stringMatching(/^no verdict for .*: Map maximum size exceeded$/) as string,
     })
   })
 
   test('a linearizable history exits with 0', async () => {
-    expect(await runHere(['check', good])).toMatchObject({
+    expect(await runHere(['check', linearizable])).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/^linearizable: \d+ operations/) as string,
     })
   })
 
   test('a violation exits with 1, and prints the proof and the command for a timeline', async () => {
-    const { code, stdout } = await runHere(['check', bad])
+    const { code, stdout } = await runHere(['check', staleRead])
 
     expect(code).toBe(1)
     expect(stdout).toContain('No order explains read → null by client 1')
     expect(stdout).toMatch(/236 +239 +7 +read → 0/)
-    expect(stdout).toContain(`synod check ${bad} --html history.html`)
+    expect(stdout).toContain(`synod check ${staleRead} --html history.html`)
   })
 
   test('a search that reaches a limit exits with 2, and names the limit', async () => {
@@ -63,7 +65,7 @@ describe('the exit code is the verdict', () => {
 
   test('of several histories, the worst verdict counts', async () => {
     const both = join(folder(), 'both.jsonl')
-    writeFileSync(both, badAndGood)
+    writeFileSync(both, bothHistories)
 
     const { code, stdout } = await runHere(['check', both])
 
@@ -77,16 +79,19 @@ describe('the exit code is the verdict', () => {
       args: [import.meta.filename],
       message: /check\.system\.test\.ts: line 1: expected a history: our own JSON lines/,
     },
-    { args: [good, '--model', 'bank'], message: /the model 'bank' is unknown: expected register, cas-register/ },
-    { args: [good, '--model', 'queue'], message: /event 1: expected an operation of 'queue'/ },
-    { args: [good, '--timeout', '0'], message: /--timeout.* from 1 to/ },
     {
-      args: [bad, '--html', '/dev/null/page.html'],
+      args: [linearizable, '--model', 'bank'],
+      message: /the model 'bank' is unknown: expected register, cas-register/,
+    },
+    { args: [linearizable, '--model', 'queue'], message: /event 1: expected an operation of 'queue'/ },
+    { args: [linearizable, '--timeout', '0'], message: /--timeout.* from 1 to/ },
+    {
+      args: [staleRead, '--html', '/dev/null/page.html'],
       message: /page\.html cannot be written: \/dev\/null is not a directory/,
     },
-    { args: [bad, '--html', '/no/such/page.html'], message: /page\.html cannot be written: ENOENT/ },
-    { args: [bad, '--html', '/tmp'], message: /\/tmp cannot be written: \/tmp is a directory/ },
-    { args: [bad, '--html', bad], message: /is the history itself/ },
+    { args: [staleRead, '--html', '/no/such/page.html'], message: /page\.html cannot be written: ENOENT/ },
+    { args: [staleRead, '--html', '/tmp'], message: /\/tmp cannot be written: \/tmp is a directory/ },
+    { args: [staleRead, '--html', staleRead], message: /is the history itself/ },
     { args: [], message: /missing required argument 'file'/ },
   ])('the invalid arguments $args exit with 2', async ({ args, message }) => {
     const { code, stdout, stderr } = await runHere(['check', ...args])
@@ -116,7 +121,13 @@ describe('the exit code is the verdict', () => {
     const old = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '18.20.8' })`
     const launcher = join(import.meta.dirname, '../../../bin/synod.js')
 
-    const { code, stderr } = await new Running(process.execPath, ['--import', old, launcher, 'check', good]).ended()
+    const { code, stderr } = await new Running(process.execPath, [
+      '--import',
+      old,
+      launcher,
+      'check',
+      linearizable,
+    ]).ended()
 
     expect(stderr).toMatch(/this is Node\.js 18\.20\.8, but Synod needs 20\.18/)
     expect(code).toBe(2)
@@ -124,14 +135,14 @@ describe('the exit code is the verdict', () => {
 
   test.runIf(existsSync('/dev/full'))('the exit code is unchanged if the output cannot be written', async () => {
     // The output is a closed pipe.
-    const unread = synod(['check', bad])
+    const unread = synod(['check', staleRead])
     unread.child.stdout?.destroy()
     expect(await unread.ended()).toMatchObject({ code: 1, stderr: '' })
 
     // The output is a full disk.
     for (const [file, verdict] of [
-      [bad, 1],
-      [good, 0],
+      [staleRead, 1],
+      [linearizable, 0],
     ]) {
       const program = `exec '${process.execPath}' '${main}' check '${file}' > /dev/full`
       const { code, stderr } = await new Running('sh', ['-c', program]).ended()
@@ -141,7 +152,7 @@ describe('the exit code is the verdict', () => {
   })
 
   test.runIf(existsSync('/dev/full'))('the exit code is unchanged if the timeline cannot be written', async () => {
-    const { code, stdout, stderr } = await runHere(['check', bad, '--html', '/dev/full'])
+    const { code, stdout, stderr } = await runHere(['check', staleRead, '--html', '/dev/full'])
 
     expect(stdout).toContain('No order explains')
     expect(stderr).toMatch(/^synod: the timeline cannot be written to \/dev\/full: ENOSPC/)
@@ -154,7 +165,7 @@ const emptyHistory = '{"synod":"history","version":1,"model":"register","name":"
 
 test('a history without events gets no verdict', async () => {
   const path = join(folder(), 'empty.jsonl')
-  writeFileSync(path, `${readFileSync(good, 'utf8')}${emptyHistory}`)
+  writeFileSync(path, `${readFileSync(linearizable, 'utf8')}${emptyHistory}`)
 
   const { code, stdout, stderr } = await runHere(['check', path])
 
@@ -164,6 +175,7 @@ test('a history without events gets no verdict', async () => {
 
 test('the name of a history is escaped', async () => {
   const path = join(folder(), 'named.jsonl')
+  // The file has two histories, because only then is each printed with its name.
   writeFileSync(path, `${emptyHistory}{"type":"invoke","time":1,"client":"a","operation":{"type":"read"}}\n`.repeat(2))
 
   expect((await runHere(['check', path])).stdout).toContain(String.raw`✓ a\u001b[2J\u000ab (model: register)`)
@@ -171,7 +183,7 @@ test('the name of a history is escaped', async () => {
 
 test('on a small heap, a hard or large history is undecided', async () => {
   const large = join(folder(), 'large.jsonl')
-  writeFileSync(large, readFileSync(good, 'utf8').repeat(2000))
+  writeFileSync(large, readFileSync(linearizable, 'utf8').repeat(2000))
 
   for (const file of [hard, large]) {
     const args = ['--max-old-space-size=64', main, 'check', file, '--max-memory', '500']
@@ -182,7 +194,7 @@ test('on a small heap, a hard or large history is undecided', async () => {
 })
 
 test('the printed hint does not suggest reading standard input again', async () => {
-  const { stdout } = await run(['check', '-'], { stdin: readFileSync(bad) })
+  const { stdout } = await run(['check', '-'], { stdin: readFileSync(staleRead) })
 
   expect(stdout).toContain('With --html history.html, the same command')
   expect(stdout).not.toContain('check -')
@@ -228,7 +240,7 @@ test('invalid UTF-8 is rejected, because two values could otherwise decode to th
 })
 
 test('standard input is read, and JSON is one object for each history', async () => {
-  const { code, stdout } = await run(['check', '-', '--json'], { stdin: badAndGood })
+  const { code, stdout } = await run(['check', '-', '--json'], { stdin: bothHistories })
 
   expect(code).toBe(1)
   const verdicts = stdout
@@ -256,7 +268,7 @@ function picturesOf(page: string): Picture[] {
 describe('the timeline', () => {
   test('is one file that fetches nothing', async () => {
     const path = join(folder(), 'page.html')
-    expect((await runHere(['check', bad, '--html', path])).code).toBe(1)
+    expect((await runHere(['check', staleRead, '--html', path])).code).toBe(1)
 
     const page = readFileSync(path, 'utf8')
     expect(page).not.toMatch(/\b(src|href)=|@import|url\(|^import /m)

@@ -34,7 +34,7 @@ const searchBytesMin = 1_000_000
  * must always mean "not linearizable", so an internal error exits with 2 here, unlike in other commands.
  */
 export async function checkFile(file: string, options: CheckOptions): Promise<number> {
-  // The exit code is the result, even if the rest of the output is not read.
+  // The exit code is the result, so go on even if whoever reads standard output closes it, as `head` does.
   reader.needed = false
   try {
     return await checkHistories(file, options)
@@ -86,7 +86,9 @@ function worstOutcome(checked: readonly CheckedHistory[]): Verdict['outcome'] {
   return outcomes.has('unknown') ? 'unknown' : 'linearizable'
 }
 
-/** Heap usage per input byte. Punctuation also accounts for the object, field or line that it starts. */
+/**
+ * The estimated heap usage for each value of an input byte. Punctuation counts for the object, field or line it starts.
+ */
 const heapPerByte = Uint16Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte)
   if ('\n\r'.includes(character)) return 300
@@ -117,6 +119,7 @@ function timelineHint(file: string, { model }: CheckOptions): string {
   return `For an interactive timeline, run: ${invocation()} check ${quoted(file)} ${modelFlag}--html history.html`
 }
 
+/** A history's verdict, with the `Picture` that `--html` would show of it. */
 interface CheckedHistory extends Picture {
   readonly verdict: Verdict
   readonly explanation: Explanation | undefined
@@ -127,10 +130,10 @@ interface CheckedHistory extends Picture {
 
 const noDrawing: Picture['drawing'] = { lanes: [], calls: [], partials: [], states: [], operations: 0 }
 
-/** Checks one history. Headings show the short name `file`, and errors show the full `path`. */
+/** Checks one history. Headings show `shortName`, the file's name without its directory, and errors show `path`. */
 function checkHistory(
   history: History,
-  file: string,
+  shortName: string,
   options: CheckOptions,
   limits: Limits,
   path: string,
@@ -147,7 +150,7 @@ function checkHistory(
   const explanation = verdict.outcome === 'not-linearizable' ? explain(verdict, model, limits) : undefined
   const sign = { linearizable: '✓', 'not-linearizable': '✗', unknown: '?' }[verdict.outcome]
   return {
-    heading: `${sign} ${printable(history.name ?? file)} (model: ${model.name})`,
+    heading: `${sign} ${printable(history.name ?? shortName)} (model: ${model.name})`,
     text: verdictText(verdict, model, explanation),
     outcome: verdict.outcome,
     drawing: options.html === undefined ? noDrawing : draw(history, model, verdict, explanation, limits),

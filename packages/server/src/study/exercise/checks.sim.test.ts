@@ -9,8 +9,12 @@ import type { Failure } from './exercise.ts'
 import { paxos } from './paxos/stages.ts'
 import { raft } from './raft/stages.ts'
 
-// Goal: the checks pass every correct solution, demand nothing of a later stage, and explain each mistake.
-// Method: edit the text of one correct solution into other styles, unfinished solutions and wrong ones.
+// Goal: the checks of `synod exercise` pass every correct solution, demand nothing of a later stage, and explain each
+// mistake. Method: edit the text of one correct solution into other styles, unfinished solutions and wrong ones.
+//
+// `solutionOf(name, ...edits)` applies edits, each of which maps old text to new. `checks(n)` lists all checks with n
+// random runs in each stage, so `checks(0)` runs only the scripts. A mistake is a tuple: the check that must find it, a
+// pattern for its report, and its edits.
 
 function reportOf(failure: Failure | undefined): string {
   return [failure?.happened, failure?.advice, failure?.consequence].join('\n')
@@ -81,12 +85,14 @@ describe('random runs', () => {
     ['an endless loop', 'for (;;);', /receive never returns/],
   ] as const) {
     test(`report ${title}, with a valid replay file`, async () => {
+      // The code goes into the leader's handling of replies, and runs once the log has a few entries.
       const solution = solutionOf('raft', { 'const known': `if (state.log.length > 3) { ${code} }; const known` })
 
       const failure = await firstFailure(only('random-network', 10), solution)
 
       expect(failure?.happened).toMatch(report)
       expect(failure?.states.length).toBeGreaterThanOrEqual(3)
+      // This throws if the replay file is invalid.
       checkRun('replay.json', failure?.replay ?? '')
     })
   }

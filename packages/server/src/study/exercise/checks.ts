@@ -8,11 +8,13 @@ export interface Check {
   readonly stage: { readonly number: number; readonly title: string; readonly lessons: readonly string[] }
   readonly name: string
   readonly title: string
-  /** One script, or one run for each seed. */
+  /** One script, or one run for each seed. A run resolves with undefined if it passes. */
   readonly runs: readonly ((solution: Solution) => Promise<Failure | undefined>)[]
 }
 
-/** Each stage has its own seeds, and a higher count only adds to them. */
+/**
+ * The stages' first seeds are this far apart. Each stage thus has its own seeds, and a higher `--seeds` only adds some.
+ */
 const seedsPerStage = 1_000_000
 
 /** Lists an exercise's checks in order, with `seeds` random runs in each stage. */

@@ -7,6 +7,8 @@ import { packagePath } from '../../base/package-files.ts'
 
 // Goal: `synod exercise` writes a skeleton, loads a solution, and explains what goes wrong without harming the
 // student's files. Method: run the command in temporary projects. checks.sim.test.ts tests the checks themselves.
+// `sourceOf` returns the text of a correct solution, with optional replacements. `runHere` runs a command in this
+// process.
 
 /** Creates a project with these files, in which synod is installed. */
 function project(files: Readonly<Record<string, string>> = {}): string {

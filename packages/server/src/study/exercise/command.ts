@@ -28,10 +28,10 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
 
   const all = name === 'raft' ? checksOf(raft, options.seeds) : checksOf(paxos, options.seeds)
   const checks = selectChecks(all, options)
-  const isComplete = checks.length === all.length
+  const runsAllChecks = checks.length === all.length
 
   if (!existsSync(file)) {
-    if (!isComplete) throw new UsageError(`${file} does not exist. To write the skeleton, run \`${command}\``)
+    if (!runsAllChecks) throw new UsageError(`${file} does not exist. To write the skeleton, run \`${command}\``)
 
     writeSkeleton(name, file)
     printLine(`Wrote the skeleton to ${file}. Its comments say what each stage needs.\n`)
@@ -69,7 +69,7 @@ export async function runExercise(name: 'paxos' | 'raft', file: string, options:
   }
 
   printLine(
-    isComplete
+    runsAllChecks
       ? `\nAll ${all.length} checks passed. To test further:\n  npx synod simulate ${quoted(file)}\n  npx synod explore ${quoted(file)}`
       : `\n${checks.length} of ${all.length} checks ran, and passed.`,
   )
@@ -94,7 +94,7 @@ function headingOf({ number, title, lessons }: Check['stage']): string {
   return `Stage ${number}: ${title} (lesson: npx synod play ${lessons[0]})`
 }
 
-/** Returns the first failure among the check's runs. */
+/** Returns the first failure among the check's runs, `interrupted` after Ctrl-C, or undefined if all of them pass. */
 async function runCheck({ runs }: Check, solution: Solution): Promise<Failure | 'interrupted' | undefined> {
   try {
     for (const run of runs) {

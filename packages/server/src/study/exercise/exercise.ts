@@ -6,7 +6,7 @@ import type { Script } from './script.ts'
 // The types of `synod exercise`. An exercise (raft/, paxos/) has stages. Each stage runs a student's class in scripts
 // and in random runs. A `Monitor` sees every call of the class as a step, and checks it against the stage's rules.
 
-/** A message. */
+/** Any message of an exercise: an object with a `type`. */
 export interface Typed {
   readonly type: string
 }
@@ -23,6 +23,7 @@ export type Solution = new (env: Environment, nodes: readonly NodeId[]) => Parti
 
 /** One call of a handler, with its effects. States and messages are copies. */
 export interface Step<State, Message> {
+  /** The node that ran the handler, and all nodes of the cluster. */
   readonly id: NodeId
   readonly nodes: readonly NodeId[]
   readonly handler: 'start' | 'receive' | 'timeout' | 'propose'
@@ -33,10 +34,12 @@ export interface Step<State, Message> {
   readonly received?: Message
   /** What the handler returned. */
   readonly result: unknown
+  /** The node's state before and after the call. */
   readonly before: State
   readonly after: State
   /** `durable` is the state that the records persisted before the message would restore. */
   readonly sent: readonly { readonly to: NodeId; readonly message: Message; readonly durable: State }[]
+  /** What the handler passed to `env.decide`. The value of a no-op is undefined. */
   readonly decided: readonly { readonly index: number; readonly value: Json | undefined }[]
   /** The number of earlier decisions since the node started. */
   readonly decidedBefore: number
@@ -49,7 +52,10 @@ export interface Rule<State, Message> {
   /** The part of the paper that states the rule. */
   readonly source: string
   readonly text: string
-  /** Returns what the node did wrong. `history` holds the steps of all nodes, and ends with `step`. */
+  /**
+   * Returns what the node did wrong, or undefined if it kept the rule. `history` holds the steps of all nodes, and ends
+   * with `step`.
+   */
   check(step: Step<State, Message>, history: readonly Step<State, Message>[]): string | undefined
 }
 
@@ -66,8 +72,9 @@ export interface Scripted<State, Message extends Typed> {
 export interface Random<State, Message> {
   readonly name: string
   readonly title: string
+  /** Whether the faults include crashes and power failures, besides those of the network. */
   readonly crashes: boolean
-  /** Removes from a plan what only a later stage can handle. */
+  /** Removes from a run's plan, which lists its faults and requests, what only a later stage can handle. */
   readonly restrict?: (plan: Plan) => Plan
   /** A later stage's rule that these runs cannot avoid. A run ends without a verdict if it breaks this rule. */
   readonly postponed?: Rule<State, Message>

@@ -31,7 +31,7 @@ export async function loadSolution(file: string, className: string): Promise<Sol
   )
 }
 
-/** Replaces only an earlier replay file. Returns the reason if it could not write. */
+/** Writes a replay file, over no file but an earlier one. Returns undefined on success, and otherwise the reason. */
 export function saveReplay(file: string, text: string): string | undefined {
   try {
     const isOtherFile = existsSync(file) && !/^\{\s*"synod":/.test(readFileSync(file, 'utf8'))

@@ -14,6 +14,7 @@ export const stormName = 'no message storm'
 
 /** What the invariants know about a node across its restarts. */
 interface Past {
+  /** How often it has started. */
   incarnation: number
   readonly decided: Decision[]
   readonly inputs: Input[]
@@ -26,7 +27,7 @@ interface Past {
 export class Monitor<State, Message extends Typed> implements NodeObserver<State, Message> {
   /** The first thing that went wrong. */
   finding: Finding | undefined
-  /** The first violation of an invariant, which may follow the finding. */
+  /** The first violation of an invariant, such as agreement. It is either the finding, or damage that followed it. */
   violation: Finding | undefined
   /** Whether the run broke a later stage's rule (`postponed`) before anything else. Such a run has no verdict. */
   isVoid = false
@@ -36,6 +37,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
   private readonly watchdog: Watchdog
   private readonly postponed: Rule<State, Message> | undefined
   private readonly rules: readonly Rule<State, Message>[]
+  /** Each invariant's name, and the function that checks it after a step. */
   private readonly watches: readonly (readonly [string, Watch<ParticipantNode<State>>])[]
   private readonly history: Step<State, Message>[] = []
   private readonly pasts = new Map<NodeId, Past>()
@@ -68,6 +70,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     return new Map(this.history.map(({ id, after }) => [id, after]))
   }
 
+  /** Runs the student's code. An exception becomes the finding, unless there is one already, and is thrown again. */
   guard<Result>(call: Call, run: () => Result): Result {
     try {
       return this.watchdog.call(run)
@@ -92,6 +95,7 @@ export class Monitor<State, Message extends Typed> implements NodeObserver<State
     this.past(id).incarnation++
   }
 
+  /** Records and checks a step. `durable` is the state that a crash would leave now. */
   stepped(step: Step<State, Message>, state: State, durable: State): void {
     const { id, handler, argument } = step
     const past = this.past(id)

@@ -12,8 +12,10 @@ export class Misuse extends Error {
 export interface NodeObserver<State, Message> {
   /** Runs the student's code, and reports an exception. */
   guard<Result>(call: Call, run: () => Result): Result
+  /** The node has called `env.decide`. The command of a no-op is undefined. */
   decides(id: NodeId, index: number, term: number, command: Command | undefined): void
   starts(id: NodeId): void
+  /** A handler has returned. `state` is the node's own state, and `durable` is what a crash would leave. */
   stepped(step: Step<State, Message>, state: State, durable: State): void
 }
 
@@ -25,7 +27,7 @@ export interface Call {
   readonly from?: NodeId
 }
 
-/** Stops an endless loop before it fills the memory. */
+/** The most calls of `env` that one handler may make. It stops an endless loop before that fills the memory. */
 const effectsMax = 10_000
 const codec = jsonCodec()
 
@@ -44,13 +46,14 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
   private readonly disk: Participant
   private readonly inbox: Step<State, Message>['inbox'][number][] = []
   /** The messages of the current step. */
+  /** The decisions since the node started. */
   private readonly sent: Step<State, Message>['sent'][number][] = []
   private readonly decided: Step<State, Message>['decided'][number][] = []
   /** A copy of `live`'s state after the last step. */
   private latest: State | undefined
-  /** A copy of `disk`'s state, until the next record changes it. */
+  /** A cached copy of `disk`'s state. The next record clears it. */
   private durable: State | undefined
-  /** The current handler's calls of `env`. Undefined while `env` must not be used. */
+  /** How often the current handler has called `env`. Undefined while `env` must not be used. */
   private effects: number | undefined
 
   constructor(
@@ -138,7 +141,9 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
     this.durable = undefined
   }
 
-  /** Returns a validated copy of an instance's state. `verb` begins the error message. */
+  /**
+   * Returns a validated copy of an instance's state. `verb` completes an error such as "receive left a state that…".
+   */
   private stateOf({ state }: Participant, verb: string): State {
     return parseOrThrow(this.attempt.exercise.stateShape, state, `${verb} a state`)
   }
@@ -163,6 +168,7 @@ export class MonitoredNode<State, Message extends Typed> implements Participant 
       },
       persist: (record) => {
         this.countEffect()
+        // Encoding throws if the record is not plain JSON.
         codec.record(record, new Writer(64))
         this.restoreInto(this.disk, record)
         env.persist(record)

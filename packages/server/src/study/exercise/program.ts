@@ -3,7 +3,10 @@ import { addCommand, type Done } from '../../terminal/add-command.ts'
 import { integerIn } from '../../config/options.ts'
 import type { ExerciseOptions } from './command.ts'
 
-/** Adds `synod exercise` to the command line. Its code is loaded only when it runs. */
+/**
+ * Adds `synod exercise` to the command line. Its code is loaded only when it runs, and `done` receives the exit code.
+ * `environment: false` means that a flag has no environment variable.
+ */
 export function addExercise(program: Command, done: Done): void {
   addCommand(program, 'exercise', 'Implement Paxos or Raft yourself, and check it in stages.', [
     {

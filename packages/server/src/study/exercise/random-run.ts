@@ -10,13 +10,16 @@ import { Watchdog, watched, within } from './watchdog.ts'
 const networkFaults: readonly FaultType[] = ['partition', 'loss', 'duplication', 'reordering', 'latency', 'stall']
 const crashFaults: readonly FaultType[] = ['crash', 'powerCut', 'blackout', 'slowDisk']
 const shrinkRunsMax = 150
-/** Only an endless loop in a smaller run should reach this limit. */
+/** The time limit for shrinking. Only an endless loop in one of the smaller runs should reach it. */
 const shrinkMs = 20_000
 const faultsShown = 8
 
 /**
  * Runs a student's solution in the simulator, under the faults of one seed. If the run fails, it is shrunk to fewer
- * faults and requests, so that the report is short.
+ * faults and requests, so that the report is short. Resolves with undefined if it passes.
+ *
+ * A plan lists everything that happens in a run, and a subject is a protocol in the form that the simulator runs.
+ * `watched` runs the student's code so that an endless loop becomes an exception.
  */
 export async function runSeed<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
@@ -24,6 +27,8 @@ export async function runSeed<State, Message extends Typed>(
 ): Promise<Failure | undefined> {
   const { exercise, stage } = attempt
   const { subject } = monitoredSubject(attempt, new Watchdog())
+  // `pace` is the protocol's time scale, close to its timeouts. `load` is in requests per second, so this is 3 per
+  // pace.
   const drawn = drawPlan(subject, seed, { duration: 15 * exercise.pace, load: 3000 / exercise.pace })
   const plan = stage.random.restrict?.(drawn) ?? drawn
 
@@ -112,6 +117,7 @@ async function shrinkPlan<State, Message extends Typed>(
   subject: Subject,
   { plan, violation, watchdog }: FailedRun,
 ): Promise<Plan> {
+  // Shrinking plays many runs, and each needs a monitor of its own.
   const reusable: Subject = {
     ...subject,
     // A solution does not have to work in a smaller cluster.
@@ -144,6 +150,7 @@ function failureOf<State, Message extends Typed>(
     ...faults.slice(-faultsShown).map((fault) => `At ${Math.round(fault.at)} ms: ${faultText(fault, plan.nodes)}.`),
   ]
 
+  // A "tape" is the recording in a replay file. `Infinity` lifts the limit on its size.
   const tape = recordTape(monitoredSubject(attempt, watchdog).subject, plan, Infinity)
   return {
     ...finding,

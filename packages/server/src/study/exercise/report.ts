@@ -5,7 +5,10 @@ import type { Failure } from './exercise.ts'
 const columns = 100
 const framesShown = 4
 
-/** Describes a failure of the solution in `file`. The diagnosis comes last, where the terminal leaves it in view. */
+/**
+ * What `synod exercise` prints about a failed check of the solution in `file`. The diagnosis comes last, where the
+ * terminal leaves it in view.
+ */
 export function failureText(failure: Failure, file: string): string {
   const { situation, events, states, happened, advice, consequence, stack } = failure
   const eventLines = events.map(truncate)

@@ -24,9 +24,12 @@ export interface Phase<Message> {
   readonly clocks: readonly NodeId[]
   /** The messages that arrive. The others are lost, except for those that a node sends to itself. Default: none. */
   readonly network?: Filter<Message>
-  /** Replaces each message with another that a correct node could have sent. Those already in flight are lost. */
+  /**
+   * Replaces each message that is sent during the phase with another that a correct node could have sent. If this is
+   * set, the messages that are already in flight are lost.
+   */
   readonly alter?: (message: Message) => Message
-  /** Ends the phase. The remaining messages stay in flight. */
+  /** The phase ends once this returns true. The remaining messages stay in flight. */
   readonly until?: () => boolean
 }
 

@@ -6,7 +6,11 @@ import { callText, Monitor } from './monitor.ts'
 import type { Envelope, Filter, Phase, Script } from './script.ts'
 import { watched, type Watchdog } from './watchdog.ts'
 
-/** Plays a script. It continues after a broken rule, to show the damage that the mistake causes. */
+/**
+ * Plays a script of `synod exercise` against a student's class, and resolves with undefined if it passes. The script
+ * continues after a broken rule, to show the damage that the mistake causes. In this file, the `finding` is the first
+ * thing that went wrong, and the `violation` is the first broken invariant, such as agreement, which ends the script.
+ */
 export async function runScript<State, Message extends Typed>(
   attempt: Attempt<State, Message>,
   scripted: Scripted<State, Message>,
@@ -22,7 +26,9 @@ interface Machine {
   process: Participant | undefined
   /** Each machine has its own clock, so that a script can let time pass at only some of them. */
   now: Milliseconds
+  /** When each timer fires, by its name. */
   readonly deadlines: Map<string, Milliseconds>
+  /** Its disk: what it has persisted, which outlives a crash. */
   readonly records: unknown[]
 }
 
@@ -144,8 +150,8 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     if (alter !== undefined) this.inFlight = []
 
     let remaining = duration
-    let isDone = this.settle(phase)
-    while (!isDone) {
+    let hasEnded = this.settle(phase)
+    while (!hasEnded) {
       // Advance the running clocks to the next timer, or to the end of the phase.
       const delays = machines.flatMap(({ deadlines, now }) => [...deadlines.values()].map((at) => at - now))
       const untilNextTimer = Math.min(...delays)
@@ -154,11 +160,11 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
 
       remaining -= untilNextTimer
       for (const id of clocks) this.fireTimers(id)
-      isDone = this.settle(phase)
+      hasEnded = this.settle(phase)
     }
 
     this.alter = undefined
-    return isDone
+    return hasEnded
   }
 
   run(phase: Parameters<Script<State, Message>['run']>[0]): void {
@@ -171,7 +177,7 @@ class ScriptedRun<State, Message extends Typed> implements Script<State, Message
     throw new Error(happened)
   }
 
-  /** Delivers messages until none is left. Returns true if the phase ends first. */
+  /** Delivers or loses the messages in flight. Returns true as soon as `until` holds, and false once none is left. */
   private settle({ network, until }: Phase<Message>): boolean {
     for (let events = 0; events < burstMax; events++) {
       // A node's messages to itself arrive first, are never lost, and are handled before the phase may end.

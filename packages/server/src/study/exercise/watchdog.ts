@@ -13,7 +13,7 @@ export class Interrupted extends Error {
  * `watched` can repeat one that hangs, with a watchdog that throws in place of the call that never returned.
  */
 export class Watchdog {
-  /** The number of the call in progress. */
+  /** The number of the call in progress. If a run is stopped from outside, it tells where. Undefined between calls. */
   current: number | undefined
   private calls = 0
   /** The number of the call that is known to be endless. */
@@ -23,6 +23,7 @@ export class Watchdog {
     this.endless = endless
   }
 
+  /** Whether an earlier repetition of the run has found an endless loop. */
   get hasFired(): boolean {
     return this.endless !== undefined
   }
@@ -51,11 +52,13 @@ export async function watched<Result>(run: (watchdog: Watchdog) => Result): Prom
   let stoppedIn: number | undefined
   let endless: number | undefined
 
+  // `limit` is in milliseconds.
   for (let limit = 1000; ; limit *= 2) {
     const watchdog = new Watchdog(endless)
     const finished = await within(limit, () => run(watchdog))
     if (finished !== undefined) return finished.result
 
+    // The run was stopped. If that happened in the same call as last time, this call is taken to be endless.
     if (watchdog.current === stoppedIn) endless ??= stoppedIn
     stoppedIn = watchdog.current
   }
@@ -65,7 +68,10 @@ export async function watched<Result>(run: (watchdog: Watchdog) => Result): Prom
 const context = createContext({})
 const script = new Script('run()')
 
-/** Runs synchronous code. Resolves to undefined if it was stopped after `timeout` ms. Rejects with `Interrupted`. */
+/**
+ * Runs synchronous code, in which `Math.random` and real timers throw. Resolves with its result, or with undefined if
+ * it was stopped after `timeout` ms. Rejects with `Interrupted` after Ctrl-C.
+ */
 export async function within<Result>(timeout: number, run: () => Result): Promise<{ result: Result } | undefined> {
   // Lets buffered output through.
   await setImmediate()

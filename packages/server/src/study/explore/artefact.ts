@@ -4,7 +4,8 @@ import { messageOf, UsageError } from '../../base/exit.ts'
 import { readText } from '../../base/input.ts'
 import { checkWritable } from '../../terminal/check-writable.ts'
 
-// Reads and writes the replay files of `synod explore`, which hold a counterexample.
+// Reads and writes the replay files of `synod explore`, which hold a counterexample. The flag for such a file is
+// `--artefact`, and its parsed form is an `Exploration`.
 
 /** Throws `UsageError` unless the file is new or is a model checker replay file, of any version. */
 export function checkOutputPath(file: string): void {

@@ -37,7 +37,9 @@ import { deterministically, recordPath, withDescription } from './own-protocol.t
 import { replayExploration } from './replay.ts'
 import type { ExploreOptions } from './settings.ts'
 
-/** Nobody has tuned the bounds for a user's protocol, and its states may be infinite. */
+/**
+ * The default `--max-states` for a user's own protocol. Nobody has tuned its bounds, and its states may be infinite.
+ */
 const ownStatesMax = 1_000_000
 /** If that limit ends the search, these walks sample the runs that were too long for it. */
 const ownWalks = { walks: 10_000, steps: 100 }
@@ -45,6 +47,9 @@ const ownWalks = { walks: 10_000, steps: 100 }
 /**
  * `synod explore`: runs the model checker on a built-in model or on a user's protocol, and prints the result. Without a
  * name, it replays a counterexample or lists the models. Returns the exit code.
+ *
+ * A model's bounds, such as the number of crashes, determine its `Space` of states. A search reports findings of two
+ * kinds: `always` is an invariant that a state violates, and `sometimes` is a coverage goal that a state reaches.
  */
 export async function explore(name: string | undefined, options: ExploreOptions): Promise<number> {
   if (name === undefined && options.artefact !== undefined) return replayExploration(options.artefact, options)
@@ -143,7 +148,7 @@ async function searchModel(model: Explorable, options: ExploreOptions): Promise<
   return { model, chosen, space, report: { ...report, interrupted }, seconds, violation, artefact }
 }
 
-/** Prints the result and saves a counterexample. Returns the exit code. */
+/** Prints the result and saves a counterexample. Returns the exit code. `module` is the file of a user's protocol. */
 function conclude(searched: Searched, options: ExploreOptions, module?: string): number {
   const { model, chosen, space, report, violation, artefact } = searched
   if (violation !== undefined) {
@@ -196,6 +201,7 @@ async function runSearch(search: Searching): Promise<{ readonly report: SearchRe
 
   try {
     for (;;) {
+      // The argument of `next` tells the search whether to go on. With false, it returns its report so far.
       const { done, value } = deterministically(() => search.next(!interruption.happened))
       if (done === true) return { report: value, interrupted: interruption.happened }
       progress = value
@@ -266,6 +272,7 @@ function verdict(report: Searched['report']): string {
 function whyIncomplete({ interrupted, outOfMemory, pending }: Searched['report']): string {
   if (interrupted) return 'interrupted'
   if (outOfMemory) return 'out of memory'
+  // Only a systematic search leaves states pending. If there are none, the search was by random walks.
   return pending === 0 ? 'random walks only sample the states' : 'stopped at --max-states'
 }
 
@@ -288,7 +295,7 @@ function unreachedGoals(space: Space, { findings }: SearchReport): string[] {
   return space.properties.filter(({ kind, name }) => kind === 'sometimes' && !seen.has(name)).map(({ name }) => name)
 }
 
-/** The `notExplored` list of the JSON output. */
+/** The `notExplored` list of the JSON output. Scripts read it, so its wording differs from that of the text report. */
 function notExplored(space: Space, { complete, pending, outOfMemory }: SearchReport): string[] {
   if (complete) return [...space.leftOut()]
 

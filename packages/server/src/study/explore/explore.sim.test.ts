@@ -6,7 +6,8 @@ import { run } from '../../cli/program.ts'
 import { boundNames, models } from './models.ts'
 
 // Goal: `synod explore` reports the number of states, what was not explored, and for a violation a file that replays
-// it. Method: the command as `bin` runs it, its output and exit codes.
+// it. Method: the command as `bin` runs it, its output and exit codes. `--artefact` names the replay file: with a model
+// it is written, and without one it is replayed. `single-copy-register --servers 2` is a model with a known violation.
 
 let folder: string
 beforeAll(() => {
@@ -42,6 +43,7 @@ async function command(...words: readonly string[]): Promise<Output> {
   }
 }
 
+/** A path in the temporary folder. */
 function file(name: string): string {
   return join(folder, name)
 }
@@ -177,6 +179,7 @@ test('a search that stops at --max-states is reported as incomplete', async () =
   expect(out).toMatch(/\nNo violation so far, but the search is incomplete: stopped at --max-states\.\n$/)
 })
 
+// Sleep sets let a search skip orders of independent events that lead to the same state.
 test('sleep sets reach the same states with fewer transitions', async () => {
   const words = ['paxos', '--proposers', '1', '--retries', '0', '--json', '--artefact', file('s.json')]
   const countsOf = ({ out }: Output) => JSON.parse(out) as { states: number; generated: number; complete: boolean }
@@ -201,6 +204,7 @@ test('sleep sets still find a violation, which replays', async () => {
 test('Ctrl-C exits with 130 and reports partial results', async () => {
   const search = explore('raft', '--crashes', '2', '--elections', '9', '--artefact', file('i.json'))
 
+  // Wait until the search listens for the signal.
   await expect.poll(() => process.listenerCount('SIGINT')).toBeGreaterThan(0)
   process.emit('SIGINT')
 
@@ -306,6 +310,7 @@ test('the shell completes the bounds', async () => {
 })
 
 test('a search leaves its statistics and the text of its prepared events to --json', async () => {
+  // `--begin 1` starts the search after a prepared sequence of events.
   const words = ['raft', '--begin', '1', '--max-states', '100']
   const { out } = await explore(...words, '--artefact', file('prepared.json'))
   const json = await explore(...words, '--artefact', file('prepared.json'), '--json')

@@ -9,7 +9,8 @@ import type { ExploreOptions } from './settings.ts'
 
 /**
  * `synod explore flp`: follows the proof of Fischer, Lynch and Paterson to build a Paxos run that never decides. It
- * prints the proof's steps, and saves the run in the replay file `artefact`. See docs/learn/flp.md.
+ * prints the proof's steps, and saves the run in the replay file `artefact`. `chosen` has the values of the model's
+ * bounds. A configuration is bivalent if it can still lead to both decisions, 0 and 1. See docs/learn/flp.md.
  */
 export function exploreFlp(
   chosen: Readonly<Record<string, number>>,
@@ -59,6 +60,7 @@ function printFound(found: Exhibit, seconds: number, artefact: string): void {
   for (const { event, before } of kept) printLine(`  ${[...before, event].map(readable).join('; then ')}`)
 
   printLine('\nThe run (--- marks each delivery of the message that had waited longest):')
+  // `run.stages` has the number of the step at which each stage ends.
   for (const [i, line] of pathLines(path.slice(0, stepsShown)).entries()) {
     const endsStage = run.stages.includes(i + 1)
     printLine(endsStage ? `${line}  ---` : line)

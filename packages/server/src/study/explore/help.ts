@@ -28,10 +28,12 @@ which \`synod explore MODEL --help\` describes:`
 const listWidth = 78
 
 /**
- * Adds the models' bounds as flags, and the help text. The help describes only the bounds of the model that `argv` names.
- * A search accepts all bounds, so that `chosenBy` can explain a bound of the wrong model.
+ * Completes the command `synod explore` with the models' bounds, such as `--crashes`, and with its help text. The help
+ * describes only the bounds of the model that `argv` names. A search accepts the bounds of all models, so that
+ * `chosenBy` can explain that one belongs to another model.
  */
 export function addModels(command: Command, argv: readonly string[]): void {
+  // `argv` is `node synod explore …` or `node synod help explore …`.
   const wantsHelp = argv[2] === 'help' || argv.includes('--help') || argv.includes('-h')
   if (!wantsHelp) return addAllBounds(command)
 

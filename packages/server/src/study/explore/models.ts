@@ -28,7 +28,8 @@ export const boundNames: ReadonlySet<string> = new Set(
 /** Throws `UsageError` if these bounds do not fit together. */
 export function spaceOf(model: Explorable, bounds: Chosen): Space {
   try {
-    // Some bounds conflict only when the first states are built. A separate space keeps the search's own unchanged.
+    // Some bounds conflict only when the initial states are built, so build them once. That changes a space, so the
+    // search gets a new one.
     model.space(bounds).starts(() => {})
     return model.space(bounds)
   } catch (error) {

@@ -6,7 +6,8 @@ import { runHere } from '../../../test/fixtures/processes.ts'
 import { stepTapeIn } from '../play/tape-format.ts'
 import { subjectOfFile } from '../simulate/protocol-file.ts'
 
-// Goal: the simulator and the model checker find the same bugs in one file. Method: copies of an example with bugs.
+// Goal: the simulator and the model checker (`synod explore`) find the same bugs in a user's protocol.
+// Method: copies of examples/sequencer.ts, a small replicated log, with bugs planted by replacing text.
 
 const root = join(import.meta.dirname, '../../../../..')
 const example = join(root, 'examples/sequencer.ts')
@@ -38,7 +39,7 @@ function explore(file: string, ...flags: string[]): ReturnType<typeof runHere> {
   ])
 }
 
-/** Returns the name of the first violation in a few short runs. */
+/** Runs the simulator for a few short runs. Returns the name of the first violation, or undefined if there is none. */
 async function simulated(file: string): Promise<string | undefined> {
   const subject = await subjectOfFile(file)
   for (let seed = 1; seed <= 3; seed++) {
@@ -59,7 +60,9 @@ async function simulated(file: string): Promise<string | undefined> {
   return undefined
 }
 
-/** The start of a comment in the example's method `request`, where the tests insert their code. */
+/**
+ * The start of a comment in the example's method `request`. Code that replaces it ends in `//`, for the comment's rest.
+ */
 const inRequest = '// Reads go through'
 
 test('a correct log passes both, and the model checker states its bounds', async () => {
@@ -83,6 +86,7 @@ test.each([
   expect(await simulated(file)).toBe('linearizability')
   expect((await explore(file, '--duplicates', '1')).stdout).toContain('Violated: linearizability')
 
+  // The recording shows the violation at its last step.
   const tape = stepTapeIn(artefact, readFileSync(artefact, 'utf8'))
   expect(tape?.violation).toMatchObject({ invariant: 'linearizability', at: tape?.steps?.length })
 
@@ -97,6 +101,8 @@ test('a log that never responds makes no progress', async () => {
   expect(await simulated(variant('const value =', 'return; const value ='))).toBe('progress')
 })
 
+// Each row is a statement to insert, the exit code, and a part of the output. 2 means that the protocol cannot be
+// explored, 1 that it has a violation, and 0 that the search passes.
 test.each([
   ['this.state.seen = new Set()', 2, 'state.seen is a Set'],
   ['this.env.persist({ seen: new Set() })', 2, 'record.seen is a Set'],
@@ -129,6 +135,7 @@ test('an invariant that must see every event is skipped, instead of raising a fa
     "(seen = new Set()) => ({ id, state }) => seen.has(id) || state.log.length === 0 ? void seen.add(id) : 'no'"
 
   const { code, stdout } = await explore(
+    // The invariant goes into the options of `describeProtocol`, in place of `pace`.
     variant('pace: 100,', `invariants: [{ name: 'starts empty', watch: ${watch} }],`),
   )
 

@@ -32,7 +32,10 @@ export async function withDescription<Result>(
   }
 }
 
-/** Runs part of a search. A handler that called `Math.random` would have outcomes that the search never sees. */
+/**
+ * Runs part of a search, during which `Math.random`, `Date.now` and real timers throw. A handler that used them would
+ * have outcomes that the search never sees.
+ */
 export function deterministically<Result>(run: () => Result): Result {
   const restore = forbidNondeterminism((what) => new NotExplorable(`it ${what}`))
   try {
@@ -59,7 +62,10 @@ export function modelFor(file: string, { model: name, bounds }: Exploration, des
   return model
 }
 
-/** Follows a path, and returns a replay file with a recording, which the playground shows without the user's module. */
+/**
+ * Follows a counterexample's path, and returns the text of a replay file with a recording of each step (a "tape"). The
+ * playground shows that recording without the user's module.
+ */
 export function recordPath(space: DescribedSpace, exploration: Exploration): string {
   const { model, start, path, property } = exploration
   const tape = new StepTape(model)
@@ -78,6 +84,7 @@ export function recordPath(space: DescribedSpace, exploration: Exploration): str
     }
   }
 
+  // An empty path gives the initial state.
   const { state: initial } = replay(space, start, [])
   if (initial === undefined) throw new UsageError(`${model} no longer has initial state ${start}`)
   recordState(initial)
@@ -91,7 +98,7 @@ export function recordPath(space: DescribedSpace, exploration: Exploration): str
   if (typeof stoppedAt === 'number')
     tape.step(`This event is no longer possible: ${readable(path[stoppedAt]?.event ?? '')}`)
 
-  // `judge` takes and returns a set of properties, with one bit for each.
+  // `judge` takes a set of properties, with one bit for each, and returns those that the state violates.
   const index = space.properties.findIndex(({ name }) => name === property)
   const isViolated = index >= 0 && space.judge(final, 1 << index) !== 0
   return tape.file(exploration, isViolated)

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { readable } from './readable.ts'
 
-// Each pair is a text of the model checker, and how `synod explore` prints it.
+// Each pair is a text of the model checker, and how `synod explore` prints it. The model checker encodes values as
+// JSON, except that `<1 255>` is a byte array and `-` is undefined.
 test.each([
   [
     'b receives {"prevLogIndex":1,"term":2,"type":"appendEntries"} from a',

@@ -75,6 +75,7 @@ function rewriteObjects(line: string): string {
   return result + line.slice(copied)
 }
 
+/** Formats one encoded object, by turning it into JSON first. `reviveBytes` then restores its byte arrays. */
 function objectText(encoded: string): string {
   const json = encoded.replaceAll(notJson, (token, bytes: string | undefined) => {
     if (bytes !== undefined) return `{"<bytes>":[${bytes.replaceAll(' ', ',')}]}`

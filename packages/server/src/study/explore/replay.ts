@@ -16,9 +16,9 @@ interface ReplayOutput {
   readonly quiet?: boolean
 }
 
-/** The final state and its violation, or else the first step that is no longer possible. */
+/** How a replay ended: in a final state, or at the first step that is no longer possible. */
 interface Ending {
-  /** The index of that step, or `start` if the initial state no longer exists. */
+  /** The index of that step, or `start` if the initial state no longer exists. Undefined if all steps were possible. */
   readonly stopsAt?: number | 'start'
   readonly state?: string
   /** Describes the violation, if the final state still has it. */
@@ -38,7 +38,7 @@ export async function replayExploration(
       replayIn(modelFor(file, exploration, description), exploration, options),
     )
 
-  // Only the runs of a user's protocol have a recording.
+  // Only the runs of a user's protocol have a recording, which `stepTapeIn` looks for.
   const isBuiltIn = stepTapeIn(file, text) === undefined
   if (isBuiltIn) return replayIn(modelNamed(exploration.model), exploration, options)
 
@@ -62,7 +62,7 @@ function replayPath(explorable: Explorable, { model, bounds, property, start, pa
   const { state, at } = replay(space, start, path)
   if (at !== undefined) return { stopsAt: at }
 
-  // `judge` takes and returns a set of properties, with one bit for each.
+  // `judge` takes a set of properties, with one bit for each, and returns those that the state violates.
   const isBroken = space.judge(state, 1 << index) !== 0
   const stateText = space.stateText(state)
   return isBroken ? { state: stateText, broken: space.finding(state, index) } : { state: stateText }

@@ -12,12 +12,13 @@ export interface ExploreOptions {
   readonly artefact?: string
   readonly protocol?: string
   readonly json?: boolean
+  /** The bounds of the model, such as `--crashes`. */
   readonly [parameter: string]: unknown
 }
 
-const most = 2 ** 31 - 1
+const integerMax = 2 ** 31 - 1
 
-/** The flags common to all models. `help.ts` adds each model's bounds. */
+/** The flags common to all models. `help.ts` adds each model's bounds. None of them has an environment variable. */
 export const exploreSettings: readonly Setting[] = [
   {
     flag: '--order',
@@ -29,19 +30,19 @@ export const exploreSettings: readonly Setting[] = [
   {
     flag: '--max-states',
     argument: 'count',
-    parse: integerIn(1, most),
+    parse: integerIn(1, integerMax),
     description: 'Stop after about this many states (default: no limit, or 1000000 for a file)',
   },
   {
     flag: '--seed',
     argument: 'number',
-    parse: integerIn(0, most),
+    parse: integerIn(0, integerMax),
     description: 'Seed for the fingerprint hash, or for random walks',
   },
   {
     flag: '--walks',
     argument: 'count',
-    parse: integerIn(1, most),
+    parse: integerIn(1, integerMax),
     description: 'Number of walks for --order random (default: 1000)',
   },
   { flag: '--all', description: 'Continue the search after a violation' },

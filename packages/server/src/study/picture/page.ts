@@ -5,6 +5,9 @@
  * Each client has a lane, and each operation ("call") is a box from its start to its end. A partial linearization is a
  * valid order of some of the operations. Pointing at a box draws the longest one that contains it, as a line (the
  * "route"), and a click pins it.
+ *
+ * A partition is a part of the history that is checked on its own, such as one key. If the history is not linearizable,
+ * one call has the mark `blocked`, because it cannot be placed in any order. Calls with the mark `window` prove that.
  */
 import type { Drawing, DrawnCall, Partial } from 'synod/internal/history'
 
@@ -53,7 +56,9 @@ class Chart {
   private readonly elements = new Map<number, SVGGElement>()
   private boxes: Box[] = []
   private shownLanes: number[] = []
+  /** The partition that is shown, or undefined for all of them. */
   private partition: string | undefined
+  /** An index into `columnWidths`. */
   private zoom: number
   /** The call with the keyboard focus. */
   private current: number | undefined
@@ -133,7 +138,10 @@ class Chart {
     return call
   }
 
-  /** Time is drawn by the order of instants: each has one column, or several if operations of one client meet there. */
+  /**
+   * Computes the boxes. The horizontal axis shows only the order of the instants at which operations begin or end. Each
+   * instant has one column, or several if operations of one client meet there.
+   */
   private layOut(): void {
     const shown = this.drawing.calls.flatMap((call, id) =>
       this.partition === undefined || call.partition === this.partition ? [id] : [],
@@ -301,7 +309,10 @@ class Chart {
     event.preventDefault()
   }
 
-  /** Left and right follow the time in one lane; up and down go to the nearest operation of the next lane. */
+  /**
+   * The call to which a key moves the focus, or undefined for any other key. Left and right follow the time in one
+   * lane. Up and down go to the nearest operation of the next lane.
+   */
   private targetOf(key: string, current: number): number | undefined {
     const at = this.boxes.find(({ call }) => call === current)
     if (at === undefined) return undefined
@@ -347,7 +358,10 @@ class Chart {
     this.reveal()
   }
 
-  /** Shows the details of a call: the best partial linearization that contains it, and the states around it. */
+  /**
+   * Shows the details of a call: the best partial linearization that contains it, and the states around it. With
+   * undefined, it shows the instructions instead.
+   */
   private point(id: number | undefined): void {
     this.route.replaceChildren()
     this.tip.replaceChildren()
@@ -392,7 +406,7 @@ class Chart {
   private partialFor(call: DrawnCall): Partial | undefined {
     if (call.partial !== undefined) return this.drawing.partials[call.partial]
 
-    // The partials of a partition are sorted, the longest first.
+    // The partials of a partition are sorted with the longest first, so the lowest index is that of the longest.
     const candidates = this.drawing.calls.flatMap(({ partition, partial }) =>
       partition === call.partition && partial !== undefined ? [partial] : [],
     )
@@ -507,6 +521,7 @@ function mount(main: HTMLElement, { heading, text, outcome, drawing }: Picture):
     }
     select.selectedIndex = blamed === undefined ? 0 : 1 + partitions.indexOf(blamed)
     select.addEventListener('change', () => {
+      // The first option, "all", gives undefined.
       chart.show(partitions[select.selectedIndex - 1])
       chart.reveal()
     })

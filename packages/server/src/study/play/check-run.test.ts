@@ -5,7 +5,8 @@ import { expect, test } from 'vitest'
 import { protocols } from '../simulate/protocols.ts'
 import { checkRun } from './check-run.ts'
 
-// Goal: the validation of replay files is not so strict that it rejects Synod's own runs.
+// Goal: `checkRun`, which validates a replay file for `synod play`, is not so strict that it rejects Synod's own runs.
+// A plan lists the nodes, faults and requests of a run, and `writeArtefact` makes the text of a replay file from one.
 
 /** A lesson of the playground, or one of its variants, which overrides parts of the lesson's plan. */
 interface Run {

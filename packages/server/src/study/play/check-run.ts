@@ -5,13 +5,14 @@ import { UsageError } from '../../base/exit.ts'
 import { checkPlan } from '../simulate/plan-shape.ts'
 import { checkTape } from './tape-format.ts'
 
-// Validates a replay file from the simulator before the playground shows it. The page imports this module too, so that
-// it rejects a file with the same message as `synod play`.
+// Validates a replay file from the simulator before the playground shows it. Such a file (an `Artefact`) has a plan,
+// which lists a run's faults and requests. For a user's own protocol it also has a recording of the run. The page
+// imports this module too, so that it rejects a file with the same message as `synod play`.
 
 /** Throws `UsageError` unless the text is a valid replay file that has a recording or a built-in protocol. */
 export function checkRun(file: string, text: string): void {
   const { plan: fullPlan, recording } = contentsOf(file, text)
-  // Only the page knows the rules that `without` can name.
+  // The playground adds `without`: the protocol's rules that were switched off. Only the page can validate their names.
   const { without: _, ...plan } = fullPlan
 
   const command = `npx synod play ${quoted(file)} --protocol ./protocol.ts`

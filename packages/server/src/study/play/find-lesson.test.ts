@@ -4,6 +4,9 @@ import { expect, test } from 'vitest'
 import { introductions } from '../simulate/introductions.ts'
 import { findLesson, type ListedLesson } from './find-lesson.ts'
 
+// `synod play NAME` opens the lesson of that name, or else the first lesson of the chapter or protocol of that name.
+// These tests use the playground's real lessons.
+
 const folder = join(import.meta.dirname, '../../../../web/scenarios')
 
 const lessons = readdirSync(folder).map((file): ListedLesson => {
@@ -16,6 +19,7 @@ const lessons = readdirSync(folder).map((file): ListedLesson => {
   }
 })
 
+// A lesson, three chapters and two protocols.
 test.each([
   ['figure-8', 'figure-8'],
   ['raft', 'a-leader-is-lost'],

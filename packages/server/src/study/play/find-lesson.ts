@@ -11,7 +11,10 @@ export interface ListedLesson {
   readonly protocol?: string | undefined
 }
 
-/** Returns the lesson with this name, or else the first one of this chapter or protocol. Throws `UsageError`. */
+/**
+ * Resolves the argument of `synod play NAME`. Returns the name of the lesson that is called so, or else that of the
+ * first lesson of this chapter or protocol. Throws `UsageError` if there is none.
+ */
 export function findLesson(name: string, lessons: readonly ListedLesson[]): string {
   const ordered = lessons.toSorted((a, b) => a.position - b.position)
   const found =

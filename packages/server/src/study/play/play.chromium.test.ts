@@ -15,7 +15,9 @@ import { raft } from '../exercise/raft/stages.ts'
 import { writeArtefactFile } from '../simulate/artefact-file.ts'
 import { findProtocol, protocolNamed } from '../simulate/protocols.ts'
 
-// Opens the page that `synod play` serves in a real browser, under its content security policy.
+// Opens the page that `synod play` serves in a real browser, under its content security policy. The URL's fragment
+// selects what it shows: `s` is a lesson, `step` one of its pages (99 is past the last), `t` a time in free play,
+// `challenge` its challenge, and `r` a shared run. The cluster's members are named a, b, c, and `.lit` is a highlight.
 
 const web = join(import.meta.dirname, '../../../../web')
 const site = join(import.meta.dirname, '../../../dist/site')
@@ -80,6 +82,7 @@ async function saved(page: Page): Promise<string> {
   return readFileSync(await (await saving).path(), 'utf8')
 }
 
+/** Whether the page scrolls sideways. */
 async function isTooWide(page: Page): Promise<boolean> {
   return page.evaluate<boolean>('document.documentElement.scrollWidth > innerWidth')
 }
@@ -92,7 +95,10 @@ async function accessibilityViolations(page: Page): Promise<string[]> {
 
 const heading = (page: Page): Promise<string | null> => page.locator('h1').textContent()
 
-/** Presses Next until the question, and returns the steps on which something does not fit. It runs in the page. */
+/**
+ * A script for the page. It presses Next until the lesson's quiz, and returns the headings of the steps that do not
+ * fit: the pager is off screen, the picture is too low or too wide, or a quorum's outline crosses a member's caption.
+ */
 const playSteps = `(async () => {
   const misfits = []
   const box = (selector) => document.querySelector(selector).getBoundingClientRect()
@@ -346,6 +352,7 @@ test('a link from a phone shows the same run elsewhere, and the simulator replay
 test('the browser and the command line compute the same trace for each protocol', async () => {
   const page = await open('')
 
+  // One lesson for each protocol. A plan with `without` has rules switched off, which only the page can do.
   const byProtocol = new Map(
     lessons.flatMap((name) => {
       const { plan } = JSON.parse(readFileSync(join(web, 'scenarios', `${name}.json`), 'utf8')) as { plan?: Plan }
@@ -407,7 +414,7 @@ test('synod play shows a run of a user’s protocol that shares its name with a 
   const protocol = await findProtocol(module)
   const plan = protocol.draw(1, { nodes: 3, duration: 2000, without: 'all' })
   const artefact = { plan, violation: undefined, trace: protocol.run(plan).trace.hash }
-  // Older releases wrote no recording, so their files need the module.
+  // A file without a recording, as releases before recordings wrote it, needs the module.
   writeArtefactFile(file, artefact)
 
   const command = synod(['play', file, '--protocol', module, '--no-open'])

@@ -62,7 +62,10 @@ function playground(): Site {
   return site
 }
 
-/** Returns the URL fragment to open, and the run to serve beside the page. Throws `UsageError`. */
+/**
+ * Returns the URL fragment to open, and the text of the replay file to serve beside the page, if any. `#file` makes the
+ * page load that file, and `#s=NAME` opens a lesson. `module` is `--protocol`. Throws `UsageError`.
+ */
 async function pageFor(
   argument: string | undefined,
   module: string | undefined,
@@ -73,7 +76,10 @@ async function pageFor(
   return { fragment: '#file', run: readReplayFile(argument) }
 }
 
-/** A file takes precedence over a lesson, but a student's folder called `raft` does not. */
+/**
+ * Whether the argument is meant as a lesson. A file of that name takes precedence, but a folder such as `raft` does
+ * not.
+ */
 function namesLesson(argument: string): boolean {
   if (!/^[\w-]+$/.test(argument)) return false
 
@@ -92,6 +98,7 @@ function readReplayFile(file: string): string {
     throw new UsageError(`${file} is a module, not a replay file. To get one, run: npx synod simulate ${file}`)
 
   const text = readText(file)
+  // A file comes either from the model checker (an exploration) or from the simulator.
   if (isExploration(text)) {
     const { model, bounds } = explorationIn(file, text)
     // Without a recording, the page builds the model itself. This throws if the model or its bounds are invalid.
@@ -126,6 +133,7 @@ async function recordOwnRun(file: string | undefined, module: string): Promise<s
   return withTape(writeArtefact(artefact), recordTape(subject, plan, Infinity))
 }
 
+/** Returns the port that was bound, which the system chooses if `port` is 0. */
 async function listen(server: Server, port: number): Promise<number> {
   server.listen(port, '127.0.0.1')
   try {

@@ -10,7 +10,8 @@ import { runHere, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { siteOf } from '../../http/site.ts'
 import { serveSite } from './site.ts'
 
-// Goal: the server of `synod play` serves the page's files, and nothing else from the machine.
+// Goal: the server of `synod play` serves the page's files, and nothing else from the machine. It does not start for a
+// replay file that the page could not show.
 
 interface Response {
   readonly status?: number
@@ -54,6 +55,7 @@ test('the files of the folder are served, and no others', async () => {
 })
 
 test('a request with a foreign Host header is refused', async () => {
+  // Another site's name may resolve to 127.0.0.1, which must not let its pages read this one.
   const fetchFile = await startSite()
 
   expect((await fetchFile('/', 'GET', 'localhost:80')).status).toBe(200)
@@ -61,6 +63,8 @@ test('a request with a foreign Host header is refused', async () => {
     expect((await fetchFile('/', 'GET', host)).status).toBe(403)
 })
 
+// Each row is the text of a replay file, and a part of the error: no replay file at all, a run of an unknown protocol,
+// and a run of a protocol that is called raft but has other settings.
 test.each([
   ['{}', 'cannot be replayed'],
   [

@@ -3,7 +3,10 @@ import { writeExploration, type Exploration } from 'synod/internal/explorer'
 import { withTape, type Tape, type TapedMessage, type TapedNode } from './tape-format.ts'
 import { nodeText, type VisibleNode } from './tape.ts'
 
-/** Records a run whose time is counted in steps, such as a script or a counterexample, for the playground. */
+/**
+ * Records a run whose time is counted in steps, such as an exercise's script or a counterexample. The result is a
+ * `Tape`, the recording in a replay file, from which the playground shows the run without the protocol's code.
+ */
 export class StepTape {
   private readonly name: string
   private readonly steps: string[] = []
@@ -12,6 +15,7 @@ export class StepTape {
   /** Each node's last recorded state as JSON, or undefined if the node is down. */
   private readonly latest = new Map<NodeId, string | undefined>()
 
+  /** `name` is the protocol's. */
   constructor(name: string) {
     this.name = name
   }
@@ -45,7 +49,11 @@ export class StepTape {
     }
   }
 
-  /** Returns the text of a replay file. A script has no bounds and no path, so its file can only be viewed. */
+  /**
+   * Returns the text of a replay file with the recording. `found` names the property that the run is about, and
+   * `isViolated` says whether the last step violates it. A script has no bounds and no path, so its file can only be
+   * viewed, and not replayed.
+   */
   file(found: Pick<Exploration, 'property' | 'text'> & Partial<Exploration>, isViolated = true): string {
     const { steps, changes } = this
     const end = steps.length

@@ -4,8 +4,8 @@ import * as v from 'valibot'
 import { list, number, object, oneOf, parse, type Shape } from '../simulate/json-shape.ts'
 
 /**
- * What happened in a run of a user's own protocol. It is the `recording` field of the replay file, so that the
- * playground can show the run without loading the protocol's module: opening a file never runs code.
+ * The recording of a run of a user's own protocol, called a tape in the code. It is the `recording` field of the replay
+ * file, so that the playground can show the run without loading the protocol's module: opening a file never runs code.
  */
 export interface Tape {
   /** The hash of the simulator's trace. It is empty in a run whose time is counted in steps. */
@@ -29,6 +29,7 @@ export interface TapedNode {
 export interface TapedMessage {
   readonly from: NodeId
   readonly to: NodeId
+  /** The time at which it was sent. */
   readonly sent: number
   /** Missing if the message is lost. */
   readonly arrives?: number | undefined
@@ -36,8 +37,8 @@ export interface TapedMessage {
 }
 
 /**
- * Adds a recording to the JSON object that `writeArtefact` or `writeExploration` returns. Null stands for a run that
- * was too long to record.
+ * Adds a recording to the JSON text of a replay file, which `writeArtefact` or `writeExploration` has returned. Null
+ * stands for a run that was too long to record.
  */
 export function withTape(text: string, tape: Tape | null): string {
   const withoutClosingBrace = text.trimEnd().slice(0, -1)
@@ -46,6 +47,7 @@ export function withTape(text: string, tape: Tape | null): string {
 
 /** Validates the recording of a valid plan. Throws `UsageError` with the path of the invalid value. */
 export function checkTape(where: string, tape: unknown, { nodes, errands }: Plan): void {
+  // `errands` are the plan's admin operations, which may add members.
   const joining = errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))
   parseTape(where, tape, [...nodes, ...joining])
 }

@@ -6,24 +6,27 @@ import { checkRun } from './check-run.ts'
 import { withTape, type Tape } from './tape-format.ts'
 import { recordTape } from './tape.ts'
 
-// Goal: a recording lets the playground show a run of a user's protocol without its module.
+// Goal: a recording lets the playground show a run of a user's protocol without its module. The code calls a recording
+// a tape. `withTape` adds one to the text of a replay file, and `checkRun` throws if the playground could not show a
+// file.
 
 // This protocol has the name of a built-in one, and different settings.
 const subject = await subjectOfFile(join(import.meta.dirname, '../../../../../examples/paxos.ts'))
 const plan = drawPlan(subject, 1, { nodes: 3, duration: 2000, without: 'all' })
 const trace = simulate(subject, plan).trace.hash
-const text = writeArtefact({ plan, violation: undefined, trace })
+const withoutRecording = writeArtefact({ plan, violation: undefined, trace })
 const tape = recordTape(subject, plan, Infinity)
 
 test('a replay file with a recording is accepted without its module, and still holds the plan', () => {
   expect(tape?.trace).toBe(trace)
-  expect(() => checkRun('run.json', text)).toThrow('--protocol')
-  expect(() => checkRun('run.json', withTape(text, tape))).not.toThrow()
-  expect(readArtefact(withTape(text, tape))).toMatchObject({ version: 5, plan, trace })
+  expect(() => checkRun('run.json', withoutRecording)).toThrow('--protocol')
+  expect(() => checkRun('run.json', withTape(withoutRecording, tape))).not.toThrow()
+  expect(readArtefact(withTape(withoutRecording, tape))).toMatchObject({ version: 5, plan, trace })
 })
 
 test('a run that is too long to record needs its module', () => {
-  const file = withTape(text, recordTape(subject, plan, 100))
+  const bytesMax = 100
+  const file = withTape(withoutRecording, recordTape(subject, plan, bytesMax))
 
   expect(() => checkRun('run.json', file)).toThrow(/too long.*--protocol/)
 })
@@ -33,7 +36,7 @@ test.each([
   [{ changes: [{ at: 0, id: 'z' }] }, 'run.json: recording.changes[0].id: expected one of a, b, c'],
   [{ messages: undefined }, 'run.json: recording.messages is missing'],
 ])('a recording with %j is rejected', (damage, message) => {
-  expect(() => checkRun('run.json', withTape(text, { ...tape, ...damage } as Tape))).toThrow(message)
+  expect(() => checkRun('run.json', withTape(withoutRecording, { ...tape, ...damage } as Tape))).toThrow(message)
 })
 
 test('a restarted node is not shown with the state that it lost', () => {
@@ -41,6 +44,7 @@ test('a restarted node is not shown with the state that it lost', () => {
 
   const recording = recordTape(subject, withCrash, Infinity)
 
+  // While a node is down, its state is undefined. The first state after that must not be the last one before it.
   const states = recording?.changes.filter(({ id }) => id === 'a').map(({ node }) => node?.state) ?? []
   const whileDown = states.indexOf(undefined)
   expect(whileDown).toBeGreaterThan(0)

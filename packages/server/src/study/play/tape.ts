@@ -3,8 +3,9 @@ import { beginRun, jsonCodec, jsonOf, type Decision, type Plan, type Subject } f
 import type { Tape, TapedMessage, TapedNode } from './tape-format.ts'
 
 /**
- * Simulates a plan, and records every message and change of state, so that the playground can show the run without the
- * protocol's code. Returns null if the states and messages take more than `bytesMax`.
+ * Simulates a plan of a protocol (`subject`), and records every message and change of state. With this recording, or
+ * tape, the playground can show the run without the protocol's code. Returns null if it would take more than
+ * `bytesMax`.
  */
 export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape | null {
   const changes: Tape['changes'][number][] = []
@@ -14,7 +15,7 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
   const incarnations = new Map<NodeId, number | undefined>()
   let bytesLeft = bytesMax
 
-  // The first events happen before `beginRun` returns.
+  // The run is the clock. Its first events happen before `beginRun` returns it, at time 0.
   let clock: { readonly now: number } = { now: 0 }
   const run = beginRun(subject, plan, undefined, {
     sent({ from, to, bytes, arrivals: [arrives], fate }) {
@@ -29,7 +30,8 @@ export function recordTape(subject: Subject, plan: Plan, bytesMax: number): Tape
       if (bytesLeft < 0) return
 
       if (node !== undefined) {
-        // While a restarted node reads its disk, the invariants still see its state from before the crash.
+        // While a restarted node reads its disk, the simulator still reports its state from before the crash. Show the
+        // node as down until its new incarnation reports.
         const { incarnation } = node as { readonly incarnation?: number }
         const isDown = latest.get(id) === undefined
         const isOldIncarnation = incarnation !== undefined && incarnation === incarnations.get(id)
@@ -85,7 +87,7 @@ function plainValue(_: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : (value ?? null)
 }
 
-/** Only the default codec can be read. Other messages are shown by their size. */
+/** Decodes a message if it uses the default codec, JSON. Any other message is shown by its size. */
 function contentOf(frame: Uint8Array): unknown {
   try {
     return jsonCodec().readMessage(openFrame(frame, crc32))

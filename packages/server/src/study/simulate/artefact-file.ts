@@ -5,7 +5,8 @@ import { NotText, readText } from '../../base/input.ts'
 import { checkWritable } from '../../terminal/check-writable.ts'
 import { withTape, type Tape } from '../play/tape-format.ts'
 
-// Reads and writes the replay files of `synod simulate`, which hold the plan of a failed run.
+// Reads and writes the replay files of `synod simulate`, which hold the plan of a failed run. The flag for such a file
+// is `--artefact`, and its parsed form is an `Artefact`.
 
 /** Throws `UsageError` if the text is not a replay file. `checkPlan` validates its plan later. */
 export function artefactIn(file: string, text: string): Artefact {
@@ -17,7 +18,10 @@ export function artefactIn(file: string, text: string): Artefact {
   }
 }
 
-/** Throws `UsageError` if the file exists: the user may have meant to replay it, and these flags prevent that. */
+/**
+ * Throws `UsageError` if the file exists. `flags` are those, such as `--seeds`, that make `--artefact` name an output
+ * file. The user may have meant to replay the file, so it is not overwritten.
+ */
 export function checkFree(file: string, flags: readonly string[]): void {
   if (existsSync(file)) {
     const because = flags.join(' and ')
@@ -44,7 +48,10 @@ function checkOutputPath(file: string): void {
   checkWritable(file)
 }
 
-/** Writes a replay file, with the recording if one is given. Returns the number of bytes. Throws `UsageError`. */
+/**
+ * Writes a replay file, and returns its size in bytes. `tape` is the recording of a user's protocol, null if that run
+ * was too long to record, and undefined for a built-in protocol. Throws `UsageError`.
+ */
 export function writeArtefactFile(
   file: string,
   artefact: Parameters<typeof writeArtefact>[0],

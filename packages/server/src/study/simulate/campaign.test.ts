@@ -7,13 +7,17 @@ import { planOf } from './scenario.ts'
 import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 
-// Goal: the result is the lowest seed that fails, whichever thread is faster, and no seed before it is left out.
-// Method: threads whose replies the test controls.
+// Goal: a campaign of `synod simulate` hands seeds to threads. Its result is the lowest seed that fails, whichever
+// thread is faster, and no seed before it is left out. Method: threads whose replies the test controls. `Coverage` adds
+// up the runs, and gets a clock that stands still.
 
 const violation = { invariant: 'safety', message: 'it broke', at: 1, event: 1 }
 
-/** A run of one simulated hour. Only seed 1 reaches a coverage goal. */
-function result(seed: number, isViolated: boolean): Result {
+/**
+ * A run of one simulated hour. Two crashes took effect (`fired`), and a planned clock jump did not (`silent`). Of the
+ * two coverage goals (`situations`), only seed 1 reaches one.
+ */
+function result(seed: number, { isViolated }: { readonly isViolated: boolean }): Result {
   return {
     plan: planOf(protocolNamed('raft'), seed, { duration: 1, without: 'all' }),
     violation: isViolated ? violation : undefined,
@@ -50,7 +54,7 @@ class Threads {
 
   private async run(seed: number): Promise<Result | undefined> {
     this.started.push(seed)
-    return this.held.get(seed)?.promise ?? result(seed, this.failing.includes(seed))
+    return this.held.get(seed)?.promise ?? result(seed, { isViolated: this.failing.includes(seed) })
   }
 
   /** Ends a seed that was held back. Undefined stands for a stopped thread. */
@@ -62,13 +66,14 @@ class Threads {
 }
 
 const nineSeeds = { first: 1, seeds: 9, hours: undefined }
+const withTimeline = false
 
 describe('a campaign', () => {
   test('hands out every seed once, in order', async () => {
     const threads = new Threads()
     const coverage = new Coverage(() => 0)
 
-    const finding = await campaign(threads.of(3), { ...nineSeeds, first: 5 }, coverage, false)
+    const finding = await campaign(threads.of(3), { ...nineSeeds, first: 5 }, coverage, withTimeline)
 
     expect(finding).toBeUndefined()
     expect(threads.started).toEqual([5, 6, 7, 8, 9, 10, 11, 12, 13])
@@ -78,10 +83,10 @@ describe('a campaign', () => {
   test('finds the lowest seed that fails, though a higher one failed first', async () => {
     const threads = new Threads({ held: [2], failing: [3] })
 
-    const found = campaign(threads.of(2), nineSeeds, new Coverage(() => 0), false)
+    const found = campaign(threads.of(2), nineSeeds, new Coverage(() => 0), withTimeline)
     // Lets all other seeds finish.
     await nextTick()
-    threads.release(2, result(2, true))
+    threads.release(2, result(2, { isViolated: true }))
 
     expect((await found)?.seed).toBe(2)
     expect(threads.started).toEqual([1, 2, 3])
@@ -91,10 +96,10 @@ describe('a campaign', () => {
     const threads = new Threads({ held: [1], failing: [2] })
     const coverage = new Coverage(() => 0)
 
-    const found = campaign(threads.of(2), nineSeeds, coverage, false)
+    const found = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
     // Lets all other seeds finish.
     await nextTick()
-    threads.release(1, result(1, false))
+    threads.release(1, result(1, { isViolated: false }))
 
     expect((await found)?.seed).toBe(2)
     expect(threads.started).toEqual([1, 2])
@@ -104,7 +109,7 @@ describe('a campaign', () => {
   test('treats a crashed thread as a failed seed', async () => {
     const threads = new Threads({ held: [1] })
 
-    const found = campaign(threads.of(1), nineSeeds, new Coverage(() => 0), false)
+    const found = campaign(threads.of(1), nineSeeds, new Coverage(() => 0), withTimeline)
     threads.release(1, new ThreadDied('out of memory'))
 
     expect(await found).toEqual({ seed: 1, death: 'out of memory' })
@@ -114,7 +119,7 @@ describe('a campaign', () => {
     const threads = new Threads({ held: [1, 2] })
     const coverage = new Coverage(() => 0)
 
-    const found = campaign(threads.of(2), nineSeeds, coverage, false)
+    const found = campaign(threads.of(2), nineSeeds, coverage, withTimeline)
     threads.release(1, undefined)
     threads.release(2, undefined)
 
@@ -125,7 +130,7 @@ describe('a campaign', () => {
   test('ends when the requested hours have been simulated', async () => {
     const threads = new Threads()
 
-    await campaign(threads.of(1), { first: 1, seeds: undefined, hours: 2.5 }, new Coverage(() => 0), false)
+    await campaign(threads.of(1), { first: 1, seeds: undefined, hours: 2.5 }, new Coverage(() => 0), withTimeline)
 
     expect(threads.started).toEqual([1, 2, 3])
   })
@@ -138,13 +143,14 @@ describe('coverage', () => {
 
     // Seed 1 passes, seed 2 fails, and seed 3 is still running.
     for (const seed of [1, 2, 3]) coverage.begin(seed)
-    coverage.add(1, result(1, false))
-    coverage.add(2, result(2, true))
+    coverage.add(1, result(1, { isViolated: false }))
+    coverage.add(2, result(2, { isViolated: true }))
     now = 4000
 
     expect(coverage).toMatchObject({ seeds: 2, events: 20, fired: 4, hours: 2, seconds: 4, reached: 1, last: 2 })
     expect(coverage.operations).toEqual({ ok: 2, rejected: 0, unknown: 0, unsent: 0 })
     expect(coverage.faults.get('crash')).toEqual({ runs: 2, fired: 4, silentRuns: 0 })
+    // The jump had no effect in either run, but seed 2 may have failed before its time.
     expect(coverage.faults.get('jump')?.silentRuns).toBe(1)
     expect([...coverage.situations]).toEqual([
       ['a', 1],

@@ -26,11 +26,12 @@ export interface Tally<Run> {
   died?(seed: number): void
 }
 
+/** The result of any run. `violation` is undefined if it has passed. */
 interface Checked {
   readonly violation: unknown
 }
 
-/** A failed seed: its run violated an invariant, or crashed its thread. */
+/** A failed seed. Either its run violated an invariant, or it crashed its thread, and `death` says how. */
 export type Finding<Run = Result> =
   | { readonly seed: number; readonly result: Run; readonly death?: undefined }
   | { readonly seed: number; readonly result?: undefined; readonly death: string }
@@ -70,7 +71,7 @@ export async function campaign<Run extends Checked>(
   return lowestFailure
 }
 
-/** Runs one seed, and adds it to the tally. Returns undefined if it passes. */
+/** Runs one seed, and adds it to the tally. Returns undefined if it passes, and `stopped` if its thread was stopped. */
 async function runSeed<Run extends Checked>(
   thread: Runner<Run>,
   seed: number,

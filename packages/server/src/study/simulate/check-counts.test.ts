@@ -1,9 +1,12 @@
 import { expect, test } from 'vitest'
 import { CheckCounts } from './check-counts.ts'
 
+// A check is in force in a run if its precondition held there, so that it could have failed.
+
 test('a campaign counts the runs in which each check was in force, and names those that never were', () => {
   const counts = new CheckCounts()
 
+  // Two runs, each with whether each check was in force.
   counts.add(new Map(Object.entries({ agreement: true, progress: false, health: false })))
   counts.add(new Map(Object.entries({ agreement: true, progress: true, health: false })))
 

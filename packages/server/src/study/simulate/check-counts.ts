@@ -1,8 +1,8 @@
 import { counted, grouped } from 'synod/internal/simulator'
 
 /**
- * Counts the runs of a campaign in which each check was in force. A check is in force if its precondition held, so that
- * it could have failed. Passing a check that was never in force proves nothing.
+ * For each check of `synod simulate`, counts the runs in which it was in force. A check is in force if its precondition
+ * held, so that it could have failed. Passing a check that was never in force proves nothing.
  */
 export class CheckCounts {
   private readonly runsInForce = new Map<string, number>()
@@ -48,6 +48,7 @@ export class CheckCounts {
     return lines
   }
 
+  /** The checks that were in force in exactly this many runs. */
   private namesWith(runs: number): string[] {
     return [...this.runsInForce].filter(([, count]) => count === runs).map(([name]) => name)
   }

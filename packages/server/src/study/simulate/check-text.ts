@@ -1,4 +1,7 @@
-/** Explains the checks whose names do not speak for themselves. Violations and replay files use the names alone. */
+/**
+ * What the checks of `synod simulate` mean, by their names, where a name does not speak for itself. The reports of a
+ * campaign add these texts. Violations and replay files use the names alone.
+ */
 export const checkMeanings: ReadonlyMap<string, string> = new Map(
   Object.entries({
     // All protocols

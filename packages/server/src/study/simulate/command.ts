@@ -49,6 +49,9 @@ const defaultProtocol = 'raft'
 /**
  * `synod simulate`: runs a campaign, which is a range of seeds, or replays a file. The runs happen in worker threads,
  * so that one that hangs can be stopped. Returns the exit code. Throws `UsageError`.
+ *
+ * A replay file is named with `--artefact`. It holds a plan: the nodes, faults and requests of one run. Before a failed
+ * run is saved, it is shrunk: events are removed for as long as it still fails.
  */
 export async function simulate(
   name: string | undefined,
@@ -92,12 +95,16 @@ async function replayFile(
     throw new UsageError(`${file} is a replay file for ${recordedName}, not for ${protocol.name}`)
   checkArtefactPlan(file, artefact, protocol, name)
 
+  // A replay needs one thread, and no scenario.
   return withThreads(environment, protocol, {}, 1, async ([thread], interruption) =>
     thread === undefined ? exitCodes.failed : replay(artefact, protocol, thread, options, interruption),
   )
 }
 
-/** Throws `UsageError`. A user's protocol may share a name with a built-in one, whose plans look different. */
+/**
+ * Throws `UsageError` if the file's plan is invalid. If the user has named no protocol, the error adds a hint: the file
+ * may come from a user's protocol that shares its name with a built-in one, whose plans look different.
+ */
 function checkArtefactPlan(file: string, { plan }: Artefact, protocol: Protocol, name: string | undefined): void {
   try {
     checkPlan(`${file}: plan`, plan, protocol)

@@ -16,7 +16,10 @@ export interface FaultCount {
   silentRuns: number
 }
 
-/** What a campaign of `synod simulate` has covered so far, and its speed. The progress line and the reports read it. */
+/**
+ * What a campaign of `synod simulate` has covered so far, and its speed. The progress line and the reports read it. A
+ * campaign runs many seeds, and a coverage goal is a situation that some run should reach, such as an election.
+ */
 export class Coverage {
   /** The clients' operations, counted by outcome. */
   readonly operations: Result['answers'] = { ok: 0, rejected: 0, unknown: 0, unsent: 0 }
@@ -26,10 +29,11 @@ export class Coverage {
   readonly faults: Map<string, FaultCount> = new Map()
   /** The number of runs that reached each coverage goal, including goals that none reached. */
   readonly situations: Map<string, number> = new Map()
-  /** For each run with a liveness check, the milliseconds that the core took to make progress. */
+  /** For each run with a liveness check, the milliseconds that the healed nodes took to make progress. */
   readonly progress: number[] = []
   /** The runs that measured whether their faults overlapped the protocol's work, and those in which they did. */
   readonly overlap: { measured: number; overlapped: number } = { measured: 0, overlapped: 0 }
+  /** The protocol's own measurements, such as a failure detector's detection time. */
   readonly figures: Figures = new Figures()
   readonly checks: CheckCounts = new CheckCounts()
   /** The numbers of nodes with which runs have started. */
@@ -42,8 +46,9 @@ export class Coverage {
   fired = 0
   private lastSeed: number | undefined
   private lastResult: Result | undefined
+  /** The simulated time of all runs, in milliseconds. */
   private simulated = 0
-  /** The start time of each run in progress, oldest first. */
+  /** The start time of each run in progress, by its seed, oldest first. */
   private readonly startedAt = new Map<number, number>()
   private readonly clock: () => number
   private readonly began: number
@@ -54,6 +59,7 @@ export class Coverage {
     this.began = clock()
   }
 
+  /** Notes that a seed's run has started. */
   begin(seed: number): void {
     this.startedAt.set(seed, this.clock())
   }
@@ -94,6 +100,7 @@ export class Coverage {
     this.addFaults(result)
   }
 
+  /** `fired` says how often each type of fault took effect, and `silent` lists the planned ones that never did. */
   private addFaults({ plan, fired, silent, violation }: Result): void {
     const names = new Set<string>([...plannedTypes(plan), ...fired.keys()])
     for (const name of names) this.faultNamed(name).runs++

@@ -4,7 +4,9 @@ import * as v from 'valibot'
 import { integer, list, number, oneOf, tagged } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 
-// Validators for the faults in a replay file or a scenario file, which a user may have written by hand.
+// Validators ("shapes") for the faults in a replay file or a scenario file, which a user may have written by hand. A
+// fault begins `at` a time and lasts `for` a duration, both in milliseconds. The type `Fault` explains the other
+// fields.
 
 /** The members of a union whose field `type` can have this value. */
 type WithType<Union, Type> = Union extends { readonly type: infer Types } ? (Type extends Types ? Union : never) : never

@@ -71,7 +71,10 @@ const meanings: ReadonlyMap<string, string> = new Map([
   ...Object.entries(momentTexts).map(([moment, text]) => [`strike: ${moment}`, `aimed: a member ${text}`] as const),
 ])
 
-/** Explains a fault, a strike or an admin operation. Returns undefined for a user's own admin operation. */
+/**
+ * Explains a fault, an admin operation, or a strike, which is a fault aimed at a moment such as an election. Returns
+ * undefined for a user's own admin operation.
+ */
 export function faultMeaning(name: string): string | undefined {
   return meanings.get(name)
 }

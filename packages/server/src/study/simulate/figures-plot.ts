@@ -1,6 +1,7 @@
 import type { Figures, Measured } from './figures.ts'
 
-// Draws the SVG file of `synod simulate --svg`.
+// Draws the SVG file of `synod simulate --svg`. A series is what was measured, such as one failure detector with one
+// timeout. A quantity is what was measured about it, such as its detection time.
 
 const width = 760
 const height = 480
@@ -101,7 +102,10 @@ interface Scale {
   place(value: number): number
 }
 
-/** A logarithmic scale from the last of 1, 2, 5, 10, … below all values to the first above them. */
+/**
+ * A logarithmic scale with ticks at 0.1, 0.2, 0.5, 1, 2, 5 and so on. It runs from the last tick below all values, at
+ * the coordinate `from`, to the first tick above them, at `to`.
+ */
 function scaleOf(values: readonly number[], from: number, to: number): Scale {
   const allTicks = Array.from({ length: 12 }, (_, i) => [1, 2, 5].map((digit) => digit * 10 ** (i - 1))).flat()
   const lastBelow = allTicks.findLastIndex((tick) => values.every((value) => value >= tick))

@@ -5,8 +5,9 @@ import { run, temporaryFolder } from '../../../test/fixtures/processes.ts'
 import { plotOf } from './figures-plot.ts'
 import { Figures } from './figures.ts'
 
-// Goal: the measurements of runs are combined, printed and drawn. Method: given samples; and the command with failure
-// detectors.
+// Goal: the measurements of the runs of `synod simulate` are combined, printed and drawn. Method: given samples, and
+// the command with failure detectors. A series is what was measured, such as a detector named "φ 12", and a quantity is
+// what was measured about it.
 
 // Two runs, each of which measures two quantities of two series.
 const figures = new Figures()
@@ -20,6 +21,7 @@ for (let run = 1; run <= 2; run++) {
 }
 
 test('computes statistics over all samples', () => {
+  // The samples are 100, 300, 200 and 300.
   expect(figures.measured('φ 12', 'time')).toEqual({ unit: 'ms', samples: 4, median: 250, mean: 225, p99: 300 })
   expect(figures.measured('φ 12', 'size')).toBe(undefined)
   expect(figures.json()).toMatchObject({ 'φ <8>': { rate: { samples: 1, mean: 70 } } })

@@ -13,8 +13,8 @@ export interface Measured {
 }
 
 /**
- * The combined measurements of a campaign's runs. A series is what was measured, such as one failure detector with one
- * timeout. A quantity is what was measured about it, such as its detection time.
+ * The combined measurements of the runs of `synod simulate`. A series is what was measured, such as one failure
+ * detector with one timeout. A quantity is what was measured about it, such as its detection time.
  */
 export class Figures {
   /** The values by series, and then by quantity. */
@@ -66,6 +66,7 @@ export class Figures {
     return Object.fromEntries(this.series.map((series) => [series, ofSeries(series)]))
   }
 
+  /** A table with a row for each series and a column for each quantity. It is empty without measurements. */
   text(): string {
     if (this.isEmpty) return ''
 

@@ -24,7 +24,10 @@ interface Shrinking {
   readonly to: number
   readonly runs: number
   readonly seconds: number
-  /** Why it stopped before it was finished, if it did. `time limit` is the released name of the work limit. */
+  /**
+   * Why it stopped before it was finished, if it did. `time limit` means `shrinkWork`: `--json` has always called it
+   * so.
+   */
   readonly stoppedBy?: 'time limit' | 'interruption'
 }
 
@@ -34,12 +37,16 @@ export interface SavedFailure extends Pick<Result, 'plan' | 'trace'> {
   readonly shrunk: Shrinking | undefined
   /** Why the run was not shrunk. */
   readonly unshrunk: string | undefined
-  /** The replay file, or why it was not written. `needsModule` means that the run was too long to record. */
+  /**
+   * The replay file, or why it was not written. `needsModule` means that the run of a user's protocol was too long to
+   * record, so that the playground can show it only with the protocol's module.
+   */
   readonly place:
     | { readonly file: string; readonly bytes: number; readonly needsModule: boolean }
     | { readonly file?: undefined; readonly why: string }
 }
 
+/** A seed whose run has violated an invariant, as opposed to one that crashed its thread. */
 export type Failed = Extract<Finding, { readonly result: Result }>
 
 /** Shrinks a failing run in one thread, and writes it to `file`. After Ctrl-C the smallest run so far is written. */
@@ -55,6 +62,7 @@ export async function saveFailure(
   if (violation === undefined) throw new TypeError(`seed ${seed} has no violation`)
 
   const began = performance.now()
+  // The smallest failing run, or a string with the reason why there is none.
   const smallest = interruption.happened
     ? 'it was interrupted'
     : await shrinkIn(thread, plan, violation.invariant, progress, interruption)
@@ -105,6 +113,7 @@ function writeReplayFile(
   const { invariant, message } = violation
 
   try {
+    // Only a user's protocol has a recording. It is null if the run was too long for one.
     const tape = record?.(plan)
     const bytes = writeArtefactFile(file, { plan, trace, violation: { invariant, message } }, tape)
     return { file, bytes, needsModule: tape === null }

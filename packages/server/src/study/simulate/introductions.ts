@@ -1,10 +1,10 @@
 /** How `synod simulate NAME` presents a built-in protocol to a newcomer. */
 export interface Introduction {
-  /** The default number of seeds. They take at most about ten seconds on two cores. */
+  /** The number of seeds that the command runs without flags. They take at most about ten seconds on two cores. */
   readonly seeds: number
   /** Default: 1. */
   readonly firstSeed?: number
-  /** The checks that the overview names. At most four fit. */
+  /** The checks that the report names as examples of those that have passed. At most four fit. */
   readonly mainChecks: readonly string[]
   /** What the check `progress` demands of this protocol, if the general explanation would hide that. */
   readonly progress?: string
@@ -12,6 +12,7 @@ export interface Introduction {
   readonly lesson: string
 }
 
+// Names of checks, and one explanation of `progress`, that several protocols share.
 const consensus = ['agreement', 'validity', 'integrity', 'progress']
 const broadcast = [
   'IC1: all honest nodes decide the same',

@@ -29,6 +29,7 @@ export function parse<Value>(where: string, shape: Shape<Value>, value: unknown)
   const { path = [], input, expected, message } = issues.find((issue) => issue.expected === 'never') ?? issues[0]
   const segments = path.map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`))
   const at = where + segments.join('')
+  // For an unknown field, `message` is the list of valid fields that `object` has put there.
   if (expected === 'never') throw new UsageError(`${at} is unknown: the valid fields are ${message}`)
 
   const isMissing = input === undefined || path.at(-1)?.origin === 'key'
@@ -102,7 +103,10 @@ const boundedSettings: Fields = {
   leaderPriorities: v.record(v.string(), integer(0, 1000), 'an object'),
 }
 
-/** Infers the shape of a protocol's settings from a sample of them. Any field may be missing. */
+/**
+ * Infers the shape of a protocol's settings from a sample of them, field by field. Any field may be missing. `setting`
+ * is the name of the field whose value the sample is.
+ */
 export function like(sample: unknown, setting = ''): Shape {
   if (isObject(sample)) {
     const fields = Object.entries(sample).map(([name, field]) => {

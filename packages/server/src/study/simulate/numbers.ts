@@ -1,6 +1,6 @@
 import { grouped } from 'synod/internal/simulator'
 
-/** Rounded to two significant digits, or to an integer. */
+/** Formats a number for a report: as an integer from 10 up, and otherwise with up to two significant digits. */
 export function rough(value: number): string {
   return grouped(value, decimalsFor(value))
 }

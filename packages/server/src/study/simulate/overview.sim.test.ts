@@ -10,9 +10,12 @@ import { protocolNamed, protocols, type Protocol } from './protocols.ts'
 import { planOf } from './scenario.ts'
 import type { Result } from './tasks.ts'
 
-// Goal: the overview of every protocol fits on a screen, and claims only what the runs have shown.
-// Method: take the names of checks and goals from an empty run, and make up what has happened in it.
+// Goal: the overview, which is the default report of `synod simulate`, fits on a screen for every protocol, and claims
+// only what the runs have shown. Method: take the names of checks and goals from an empty run, and make up what has
+// happened in it. In a run, `fired` counts the faults that took effect, `checks` says which checks could have failed,
+// and `situations` are the coverage goals.
 
+/** A run of one millisecond, without faults, requests or a liveness check (`patience`). */
 function emptyRun(protocol: Protocol): Result {
   const plan = { ...planOf(protocol, 1, { duration: 1, without: 'all' }), operations: [], patience: 0 }
   return { ...protocol.run(plan), plan, trace: '', events: 0, timeline: [] }
@@ -39,6 +42,7 @@ describe.each(runs)('$name', ({ name, run }) => {
   })
 
   test('has an overview of at most 24 lines and 100 columns, even after every kind of fault', () => {
+    // The longest overview: Byzantine nodes (`liars`), many requests, every fault, and a check that was left untested.
     const coverage = coverageOf({
       ...run,
       plan: { ...run.plan, settings: { liars: ['a'] } },
@@ -49,6 +53,7 @@ describe.each(runs)('$name', ({ name, run }) => {
     const info = { protocol: name, first: 1, threads: 2, seconds: 10, interrupted: false }
 
     const parts = [runsText(coverage, info), faultsText(coverage), checksText(coverage, name)]
+    // The command prints two more lines, for which these words stand.
     const lines = `opening line\n${parts.join('\n\n')}\n\nverdict\n${nextStepsText(coverage, name)}`.split('\n')
 
     expect(lines.length).toBeLessThanOrEqual(24)
@@ -85,7 +90,7 @@ test('every explained check exists', () => {
 })
 
 test('every reworded coverage goal exists', () => {
-  // Only a run with an administrator has the goals for membership changes.
+  // Only a run with an admin operation (an errand) has the goals for membership changes.
   const raft = protocolNamed('raft')
   const errands = [{ at: 0, nodes: ['a'], type: 'transfer', newcomers: [], operation: { type: 'transfer', of: [] } }]
   const administered = raft.run({ ...emptyRun(raft).plan, errands })

@@ -52,7 +52,10 @@ export function faultsText({ faults, byzantineRuns }: Coverage): string {
   return rows.length === 0 ? 'No faults happened.' : `Faults that happened:\n${table(rows)}`
 }
 
-/** Names the main checks that have passed, and says how much the runs have left untested. */
+/**
+ * Names the main checks that have passed, and says how much the runs have left untested. `argument` is the protocol's
+ * name or file on the command line. Only a built-in protocol has an introduction, which chooses its main checks.
+ */
 export function checksText(coverage: Coverage, argument: string): string {
   const { tested, untested } = coverage.checks
   const { mainChecks, progress } = introductions.get(argument) ?? {}
@@ -61,6 +64,7 @@ export function checksText(coverage: Coverage, argument: string): string {
     name === 'progress' && progress !== undefined ? `${name}: ${progress}` : checkText(name)
   const named = main.filter((name) => tested.includes(name)).slice(0, namedChecksMax)
 
+  // `situations` are the coverage goals: things that should happen in some run, such as an election.
   const unreached = coverage.situations.size - coverage.reached
   const gaps: string[] = []
   if (untested.length > 0) gaps.push(counted(untested.length, 'other check'))
@@ -73,7 +77,7 @@ export function checksText(coverage: Coverage, argument: string): string {
   return lines.join('\n')
 }
 
-/** Suggests commands to run after a first look. */
+/** Suggests commands to a user who has run `synod simulate` without choosing the number of seeds. */
 export function nextStepsText({ seeds }: Coverage, argument: string): string {
   const simulate = `  ${invocation()} simulate ${quoted(argument)}`
   const more = seeds < usualSeeds ? usualSeeds : 10 * usualSeeds

@@ -22,7 +22,7 @@ const nodeNames = v.pipe(
 
 /**
  * Validates the plan of a replay file, which describes a whole run and may have been edited by hand. An invalid plan
- * could crash its run, or never finish.
+ * could crash its run, or never finish. The type `Plan` explains the fields. `where` begins each error message.
  * Throws `UsageError` with the path of the invalid value.
  */
 export function checkPlan(
@@ -41,7 +41,8 @@ export function checkPlan(
     ),
   })
 
-  // These two fields name the nodes to which the others may refer.
+  // These two fields name the nodes to which the others may refer, so they are validated first. `errands` are the admin
+  // operations, whose `newcomers` are the nodes that they add.
   const world = { nodes: nodeNames, errands: list(adminOperation) }
   const { nodes, errands } = parse(where, v.object(world, 'an object'), plan)
   const allNodes = [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
@@ -59,10 +60,12 @@ export function checkPlan(
     fromVersion: v.optional(integer(2, 3)),
     skew: object(Object.fromEntries(nodes.map((node) => [node, v.optional(number(-longest, longest))]))),
     duration: number(1, dayMs),
+    // The time limit of the liveness check.
     patience: number(0, dayMs),
     faults: faultsOn(allNodes),
     strikes: v.optional(strikesOn(allNodes)),
     operations: list(object({ at: time, client: text, node: oneOf(allNodes), operation })),
+    // Single messages that are lost, duplicated or corrupted.
     deviations: list(
       object({ link: linkBetween(allNodes), frame: count, fate: oneOf(['lost', 'doubled', 'damaged']) }),
     ),
@@ -72,6 +75,7 @@ export function checkPlan(
   parse(where, shape, plan)
 }
 
+/** A link, a disk or a state machine that is slow for the whole run. */
 function bottleneckOn(nodes: readonly string[]): Shape {
   const type = oneOf(['link', 'sync', 'apply'])
   const between = v.pipe(

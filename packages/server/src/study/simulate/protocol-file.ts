@@ -12,7 +12,7 @@ import { printError } from '../../terminal/output.ts'
 // Loads the modules that users pass to `synod simulate`, `explore`, `play` and `exercise`, and explains why one fails.
 
 const extensions: ReadonlySet<string> = new Set(['.js', '.mjs', '.ts', '.mts'])
-/** The name becomes part of file names. */
+/** The valid names of a user's protocol. They are restricted because they become part of file names. */
 const nameShape = /^[\w-]{1,40}$/
 
 /** Whether the argument is a file name. No built-in protocol has a name like this. */
@@ -23,6 +23,7 @@ export function isFile(name: string): boolean {
 /** Loads a user's protocol: the result of `describeProtocol`, exported as `subject`. Throws `UsageError`. */
 export async function subjectOfFile(file: string): Promise<Subject> {
   if (!existsSync(file)) throw new UsageError(`${file} does not exist: expected a module that exports a protocol`)
+  // Each worker thread loads the file again, and the warning should appear only once.
   if (isMainThread) warnOfCopies(file)
 
   const { subject } = await moduleOf(file)
@@ -50,7 +51,10 @@ function libraryOf(module: string): string | undefined {
   }
 }
 
-/** One copy of the library does not recognize another's error classes, so an expected halt can look like a bug. */
+/**
+ * Warns if the user's module imports another installation of `synod` than this command does. One copy of the library
+ * does not recognize another's error classes, so an expected halt can look like a bug.
+ */
 function warnOfCopies(file: string): void {
   const modulesCopy = libraryOf(resolve(file))
   const commandsCopy = libraryOf(import.meta.filename)

@@ -26,7 +26,10 @@ export interface TimelineEntry {
 /** Receives each line of the timeline. */
 export type OnEntry = (entry: TimelineEntry) => void
 
-/** The options and callbacks for one run. */
+/**
+ * The options and callbacks for one run. `beat` is called as the run goes on, which shows that it does not hang.
+ * Without `onEntry`, no timeline is recorded.
+ */
 export interface Listener extends Pick<RunOptions, 'beat' | 'isCheckEnabled'> {
   readonly onEntry?: OnEntry | undefined
 }
@@ -118,6 +121,7 @@ function instrumented<Simulated extends SimulatedNode, Node>(
   return {
     ...subject,
     play(plan, stage) {
+      // `play` is the system under test in one run. Its methods are wrapped below, so that they add to the timeline.
       const play = subject.play(plan, stage)
       situations.push(...play.situations.map(({ name }) => name))
       if (onEntry === undefined) return play

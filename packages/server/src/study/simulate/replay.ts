@@ -10,7 +10,10 @@ import type { Result } from './tasks.ts'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import type { Thread } from './thread.ts'
 
-/** `synod simulate --artefact`: runs the plan of a replay file, and reports whether it fails in the same way. */
+/**
+ * `synod simulate --artefact`: runs the plan of a replay file (`artefact`), and reports whether it fails in the same
+ * way. Returns the exit code. `trace` is a hash of all events of a run, so two runs with the same one were identical.
+ */
 export async function replay(
   artefact: Artefact,
   protocol: Protocol,
@@ -36,8 +39,10 @@ export async function replay(
       sameRun: result.trace === artefact.trace,
     })
   } else {
-    // A second replay tells changed code from a protocol that is not deterministic.
-    const again = result.trace === artefact.trace ? result : await runPlan(thread, artefact, false)
+    // If the run differs from the recorded one, either the code has changed or the protocol is not deterministic. A
+    // second replay tells which.
+    const withTimeline = false
+    const again = result.trace === artefact.trace ? result : await runPlan(thread, artefact, withTimeline)
     if (again === undefined) return exitCodes.interrupted
 
     const events = quiet ? eventsText(artefact.plan, protocol) : fullTimelineText(result, protocol)

@@ -13,15 +13,17 @@ import { overlapWarning, summaryJson, summaryText, type CampaignInfo } from './s
 import type { Result } from './tasks.ts'
 import { endingText, eventsText, fullTimelineText, headingText, violationText } from './timeline.ts'
 
-/** The result of a campaign. */
+/** The result of a campaign of `synod simulate`, which runs a range of seeds. */
 export interface CampaignResult {
   readonly coverage: Coverage
   readonly info: CampaignInfo
+  /** The lowest seed that failed. Undefined if all have passed. */
   readonly finding: Finding | undefined
+  /** That seed's shrunk run and its replay file. Undefined if no seed failed, or if it crashed its thread. */
   readonly saved: SavedFailure | undefined
 }
 
-/** A single seed is described in detail. */
+/** Whether the command runs a single seed and prints text. It then shows that run's timeline. */
 export function showsTimeline({ seed, seeds, hours, json }: SimulateOptions): boolean {
   return seed !== undefined && seeds === undefined && hours === undefined && json !== true
 }
@@ -54,10 +56,12 @@ function reportSuccess({ argument }: Protocol, options: SimulateOptions, { cover
   if (options.verbose === true) printLine(summaryText(coverage, info))
   else printLine(`${runsText(coverage, info)}\n\n${faultsText(coverage)}\n\n${checksText(coverage, argument)}\n`)
 
-  const warning = overlapWarning(coverage, !isFile(argument))
+  const isBuiltIn = !isFile(argument)
+  const warning = overlapWarning(coverage, isBuiltIn)
   if (warning !== undefined) printLine(`${warning}\n`)
 
-  // A script can read the verdict from the last line, because only a first look adds advice.
+  // A script can read the verdict from the last line. Advice follows it only in a "first look", a command without any
+  // flag that a script would pass.
   printLine(`No violation in ${counted(coverage.seeds, 'run')}.`)
   if (isFirstLook(options)) printLine(nextStepsText(coverage, argument))
 }

@@ -3,8 +3,9 @@ import { checkPlan } from './plan-shape.ts'
 import { protocolNamed, protocols } from './protocols.ts'
 import { planOf, scenarioOf } from './scenario.ts'
 
-// Goal: a scenario's fixed parts are the same for every seed, the rest is random, and errors are reported with their
-// path.
+// A plan lists the nodes, faults and requests of one run, and is drawn from a seed. The file of `synod simulate
+// --scenario` fixes parts of it. Goal: those parts are the same for every seed, the rest is random, and errors are
+// reported with their path. A fault begins `at` a time and lasts `for` a duration. `errands` are admin operations.
 
 const raft = protocolNamed('raft')
 
@@ -27,6 +28,7 @@ describe('a scenario', () => {
 
     expect(first.nodes).toEqual(['a', 'b', 'c', 'd'])
     expect(first.duration).toBe(60_000)
+    // Ten operations per second for a minute are about 600.
     expect(first.operations.length).toBeGreaterThan(450)
     expect(first.operations.length).toBeLessThan(750)
     expect(second.nodes).toEqual(first.nodes)
@@ -88,9 +90,9 @@ test('admin operations can be left out like faults', () => {
 })
 
 describe('an invalid scenario is reported with the path of the error', () => {
-  const at = { at: 0, for: 10 }
+  const period = { at: 0, for: 10 }
   /** A scenario in which a valid fault is followed by this one. */
-  const fault = (second: object) => ({ nodes: 3, faults: [{ type: 'crash', ...at, node: 'a' }, second] })
+  const fault = (second: object) => ({ nodes: 3, faults: [{ type: 'crash', ...period, node: 'a' }, second] })
 
   const wrong: [string, unknown, string][] = [
     ['a list', [], 's.json: expected an object, not []'],
@@ -110,17 +112,17 @@ describe('an invalid scenario is reported with the path of the error', () => {
     ['a fault with a missing field', fault({ type: 'stall', node: 'a', at: 0 }), 's.json.faults[1].for is missing'],
     [
       'a fault with an extra field',
-      fault({ type: 'stall', ...at, node: 'a', share: 1 }),
+      fault({ type: 'stall', ...period, node: 'a', share: 1 }),
       's.json.faults[1].share is unknown: the valid fields are type, at, for, node',
     ],
     [
       'an unknown node',
-      fault({ type: 'wipe', ...at, node: 'd' }),
+      fault({ type: 'wipe', ...period, node: 'd' }),
       's.json.faults[1].node: expected one of a, b, c, not "d"',
     ],
     [
       'an unknown link',
-      fault({ type: 'reordering', ...at, links: ['a>b', 'a>a'] }),
+      fault({ type: 'reordering', ...period, links: ['a>b', 'a>a'] }),
       's.json.faults[1].links[1]: expected one of a>b, ',
     ],
     [
@@ -128,20 +130,24 @@ describe('an invalid scenario is reported with the path of the error', () => {
       { ...fault({ type: 'jump', at: 50, node: 'a', by: 1 }), duration: 50 },
       's.json.faults[1]: expected a fault that begins before 50 ms',
     ],
-    ['no link', fault({ type: 'reordering', ...at, links: [] }), 's.json.faults[1].links: expected at least one link'],
+    [
+      'no link',
+      fault({ type: 'reordering', ...period, links: [] }),
+      's.json.faults[1].links: expected at least one link',
+    ],
     [
       'a share above 1',
-      fault({ type: 'loss', ...at, links: ['a>b'], share: 2 }),
+      fault({ type: 'loss', ...period, links: ['a>b'], share: 2 }),
       's.json.faults[1].share: expected a number from 0 to 1, not 2',
     ],
     [
       'a distribution with an unknown field',
-      fault({ type: 'latency', ...at, links: ['a>b'], latency: { kind: 'uniform', min: 1, mean: 2 } }),
+      fault({ type: 'latency', ...period, links: ['a>b'], latency: { kind: 'uniform', min: 1, mean: 2 } }),
       's.json.faults[1].latency.mean is unknown: the valid fields are kind, min, max',
     ],
     [
       'a blackout that exempts an unknown node',
-      fault({ type: 'blackout', ...at, except: ['z'] }),
+      fault({ type: 'blackout', ...period, except: ['z'] }),
       's.json.faults[1].except[0]: expected one of a, b, c',
     ],
     [

@@ -5,7 +5,10 @@ import { integer, isObject, like, list, mismatch, number, object, oneOf, parse, 
 import { dayMs } from './plan-shape.ts'
 import type { Protocol } from './protocols.ts'
 
-/** The file of `synod simulate --scenario`, which fixes parts of every plan. Each seed generates the rest. */
+/**
+ * The file of `synod simulate --scenario`. A plan lists the nodes, faults and requests of one run, and is normally
+ * drawn from the seed. A scenario fixes parts of every plan, and each seed generates the rest.
+ */
 export interface Scenario {
   /** The number of nodes. */
   readonly nodes?: number
@@ -22,6 +25,7 @@ export interface Scenario {
 }
 
 const nodesMax = 26
+// `errands` are admin operations, `bottlenecks` are slow links and disks, and `strikes` are faults aimed at a moment.
 const leftOut = list(oneOf([...faultTypes, 'errands', 'bottlenecks', 'strikes']))
 const shape = object({
   nodes: v.exactOptional(integer(1, nodesMax)),
@@ -54,6 +58,7 @@ export function scenarioOf(where: string, value: unknown, protocol: Protocol): S
       value,
     )
 
+  // Draw any plan of this size, only to learn the names of its nodes.
   const nodeNames = protocol.draw(1, { nodes, duration: 1 }).nodes
   const faults = parse(`${where}.faults`, faultsOn(nodeNames), given)
   const late = faults.findIndex(({ at }) => at >= duration)
@@ -70,7 +75,7 @@ export function scenarioOf(where: string, value: unknown, protocol: Protocol): S
 function checkSettings(where: string, settings: unknown, protocol: Protocol, nodes: number | undefined): void {
   if (protocol.settings !== undefined) parse(where, like(protocol.settings), settings)
 
-  // A run of one millisecond, without faults or operations, only starts the nodes.
+  // A run of one millisecond, without faults, operations or a liveness check (`patience`), only starts the nodes.
   const fixed = nodes === undefined ? {} : { nodes }
   const plan = planOf(protocol, 1, { ...fixed, duration: 1, without: 'all', settings })
 
@@ -87,6 +92,7 @@ export function planOf(protocol: Protocol, seed: number, scenario: Scenario): Pl
 
   if (faults !== undefined) {
     // If the duration is not fixed, it is long enough for all faults.
+    // A clock jump has no duration, and counts as one millisecond.
     const end = Math.max(0, ...faults.map((fault) => fault.at + ('for' in fault ? fault.for : 1)))
     const isTooShort = scenario.duration === undefined && plan.duration < end
     if (isTooShort) plan = protocol.draw(seed, { ...fixed, duration: end })

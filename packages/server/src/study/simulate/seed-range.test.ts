@@ -2,6 +2,9 @@ import { expect, test } from 'vitest'
 import { seedRangeOf } from './seed-range.ts'
 import type { SimulateOptions } from './settings.ts'
 
+// Which seeds `synod simulate` runs. A "first look" is a command that does not say how many, and prints only text for a
+// person. For a built-in protocol it runs just a few seeds. Any other command without a number runs 100.
+
 test.each<SimulateOptions>([{}, { jobs: 64 }, { verbose: true }, { quiet: true }])(
   'a first look at Raft with %j runs the same few seeds',
   (options) => {

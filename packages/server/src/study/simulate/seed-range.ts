@@ -11,8 +11,8 @@ export function isFirstLook({ seeds, seed, hours, scenario, artefact, svg, json 
 }
 
 /**
- * The seeds to run. Only a first look at a built-in protocol is shortened: a script that reads `--json`, or tests its
- * own protocol, relies on the usual number.
+ * The seeds that `synod simulate` runs. `argument` is the protocol's name or file. Only a first look at a built-in
+ * protocol is shortened: a script that reads `--json`, or tests its own protocol, relies on the usual number.
  */
 export function seedRangeOf(argument: string, options: SimulateOptions): SeedRange {
   const { seeds, seed, hours } = options

@@ -20,7 +20,7 @@ export interface ServerRun {
   readonly faults: number
   /** How often each check was made. */
   readonly checks: ReadonlyMap<string, number>
-  /** Each guarantee, with whether it was in force. */
+  /** Each guarantee, with whether it was in force: whether its precondition held, so that it could have failed. */
   readonly inForce: ReadonlyMap<string, boolean>
   /** Only if the task asked for it. */
   readonly timeline: string | undefined
@@ -28,7 +28,10 @@ export interface ServerRun {
   readonly violation: string | undefined
 }
 
-/** Runs the parent thread's seeds, one at a time. `beats` changes for as long as no simulated callback hangs. */
+/**
+ * The main function of a worker thread of `synod simulate server`. It runs the parent thread's seeds, one at a time. It
+ * increments `beats` every second, so the parent can tell from that counter if a simulated callback never returns.
+ */
 export function serveServer(beats: Int32Array): void {
   setInterval(() => Atomics.add(beats, 0, 1), 1000)
   intercept()
@@ -40,7 +43,10 @@ async function play({ seed, withTimeline }: ServerTask): Promise<ServerRun> {
   const checks = new Map<string, number>()
   const inForce = new Set<Guarantee>()
   const run = await runSeed(campaignSetup(planOf(seed), checks, inForce), seed)
+
+  // Shrinking repeats a failed seed with fewer faults. Those runs must not add to the counts, so it gets its own.
   const failure = run.failure && (await shrinkFailure(campaignSetup(planOf(seed), new Map()), run))
+
   return {
     duration: run.duration,
     faults: run.faults,

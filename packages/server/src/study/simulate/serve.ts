@@ -49,7 +49,10 @@ function runPlan(protocol: Protocol, plan: Plan, withTimeline: boolean, beat: ()
   }
 }
 
-/** Shrinks a failing plan, until the task's limit or Ctrl-C. Returns undefined if the plan does not fail again. */
+/**
+ * Shrinks a failing plan: removes events for as long as it still fails. It stops early after `task.work` simulated
+ * events, or when Ctrl-C has made the parent set `task.enough`. Returns undefined if the plan does not fail again.
+ */
 export function shrinkRun(
   protocol: Protocol,
   task: Extract<Task, { type: 'shrink' }>,

@@ -17,8 +17,11 @@ class Totals implements Tally<ServerRun> {
   seeds = 0
   hours = 0
   faults = 0
+  /** How often each check was made. */
   readonly checks = new Map<string, number>()
+  /** For each guarantee, the runs in which its precondition held. */
   readonly inForce = new CheckCounts()
+  /** The last run's timeline. There is one only if a single seed was asked for. */
   timeline: string | undefined
 
   add(_seed: number, run: ServerRun): void {
@@ -35,6 +38,7 @@ class Totals implements Tally<ServerRun> {
   }
 }
 
+/** How many worker threads to start, their module, and the milliseconds of silence after which one counts as hung. */
 interface Threads {
   readonly jobs: number
   readonly program: URL

@@ -16,9 +16,11 @@ import { protocolNamed } from './protocols.ts'
 import { planOf, type Scenario } from './scenario.ts'
 import type { SimulateOptions } from './settings.ts'
 
-// Goal: a campaign counts its coverage correctly, and prints, saves and replays failures, even if it is interrupted.
+// Goal: a campaign of `synod simulate`, which runs a range of seeds, counts its coverage correctly, and prints, saves
+// and replays failures, even if it is interrupted. An artefact is a replay file, which holds the plan of one run.
 // Method: run the command on small scenarios, and on the deliberately broken protocols in
-// test/fixtures/faulty-protocols.ts.
+// test/fixtures/faulty-protocols.ts. `starts-once` has an invariant that any restart violates, `varies` is not
+// deterministic, `dies` ends its thread in seed 2, and `hangs` never returns.
 
 /** A short scenario with one restart. */
 const small: Scenario = {
@@ -57,7 +59,7 @@ function faulty(name: string, options: SimulateOptions, how?: RunOptions): Runni
   return running
 }
 
-/** A Raft run whose liveness timeout is too short for any cluster. */
+/** The replay file of a Raft run whose liveness timeout (`patience`) of 1 ms is too short for any cluster. */
 function timedOutRun(): Artefact {
   const plan = { ...planOf(protocolNamed('raft'), 1, { ...small, faults: [] }), operations: [], patience: 1 }
   const violation = { invariant: 'progress', message: 'nodes a, b made no progress' }
@@ -151,6 +153,7 @@ describe('a campaign', () => {
 
     const { stdout } = await runHere([...args, '--seed-index', '3', '--seed-count', '1', '--seed', '101'])
 
+    // Machine 3, counted from 0, with one seed for each machine from 101 on.
     expect(JSON.parse(stdout).seeds).toMatchObject({ run: 1, first: 104 })
   })
 

@@ -5,7 +5,8 @@ import { integer, list, object, oneOf, tagged } from './json-shape.ts'
 import type { Shape } from './json-shape.ts'
 
 // Validators for the strikes in a replay file. A strike is a sequence of faults that are aimed at a member by its role,
-// such as the leader. Each step can wait for a moment, such as the end of an election.
+// such as the leader. Each step can wait for a moment (`on`), such as the end of an election, and for a delay
+// (`after`). The simulator's type `Strike` explains the other fields.
 
 const role = oneOf(roles)
 const flag = v.boolean('true or false')

@@ -5,21 +5,27 @@ import { protocolNamed } from './protocols.ts'
 import { planOf } from './scenario.ts'
 import { overlapWarning, summaryJson, summaryText } from './summary.ts'
 
-// Goal: the output of `synod simulate` says when a result is weaker than it looks.
+// Goal: the output of `synod simulate` says when a result is weaker than it looks: if the faults came while the
+// protocol had nothing to do, or if shrinking, which removes events from a failed run, stopped early.
 
 const protocol = protocolNamed('paxos')
 const plan = planOf(protocol, 1, { duration: 1, without: 'all' })
 
-/** Each argument is a run: whether its faults overlapped the protocol's work, or undefined if it had none. */
+const overlapped = true
+const missed = false
+const hadNoFaults = undefined
+
+/** The totals of a campaign. Each argument is a run, and says whether its faults overlapped the protocol's work. */
 function coverageOf(...overlaps: (boolean | undefined)[]): Coverage {
   const coverage = new Coverage(() => 0)
+  // A `patience` of 0 skips the liveness check.
   const run = { ...protocol.run({ ...plan, patience: 0 }), plan, trace: '', events: 0, timeline: [] }
   for (const [seed, faultsOverlapped] of overlaps.entries()) coverage.add(seed, { ...run, faultsOverlapped })
   return coverage
 }
 
 test('the summary counts the runs whose faults overlapped the work', () => {
-  const coverage = coverageOf(true, false, undefined)
+  const coverage = coverageOf(overlapped, missed, hadNoFaults)
   const info = { protocol: 'paxos', first: 0, threads: 1, seconds: 1, interrupted: false }
 
   expect(summaryText(coverage, info)).toContain("Faults overlapped the protocol's work in 1 of 2 runs with faults")
@@ -27,16 +33,20 @@ test('the summary counts the runs whose faults overlapped the work', () => {
 })
 
 test('there is a warning if faults overlapped the work in less than a third of the runs', () => {
-  expect(overlapWarning(coverageOf(false), false)).toMatch(/^Warning: in this run, no fault took effect/)
-  expect(overlapWarning(coverageOf(true, false, false, false), false)).toMatch(
+  const isBuiltIn = false
+
+  expect(overlapWarning(coverageOf(missed), isBuiltIn)).toMatch(/^Warning: in this run, no fault took effect/)
+  expect(overlapWarning(coverageOf(overlapped, missed, missed, missed), isBuiltIn)).toMatch(
     /^Warning: in 3 of 4 runs, .*decidesOnce/s,
   )
-  expect(overlapWarning(coverageOf(true, false, false), false)).toBeUndefined()
-  expect(overlapWarning(coverageOf(undefined), false)).toBeUndefined()
+  expect(overlapWarning(coverageOf(overlapped, missed, missed), isBuiltIn)).toBeUndefined()
+  expect(overlapWarning(coverageOf(hadNoFaults), isBuiltIn)).toBeUndefined()
 })
 
 test('the warning for a built-in protocol gives no advice on describing it', () => {
-  expect(overlapWarning(coverageOf(false), true)).toMatch(/hardly tested\.$/)
+  const isBuiltIn = true
+
+  expect(overlapWarning(coverageOf(missed), isBuiltIn)).toMatch(/hardly tested\.$/)
 })
 
 test.each([

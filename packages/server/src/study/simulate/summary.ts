@@ -7,7 +7,8 @@ import { faultMeaning } from './fault-text.ts'
 import { median, rough } from './numbers.ts'
 
 // The detailed reports on a campaign of `synod simulate`: `--verbose`, `--json`, and the progress line. overview.ts has
-// the default report.
+// the default report. A campaign runs a range of seeds. In `Coverage` and in the JSON output, `situations` are coverage
+// goals, `errands` are admin operations, and a fault has `fired` if it took effect.
 
 /** The facts about a campaign that `Coverage` does not hold. */
 export interface CampaignInfo {
@@ -95,7 +96,10 @@ export function seedsText(first: number, last: number | undefined): string {
   return last === first ? `seed ${first}` : `seeds ${first} to ${last}`
 }
 
-/** Returns a warning if most runs have passed only because their faults missed the protocol's work. */
+/**
+ * Returns a warning if most runs have passed only because their faults missed the protocol's work. There is none if the
+ * faults overlapped that work in at least a third of the runs.
+ */
 export function overlapWarning({ overlap }: Coverage, isBuiltIn: boolean): string | undefined {
   const { measured, overlapped } = overlap
   const isWellTested = 3 * overlapped >= measured

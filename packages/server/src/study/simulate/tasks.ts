@@ -20,6 +20,7 @@ export type Task =
   | {
       readonly type: 'shrink'
       readonly plan: Plan
+      /** A smaller plan is kept only if it still violates this invariant. */
       readonly invariant: string
       /** The limit on simulated events and steps of the final checks, over all runs. */
       readonly work: number
@@ -51,16 +52,18 @@ export interface Result {
   readonly fired: ReadonlyMap<string, number>
   /** The types of faults that were planned, but never took effect. */
   readonly silent: readonly string[]
+  /** Whether a fault took effect between the first input and the last decision. Undefined if that was not measured. */
   readonly faultsOverlapped?: boolean | undefined
   /** The result of the liveness check, if it was passed. */
   readonly progress: Outcome['progress']
+  /** The protocol's own measurements. */
   readonly figures: Outcome['figures']
   /** Each check by name, with whether it was in force. */
   readonly checks?: Outcome['checks']
   readonly timeline: readonly TimelineEntry[]
 }
 
-/** A failing run that was shrunk. */
+/** A failing run from which as many events as possible were removed. `runs` is how many attempts that took. */
 export interface ShrunkRun {
   readonly plan: Plan
   readonly violation: Violation

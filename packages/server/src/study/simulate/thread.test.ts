@@ -2,10 +2,12 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { ThreadDied } from '../../simulation/task-thread.ts'
 import { Thread } from './thread.ts'
 
-// Goal: a slow thread is waited for, and a hung one is not. Method: programs that do or do not produce events, and a
-// fake clock.
+// Goal: a slow worker thread of `synod simulate` is waited for, and a hung one is not. A thread shows that it is alive
+// by incrementing `beats`, a shared counter. Method: programs that do or do not increment it, and a fake clock.
 
 const timeout = 500
+const seed = 1
+const withTimeline = false
 
 /** Starts a thread that runs the code `onTask` for each task. That code can use `beats` and `signals`. */
 function threadOf(onTask: string, signals = new Int32Array(new SharedArrayBuffer(8))): Thread {
@@ -23,34 +25,36 @@ function threadOf(onTask: string, signals = new Int32Array(new SharedArrayBuffer
 }
 
 test('a thread that produces events may run longer than the timeout', async () => {
-  // The first signal requests a heartbeat, and the thread resets it afterwards. The second requests the reply.
+  // Two shared flags control the thread. It resets the first one after each heartbeat.
+  const wantsBeat = 0
+  const wantsReply = 1
   const signals = new Int32Array(new SharedArrayBuffer(8))
   const thread = threadOf(
-    `while (Atomics.load(signals, 1) === 0) if (Atomics.load(signals, 0) === 1) {
+    `while (Atomics.load(signals, ${wantsReply}) === 0) if (Atomics.load(signals, ${wantsBeat}) === 1) {
        Atomics.add(beats, 0, 1)
-       Atomics.store(signals, 0, 0)
-       Atomics.notify(signals, 0)
+       Atomics.store(signals, ${wantsBeat}, 0)
+       Atomics.notify(signals, ${wantsBeat})
      }
      parentPort.postMessage({ type: 'ran', result: 'a reply' })
      parentPort.close()`,
     signals,
   )
 
-  const reply = thread.run(1, false)
+  const reply = thread.run(seed, withTimeline)
   // Let three timeouts pass, with a heartbeat in each half of one.
   for (let waited = 0; waited < 3 * timeout; waited += timeout / 2) {
-    Atomics.store(signals, 0, 1)
+    Atomics.store(signals, wantsBeat, 1)
     // A thread that was terminated too early would never reset the signal.
-    await Promise.race([Atomics.waitAsync(signals, 0, 1).value, reply])
+    await Promise.race([Atomics.waitAsync(signals, wantsBeat, 1).value, reply])
     vi.advanceTimersByTime(timeout / 2)
   }
 
-  Atomics.store(signals, 1, 1)
+  Atomics.store(signals, wantsReply, 1)
   expect(await reply).toBe('a reply')
 })
 
 test('a thread without events is reported as hung', async () => {
-  const run = threadOf('').run(1, false)
+  const run = threadOf('').run(seed, withTimeline)
 
   vi.advanceTimersByTime(timeout)
 

@@ -13,7 +13,10 @@ export class Thread extends TaskThread<Task, Reply> {
     return resultOf(await this.ask({ type: 'replay', plan, withTimeline }))
   }
 
-  /** Resolves to undefined if the plan did not fail again. Rejects with `ThreadDied`. */
+  /**
+   * Removes events from a failing plan, and calls `onSmaller` for each smaller plan that still fails. Resolves to
+   * undefined if the plan did not fail again. Rejects with `ThreadDied`.
+   */
   async shrink(
     task: Omit<Extract<Task, { type: 'shrink' }>, 'type'>,
     onSmaller: (events: number, runs: number) => void,

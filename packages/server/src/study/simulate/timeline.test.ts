@@ -2,7 +2,8 @@ import type { Bottleneck } from 'synod/internal/simulator'
 import { expect, test } from 'vitest'
 import { headingText } from './timeline.ts'
 
-// Goal: the heading of a run stays short. Method: plans with a bottleneck on every disk and link.
+// Goal: the heading that `synod simulate` prints for a run stays short. Method: plans with a bottleneck, a lasting
+// slowness, on every disk and link. Two nodes have 3 bottlenecks, and five nodes have 15.
 
 /** The heading of a run in which the disks and links of later nodes are slower by 1 ms each. */
 function heading(nodes: readonly string[]): string {
@@ -21,6 +22,7 @@ test('a few bottlenecks are listed', () => {
 })
 
 test('many bottlenecks are summarized as ranges', () => {
+  // Skip the lines on the nodes and on the usual speeds, and the empty string after the last line break.
   const bottleneckLines = heading(['a', 'b', 'c', 'd', 'e']).split('\n').slice(2, -1)
 
   expect(bottleneckLines).toEqual([

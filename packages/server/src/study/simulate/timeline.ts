@@ -15,7 +15,9 @@ import type { Bottleneck, Plan } from 'synod/internal/simulator'
 import type { Protocol, TimelineEntry } from './protocols.ts'
 import type { Result } from './tasks.ts'
 
-// Describes one run of `synod simulate` for people: its setup, its events, and how it ended.
+// Describes one run of `synod simulate` for people: its setup, its events, and how it ended. A plan lists what is to
+// happen in the run. Besides faults and requests it has `errands` (admin operations), `strikes` (faults aimed at a
+// moment) and `deviations` (single messages that are lost, duplicated or corrupted).
 
 /** Above this many events, client operations are counted instead of listed. */
 const listedEvents = 200
@@ -140,6 +142,7 @@ export function endingText(result: Result): string {
   return `No violation in ${grouped(Math.round(result.simulated))} ms; ${livenessText(result)}.`
 }
 
+/** The liveness check heals a core of nodes, and gives it `patience` milliseconds to make progress. 0 turns it off. */
 function livenessText({ progress, plan }: Result): string {
   if (progress !== undefined)
     return `the healed core (${progress.core.join(', ')}) made progress within ${grouped(Math.ceil(progress.took))} ms`

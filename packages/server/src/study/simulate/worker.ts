@@ -3,8 +3,9 @@ import { findProtocol } from './protocols.ts'
 import { serve } from './serve.ts'
 import type { ThreadData } from './tasks.ts'
 
-// The program of each worker thread of `synod simulate`. The command is bundled as CommonJS, which has no top-level
-// `await`. A rejection ends the thread.
+// The program of each worker thread of `synod simulate`. It loads what it is to simulate, and then serves the parent's
+// tasks. It uses `then`, because the command is bundled as CommonJS, which has no top-level `await`. A rejection ends
+// the thread, and the parent reports that.
 const data = workerData as ThreadData
 
 if (data.protocol === 'server') {

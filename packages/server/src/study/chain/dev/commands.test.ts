@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { parseCommand } from './commands.ts'
 
+const runningNodes = ['a', 'b', 'c', 'd']
+const accounts = ['alice', 'bob']
+
+// Each pair is a line that a user types into `synod chain dev`, and a part of the error that it gets.
 test.each([
   ['heal a b', 'heal takes no arguments, found a b'],
   ['wait 3 minutes', 'wait takes one number of blocks, found 3 minutes'],
@@ -13,5 +17,5 @@ test.each([
   ['elect a e', 'unknown node e: type join e first'],
   ['elect a a', 'each of them once'],
 ])('%s is refused instead of being run in part', (line, message) => {
-  expect(() => parseCommand(line, ['a', 'b', 'c', 'd'], ['alice', 'bob'])).toThrow(message)
+  expect(() => parseCommand(line, runningNodes, accounts)).toThrow(message)
 })

@@ -25,7 +25,10 @@ export const founders: readonly string[] = ['a', 'b', 'c', 'd']
 /** The nodes that may join. The founders must know their public keys in advance. */
 export const joiners: readonly string[] = ['e', 'f', 'g', 'h']
 
-/** Parses a line. Returns undefined if it is empty or a comment. Throws `UsageError`. */
+/**
+ * Parses a line, given the names of the running nodes and of the accounts. Returns undefined if the line is empty or a
+ * comment. Throws `UsageError`.
+ */
 export function parseCommand(
   line: string,
   members: readonly string[],
@@ -90,9 +93,9 @@ function parseJoin(words: readonly string[], members: readonly string[]): DevCom
 /** Parses a list of producers, which may be followed by `at` and a list of voters. */
 function parseElection(words: readonly string[], members: readonly string[]): DevCommand {
   const names = words.flatMap((word) => word.split(',')).filter((word) => word !== '')
-  const preposition = names.indexOf('at')
-  const producers = preposition < 0 ? names : names.slice(0, preposition)
-  const voters = preposition < 0 ? founders : [...new Set(names.slice(preposition + 1))]
+  const positionOfAt = names.indexOf('at')
+  const producers = positionOfAt < 0 ? names : names.slice(0, positionOfAt)
+  const voters = positionOfAt < 0 ? founders : [...new Set(names.slice(positionOfAt + 1))]
   if (producers.length === 0 || voters.length === 0)
     throw new UsageError('expected a vote such as: elect a b c e, or: elect a b c e at a b')
 

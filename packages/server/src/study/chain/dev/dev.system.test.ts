@@ -7,7 +7,8 @@ import { freePorts } from '../../../../test/fixtures/ports.ts'
 import { synod, temporaryFolder } from '../../../../test/fixtures/processes.ts'
 
 // Goal: `chain dev` behaves as docs/learn/blockchains.md describes, with real disks and connections. Method: commands
-// on standard input, with a short block interval.
+// on standard input, with a short block interval. The nodes are a to d, and alice starts with 10. `wait N` waits for N
+// blocks, and a line such as `#3 a` announces a block. `running.said` waits until the output matches.
 
 const doubleSpend = `partition a b | c d
 pay alice bob 10 at a
@@ -73,7 +74,8 @@ test('a damaged journal is reported with advice', async () => {
 
   const journal = openSync(join(folder.path, 'chain/proof-of-stake/b/journal-0000000001'), 'r+')
   // Damage the first record, so that valid records follow it.
-  writeSync(journal, 'damaged', 4160)
+  const offsetInFirstRecord = 4160
+  writeSync(journal, 'damaged', offsetInFirstRecord)
   closeSync(journal)
 
   const { code, stderr } = await synod(flags, { stdin: 'status\n' }).ended()
@@ -88,14 +90,17 @@ test('a joiner is elected, resumes at the next start, and cannot return with an 
   using folder = temporaryFolder()
   const flags = await flagsFor(folder.path, 'delegated-proof-of-stake')
 
+  // e joins and is elected, and then produces two blocks.
   const election = synod(flags, { stdin: 'join e\nelect a b c e\nwait 100000\n' })
   await election.said(/^the producers after block \d+ are a, b, c, e\n[^]*^#\d+ e\n[^]*^#\d+ e$/m)
   election.signal('SIGINT')
   expect(await election.ended()).toMatchObject({ code: 0, stderr: '' })
 
+  // The next start brings e back without a `join`.
   const resumed = await synod(flags, { stdin: 'status\n' }).ended()
   expect(resumed.stdout).toContain('producers a, b, c, e: the same at a, b, c, d, e\n')
 
+  // Without its directory, e is refused, but a node with a new name can join.
   rmSync(join(folder.path, 'chain/delegated-proof-of-stake/e'), { recursive: true })
   const wiped = await synod(flags, { stdin: 'join e\njoin f\n' }).ended()
   expect(wiped.stdout).toMatch(/e has lost its disk.*join under another name\n[^]*^f has joined/m)

@@ -37,6 +37,7 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
   const chain: ChainSettings = { balances, blockInterval, time }
   const keys = playKeys([...founders, ...joiners, ...accounts])
 
+  // Whatever ends the command resolves this with the exit code. A second stop signal ends the process at once.
   const exit = withResolvers<number>()
   const terminal = new Terminal(() => exit.resolve(exitCodes.ok))
   const unlisten = onStopSignals(
@@ -69,6 +70,7 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     await launcher.start(members)
     if (launcher.isClosed) return
 
+    // The height of the chain that the nodes have read from their disks. It is 0 for a new chain.
     const height = Math.max(...members.map(({ restored }) => restored))
     terminal.print(
       `${founders.join(', ')} ${engine.verb} a block about every ${blockInterval / 1000} s. ` +
@@ -80,6 +82,7 @@ export async function chainDev({ engine: name, dataDir, basePort, ...given }: Ch
     if (height === 0 && other !== undefined)
       terminal.print(`This is a new ${name} chain. To resume the stored one instead, pass --engine ${other}.`)
 
+    // Nodes that joined in an earlier session have a directory, and join again.
     const earlierJoiners = joiners.filter((id) => existsSync(join(directory, id)))
     for (const id of earlierJoiners) {
       const continues = await session.execute(`join ${id}`)
@@ -108,7 +111,10 @@ const version = 2
 
 type Timing = Pick<ChainSettings, 'time' | 'blockInterval'>
 
-/** When the chain in this directory began, in seconds since 1970, and its interval. A new one begins now. */
+/**
+ * When the chain in this directory began, in seconds since 1970, and its interval. A new chain begins now. `given` is
+ * `--block-interval`. `guarded` turns an error of the file system into a message for the user.
+ */
 function chainTiming(directory: string, given: number | undefined): Timing {
   return guarded(directory, () => {
     const file = join(directory, 'chain.json')

@@ -24,6 +24,7 @@ import type { ChainEngineName } from './engine-names.ts'
 export interface ChainNode {
   readonly state: ChainState<ChainBlock, unknown>
   readonly chain: Pick<Chain<ChainBlock, unknown>, 'head' | 'ledger' | 'pool'>
+  /** Returns whether the node has accepted the payment. */
   pay(payment: Payment): boolean
 }
 
@@ -41,11 +42,14 @@ export interface MemberSettings extends Pick<
   RunParticipantOptions<never, never, never>,
   'node' | 'data' | 'group' | 'members' | 'onHalt' | 'segmentBytes'
 > {
-  /** The node's address, if it is not among the members. */
+  /** The address of a node that joins later. Undefined for a founder, whose address is in `members`. */
   readonly joinsAt: string | undefined
   readonly observer: {
+    /** The node is starting. `records` are those that it has read from its disk. */
     begin(node: ChainNode, records: readonly unknown[]): void
+    /** Its chain has changed above the height `kept`. */
     adopts(kept: number): void
+    /** Its chain is final up to this height. */
     decides(height: number): void
   }
   /** The member's own key, and those of all accounts. */
@@ -106,7 +110,8 @@ export const chainEngines: Readonly<Record<ChainEngineName, ChainEngine>> = {
       const schedule = Object.keys(member.members)
       const genesis = { time, balances, stakes: equalStakes(member), schedule }
       const producers = schedule.length
-      // Earlier releases could hold no election here, so their chains can have the safe rules from the start too.
+      // The safe election rules apply from the first slot, even to a chain stored by a release that lacked them. Those
+      // releases had no `elect` command, so such a chain has never had an election.
       const rules = { genesis, blockInterval, producers, reward: 0, safeElectionsFrom: 0 }
       const options = { ...defaultDelegatedProofOfStakeOptions, ...rules }
 
@@ -128,7 +133,7 @@ function joining(
   return address === undefined ? {} : { join: { address, signs } }
 }
 
-/** Large enough that absent validators can lose small fractions of it. */
+/** Each founder's stake. It is large enough that absent validators can lose small fractions of it. */
 const stake = 32_000_000_000
 
 function equalStakes({ members }: Pick<MemberSettings, 'members'>): Readonly<Record<NodeId, number>> {
@@ -139,7 +144,7 @@ type Sends = Pick<Environment<never, never>, 'self' | 'send' | 'sendAhead'>
 
 /** Adds the session's partitions and the node's keys to an environment. */
 function nodeEnvironment<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boolean, signs: Signs): Env & Signs {
-  return Object.assign(partitioned(env, reaches), portOf(signs))
+  return Object.assign(partitioned(env, reaches), boundMethodsOf(signs))
 }
 
 /** Messages to peers that are out of reach are lost. */
@@ -155,7 +160,7 @@ function partitioned<Env extends Sends>(env: Env, reaches: (peer: NodeId) => boo
 }
 
 /** Binds the methods, so that they can be copied onto an environment. */
-function portOf(signs: Signs): Signs {
+function boundMethodsOf(signs: Signs): Signs {
   return {
     sign: (statement) => signs.sign(statement),
     verify: (signer, statement, signature) => signs.verify(signer, statement, signature),

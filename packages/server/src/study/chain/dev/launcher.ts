@@ -29,6 +29,7 @@ export class Launcher {
   private readonly parts: LauncherParts
   /** Each node that was started, and a promise that settles once it has opened its directory or has failed to. */
   private readonly opening = new Map<ChainMember, Promise<unknown>>()
+  /** Set by `close`. No further node starts, and `start` stops waiting. */
   isClosed = false
 
   constructor(parts: LauncherParts) {
@@ -45,17 +46,17 @@ export class Launcher {
 
     // A halt before the node is connected makes the start fail. A later one is reported.
     let isRunning = false
-    let refusal: Halt | undefined
+    let haltAtStart: Halt | undefined
     const opened = this.open(member, (reason) => {
       if (isRunning) this.parts.stopped(member.id, reason)
-      else refusal = reason
+      else haltAtStart = reason
     })
     this.opening.set(member, Promise.allSettled([opened]))
 
     try {
       await opened
       while (!member.runs && !this.isClosed) {
-        if (refusal !== undefined) throw new HaltedAtStart(refusal)
+        if (haltAtStart !== undefined) throw new HaltedAtStart(haltAtStart)
         await sleep(pollMs)
       }
       isRunning = true

@@ -24,6 +24,7 @@ export interface Schedule {
   readonly next: readonly NodeId[] | undefined
 }
 
+/** What a node reports to the session, which prints it. */
 export interface MemberEvents {
   /** The node has read these blocks from its disk. */
   restored(blocks: readonly BlockId[]): void
@@ -47,7 +48,7 @@ export class ChainMember {
   decided = 0
   /** The height of its chain at the start of this process. */
   restored = 0
-  /** The chain may have changed above this height since the last report. */
+  /** The chain may have changed above this height since the last report. `Infinity` means that it has not changed. */
   private changedAfter = Infinity
 
   constructor(id: NodeId, events: MemberEvents) {
@@ -113,7 +114,7 @@ export class ChainMember {
     return branch && { current: branch.schedule, next: branch.next?.schedule }
   }
 
-  /** Whether this node adds blocks to its own chain. */
+  /** Whether this node adds blocks to its own chain: as a validator, as a scheduled producer, or as any miner does. */
   get produces(): boolean {
     const { node } = this
     if (node instanceof ProofOfStake) return Object.hasOwn(node.options.genesis.stakes, this.id)
@@ -125,7 +126,9 @@ export class ChainMember {
     return this.participant?.call((node) => node instanceof DelegatedProofOfStake && node.elect(producers)) === true
   }
 
-  /** Finds the pending or confirmed payment with the same sender and sequence number. */
+  /**
+   * Finds the pending or confirmed payment with the same sender and sequence number, which may be a rival of this one.
+   */
   paymentOf({ from, sequence }: Payment): Payment | undefined {
     const { state, chain } = this.node
     const matches = (payment: Payment): boolean => payment.from === from && payment.sequence === sequence

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 import { ChainSession } from './session.ts'
 
-// Goal: `status` calls two chains the same only if they are. Method: members with made-up chains, without processes.
+// Goal: the `status` command of `synod chain dev` calls two chains the same only if they are.
+// Method: nodes that are never started, with made-up chains.
 
-/** Returns what `status` prints for nodes that have two blocks each, with these heads. */
+/** Returns what `status` prints for nodes that have two blocks each. `heads` has the ID of each node's last block. */
 async function statusOf(heads: Readonly<Record<string, string>>): Promise<string[]> {
   const lines: string[] = []
   const session = new ChainSession(Object.keys(heads), {

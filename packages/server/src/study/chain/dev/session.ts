@@ -74,7 +74,7 @@ export class ChainSession implements MemberEvents {
   // Events
 
   restored(blocks: readonly BlockId[]): void {
-    // A joiner that fetches them must not print them.
+    // These blocks are from an earlier session, so they are not printed, not even when a joiner fetches them.
     for (const id of blocks) this.reported.add(id)
   }
 
@@ -89,6 +89,7 @@ export class ChainSession implements MemberEvents {
     const text = `#${height} ${producer ?? ''}${contents}`
     this.print(column === 0 ? text : `${' '.repeat(column * columnWidth - 2)}| ${text}`)
 
+    // In delegated proof of stake, a block may change the producers. Other chains have no schedule.
     const before = this.members.get(member)?.schedule(parent)?.current.join(', ')
     const after = this.members.get(member)?.schedule(id)?.current.join(', ')
     if (before !== undefined && after !== before) this.print(`the producers after block ${height} are ${after}`)
@@ -139,7 +140,7 @@ export class ChainSession implements MemberEvents {
     this.isOver = true
   }
 
-  /** Returns false if the session should end. */
+  /** Executes one line of input, and prints its error if it has one. Returns whether the session continues. */
   async execute(line: string): Promise<boolean> {
     try {
       const command = parseCommand(line, [...this.members.keys()], this.accounts)
@@ -254,7 +255,10 @@ export class ChainSession implements MemberEvents {
     if (this.hasElections) this.printMembers((member) => scheduleText(present(member.schedule(), 'all nodes run DPoS')))
   }
 
-  /** Prints a description of each node. Nodes with the same description and subject share a line. */
+  /**
+   * Prints a description of each node. Nodes with the same description share a line, unless `subjectOf`, which is not
+   * printed, tells them apart.
+   */
   private printMembers(
     describe: (member: ChainMember) => string,
     subjectOf: (member: ChainMember) => string = () => '',

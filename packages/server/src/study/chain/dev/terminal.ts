@@ -19,13 +19,15 @@ export class Terminal {
     this.lines.on('SIGINT', interrupted)
   }
 
+  /** Prints a line above the prompt: it erases what is being typed, and then draws it again below. */
   print(text: string): void {
     if (this.isInteractive) {
       clearLine(process.stdout, 0)
       cursorTo(process.stdout, 0)
     }
     printLine(text)
-    if (this.isInteractive) this.lines.prompt(true)
+    const preserveCursor = true
+    if (this.isInteractive) this.lines.prompt(preserveCursor)
   }
 
   /** Yields each command after the previous one has finished. Redirected input is echoed as if it had been typed. */

@@ -9,6 +9,7 @@ export interface Proposal {
 }
 
 export interface State {
+  /** The highest ballot that the node has promised, and the last proposal that it has accepted, or null before any. */
   readonly promised: number
   readonly accepted: Proposal | null
 }
@@ -21,6 +22,7 @@ export type Message =
   /** Stands for every type that a solution adds, such as a rejection. */
   | { readonly type: 'other' }
 
+// The validators for those types.
 const ballot = v.pipe(v.number(), v.gtValue(0))
 const proposal = { ballot, value: v.string() }
 const accepted = v.nullish(v.object(proposal), null)

@@ -3,7 +3,8 @@ import type { Rule, Step } from '../exercise.ts'
 import { isSame, proposalText, type Message, type Proposal, type State } from './contract.ts'
 
 // The rules of "Paxos Made Simple". The monitor of `synod exercise paxos` calls each `check` after every step of a
-// student's node, with the node's state `before` and `after` it. A returned text is the mistake.
+// student's node, with the node's state `before` and `after` it. It returns the mistake, or undefined if there is none.
+// `history` has the steps of all nodes, and ends with the current one.
 
 type PaxosRule = Rule<State, Message>
 type PaxosStep = Step<State, Message>
@@ -17,7 +18,10 @@ function sentBy<Type extends Message['type']>(
   return envelope?.message as Extract<Message, { type: Type }> | undefined
 }
 
-/** What each acceptor has reported to a proposer. The proposer may ask its own acceptor without a message. */
+/**
+ * The acceptors that have promised this ballot to the proposer `id`, each with the proposal that it had accepted, or
+ * null. The proposer may get its own acceptor's promise without a message.
+ */
 function promisesFor(id: NodeId, ballot: number, history: readonly PaxosStep[]): Map<NodeId, Proposal | null> {
   const promises = new Map<NodeId, Proposal | null>()
   for (const { from, received, before, after } of history.filter((step) => step.id === id)) {
@@ -165,7 +169,8 @@ const adoptHighest: PaxosRule = {
 
     const promises = promisesFor(step.id, accept.ballot, history)
     const ascending = [...promises.values()].toSorted((a, b) => (a?.ballot ?? 0) - (b?.ballot ?? 0))
-    // Any majority of the promises will do, and each of these reports is the highest in some majority.
+    // The proposer may use any majority of the promises. A report can be the highest in some majority if at least a
+    // majority minus one of the others are no higher. Null means that the proposer may use its own value.
     const highest = ascending.slice(majority(step.nodes.length) - 1)
     const isAllowed = highest.some((report) => report === null || report.value === accept.value)
     if (isAllowed) return undefined

@@ -4,7 +4,11 @@ import { among, type Filter, type Script } from '../script.ts'
 import type { Message, State } from './contract.ts'
 
 // The scripts of the Paxos exercise. Each leads the student's nodes into a situation that invites one mistake. They
-// assert only progress, because the monitor checks every step against rules.ts.
+// assert only progress, because the monitor checks every step against rules.ts. The nodes are named a to e.
+//
+// `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
+// holds. If it never does, the check fails with `otherwise`. `deliver` lets no time pass, and loses the messages that
+// do not match. `deliverLate` delivers earlier messages, late or as duplicates. `note` tells the student what happens.
 
 type PaxosScript = Script<State, Message>
 type Scripts = readonly Scripted<State, Message>[]
@@ -62,7 +66,7 @@ function decide(script: PaxosScript, id: NodeId, ...acceptors: NodeId[]): void {
   })
 }
 
-/** Gets a value chosen without telling the acceptor, which could otherwise pass on the decision. */
+/** Gets a value chosen by `id` and one other acceptor. That acceptor is not told, or it could pass on the decision. */
 function choose(script: PaxosScript, id: NodeId, value: string, acceptor: NodeId): void {
   propose(script, id, value)
   prepare(script, id, acceptor)
@@ -82,7 +86,7 @@ function overtake(script: PaxosScript): void {
 }
 
 /** An acceptor gets an old ballot's accept after it has promised a higher one. It may restart in between. */
-function lateAccept(script: PaxosScript, restarts: boolean): void {
+function lateAccept(script: PaxosScript, { restarts }: { readonly restarts: boolean }): void {
   script.note('a completes phase 1 for "red" with b, but its accept is delayed.')
   propose(script, 'a', 'red')
   prepare(script, 'a', 'b')
@@ -102,7 +106,7 @@ function lateAccept(script: PaxosScript, restarts: boolean): void {
 }
 
 /** A second proposer meets an acceptor of the chosen value. With `restarts`, that acceptor has restarted. */
-function secondProposer(script: PaxosScript, restarts: boolean): void {
+function secondProposer(script: PaxosScript, { restarts }: { readonly restarts: boolean }): void {
   script.note('a gets "red" chosen with b.')
   choose(script, 'a', 'red', 'b')
 
@@ -163,13 +167,13 @@ export const competitionScripts: Scripts = [
     name: 'second-proposer',
     title: 'A later proposer adopts the chosen value',
     nodes: 3,
-    play: (script) => secondProposer(script, false),
+    play: (script) => secondProposer(script, { restarts: false }),
   },
   {
     name: 'late-accept',
     title: 'An acceptor keeps its promise',
     nodes: 3,
-    play: (script) => lateAccept(script, false),
+    play: (script) => lateAccept(script, { restarts: false }),
   },
   {
     name: 'highest-last',
@@ -276,13 +280,13 @@ export const persistenceScripts: Scripts = [
     name: 'restart-promised',
     title: 'A promise survives a restart',
     nodes: 3,
-    play: (script) => lateAccept(script, true),
+    play: (script) => lateAccept(script, { restarts: true }),
   },
   {
     name: 'restart-accepted',
     title: 'An accepted proposal survives a restart',
     nodes: 3,
-    play: (script) => secondProposer(script, true),
+    play: (script) => secondProposer(script, { restarts: true }),
   },
   {
     name: 'restart-proposer',

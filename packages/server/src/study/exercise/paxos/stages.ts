@@ -4,7 +4,10 @@ import { messageShape, stateShape, stateText, type Message, type State } from '.
 import { competitionRules, persistenceRules, phaseRules } from './rules.ts'
 import { competitionScripts, persistenceScripts, phaseScripts } from './scripts.ts'
 
-/** The Paxos exercise: single-decree Paxos from Lamport's "Paxos Made Simple", in three stages. */
+/**
+ * The Paxos exercise: single-decree Paxos from Lamport's "Paxos Made Simple", in three stages. Each stage has rules
+ * that are checked after every step, scripted runs, and random runs. `Exercise` describes the fields.
+ */
 export const paxos: Exercise<State, Message> = {
   name: 'paxos',
   className: 'Paxos',
@@ -28,6 +31,7 @@ export const paxos: Exercise<State, Message> = {
         name: 'random-network',
         title: 'One proposer under network faults',
         crashes: false,
+        // Keep only the first client's proposal. A `patience` of 0 turns off the check for progress.
         restrict: (plan) => ({ ...plan, operations: plan.operations.slice(0, 1), patience: 0 }),
       },
     },

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 
 // The parts of skeletons/raft.mts that a student's solution must keep, because the checks read them. A solution may
-// add fields.
+// add fields. The names are those of Figure 2 in the Raft paper.
 
 const count = v.pipe(v.number(), v.integer(), v.minValue(0))
 const entries = v.array(v.object({ term: count, command: v.nullish(v.unknown(), null) }))
@@ -57,7 +57,9 @@ export const messageShape: v.GenericSchema<unknown, Message> = v.variant('type',
   v.looseObject({ type: v.literal('AppendEntriesReply'), term: count, success: v.boolean(), matchIndex: v.number() }),
 ])
 
-/** Returns 0 for index 0, and undefined beyond the end of the log. */
+/**
+ * The term of the entry at this index, counted from 1. Returns 0 for index 0, and undefined beyond the end of the log.
+ */
 export function termAt({ log }: State, index: number): number | undefined {
   return index === 0 ? 0 : log[index - 1]?.term
 }

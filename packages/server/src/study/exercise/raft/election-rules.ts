@@ -3,7 +3,8 @@ import type { Rule } from '../exercise.ts'
 import { termAt, type Message, type State } from './contract.ts'
 
 // The rules of the Raft paper about terms and votes. The monitor of `synod exercise raft` calls each `check` after
-// every step of a student's node, with the node's state `before` and `after` it. A returned text is the mistake.
+// every step of a student's node, with the node's state `before` and `after` it. It returns the mistake, or undefined
+// if there is none. `received` and `sent` are the step's messages, and `inbox` has all received since the node started.
 
 type RaftRule = Rule<State, Message>
 

@@ -6,6 +6,10 @@ import { campaign, depose, elect, votesAmong } from './moves.ts'
 /**
  * The scripts of the Raft exercise's first stage. Each leads the student's nodes into a situation that invites one
  * mistake. Most of them assert nothing, because the monitor checks every step against election-rules.ts.
+ *
+ * The nodes are named a to e. `campaign(script, 'a')` lets a time out and send its vote requests, and
+ * `elect(script, 'a', 'b')` runs until a has won with b's vote. Time passes only at the nodes in `clocks`, and only the
+ * messages that match `network` arrive. `deliverLate` delivers earlier messages, late or as duplicates.
  */
 export const electionScripts: readonly Scripted<State, Message>[] = [
   {

@@ -3,8 +3,9 @@ import type { Rule, Step } from '../exercise.ts'
 import { commonLength, logText, termAt, type Message, type State } from './contract.ts'
 
 // The rules of the Raft paper about logs, committing and persistence. The monitor of `synod exercise raft` calls each
-// `check` after every step of a student's node, with the node's state `before` and `after` it. A returned text is the
-// mistake.
+// `check` after every step of a student's node, with the node's state `before` and `after` it. It returns the mistake,
+// or undefined if there is none. `received` and `sent` are the step's messages. Indexes count from 1, so the entry with
+// index i is `log[i - 1]`.
 
 type RaftRule = Rule<State, Message>
 
@@ -104,7 +105,8 @@ const followerCommit: RaftRule = {
     if (handler === 'start' || commitIndex === before.commitIndex) return undefined
 
     if (commitIndex < before.commitIndex) {
-      // Taken literally, step 5 lowers commitIndex if a request ends early. That does no harm.
+      // Step 5 sets commitIndex to the lower of leaderCommit and the request's last index. Taken literally, that lowers
+      // it if the request ends early, which does no harm.
       const isLiteral = received?.type === 'AppendEntries' && received.leaderCommit > before.commitIndex
       return isLiteral ? undefined : `${id} lowered its commitIndex from ${before.commitIndex} to ${commitIndex}.`
     }

@@ -6,6 +6,10 @@ import { campaign, commit, depose, elect, replicate, replicationHint, votesAmong
 
 // The scripts for stages 2 to 4 of the Raft exercise. Each leads the student's nodes into a situation that invites one
 // mistake. They assert only progress, because the monitor checks every step against log-rules.ts.
+//
+// The nodes are named a to e. In `elect`, `replicate` and `commit`, the first node is the leader, and the others are
+// the only ones that it can reach: `commit(script, 'x', 'a', 'b')` runs until a and b have applied the command "x".
+// `deliverLate` delivers earlier messages, late or as duplicates.
 
 type Scripts = readonly Scripted<State, Message>[]
 

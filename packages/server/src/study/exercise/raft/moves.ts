@@ -4,6 +4,9 @@ import { commonLength, type Message, type State } from './contract.ts'
 
 // The building blocks of Raft's scripts. Each one waits for a state instead of counting messages, so that it works
 // whether or not a solution appends no-ops, sends batches, or waits for the next heartbeat.
+//
+// `script.run` lets time pass at the nodes in `clocks`, and delivers the messages that match `network`, until `until`
+// holds. If it never does, the check fails, and shows the student `otherwise` and `hint`.
 
 export type RaftScript = Script<State, Message>
 

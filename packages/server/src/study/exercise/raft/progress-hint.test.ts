@@ -2,11 +2,17 @@ import { expect, test } from 'vitest'
 import type { Entry, State } from './contract.ts'
 import { progressHint } from './progress-hint.ts'
 
+// If a student's Raft makes no progress in a random run, `progressHint` names the likely cause from the nodes' final
+// states. A lag of a few entries is normal, so the nodes that are stuck here lag by dozens.
+
 function logOf(length: number): Entry[] {
   return Array.from({ length }, (_, command) => ({ term: 2, command }))
 }
 
-/** Returns the hint for a leader a and a follower b. Without changes, both have committed 40 entries in term 2. */
+/**
+ * Returns the hint for a leader a and a follower b. The arguments are the changes to their states. Without any, both
+ * have committed 40 entries in term 2.
+ */
 function hintFor(leader: Partial<State>, follower: Partial<State>): string {
   const healthy = { currentTerm: 2, votedFor: 'a', log: logOf(40), commitIndex: 40, matchIndex: {} }
   const states = new Map<string, State>([

@@ -2,8 +2,8 @@ import type { NodeId } from 'synod/internal/core'
 import { commonLength, type State } from './contract.ts'
 
 /**
- * Clients keep sending commands, so a healthy stage of replication may be this many entries behind the stage before
- * it. A stage that is stuck falls dozens of entries behind before the run fails.
+ * Clients keep sending commands, so even in a healthy cluster a follower's log lags behind the leader's, and committing
+ * lags behind the log. A lag of more entries than this counts as stuck. By the time a run fails, it is dozens.
  */
 const backlogMax = 5
 
@@ -19,7 +19,7 @@ const applyAdvice = 'Whenever commitIndex advances, a node calls env.decide for 
 
 /**
  * Explains a random run that made no progress, from the final states of the nodes that could reach each other. It
- * follows a command from the election to the state machine, and names the first stage that is stuck.
+ * follows a command from the election to the state machine, and names the first step that is stuck.
  */
 export function progressHint(states: ReadonlyMap<NodeId, State>): string {
   const latestTerm = Math.max(...Array.from(states.values(), ({ currentTerm }) => currentTerm))

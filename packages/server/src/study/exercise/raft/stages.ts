@@ -14,7 +14,10 @@ const figure3 = raftInvariants(({ role, currentTerm, log, commitIndex }: State) 
   return { isLeader: role === 'leader', currentTerm, log, commitIndex }
 })
 
-/** The Raft exercise: Figure 2 of Ongaro and Ousterhout's paper, in four stages. */
+/**
+ * The Raft exercise: Figure 2 of Ongaro and Ousterhout's paper, in four stages. Each stage has rules that are checked
+ * after every step, scripted runs, and random runs. `Exercise` describes the fields.
+ */
 export const raft: Exercise<State, Message> = {
   name: 'raft',
   className: 'Raft',
@@ -37,6 +40,7 @@ export const raft: Exercise<State, Message> = {
         name: 'random-elections',
         title: 'Elections under network faults',
         crashes: false,
+        // This stage has no log yet, so there are no commands. A `patience` of 0 turns off the check for progress.
         restrict: (plan) => ({ ...plan, operations: [], patience: 0 }),
       },
     },
@@ -50,6 +54,7 @@ export const raft: Exercise<State, Message> = {
         name: 'random-network',
         title: 'Commands under network faults',
         crashes: false,
+        // The commit rule belongs to the last stage. Until then, a run that breaks it counts neither way.
         postponed: commitOwnTerm,
       },
     },

@@ -6,11 +6,13 @@ import { campaign, commit, elect, type RaftScript } from './moves.ts'
 // The scripts of the Raft exercise that check which messages restart the election timer. A mistake here only delays
 // elections, so random runs rarely fail.
 // The scripts watch for elections instead of calls of setTimer, because a solution may compare deadlines on each tick.
+// The nodes are named a to c. `campaign(script, 'a')` lets a time out, and `elect(script, 'a', 'b')` lets it win with
+// b's vote.
 
 const hint =
   'A follower restarts its election timer when it grants a vote, and on every AppendEntries from the current leader, even if the logs do not match. Refusing a vote or an outdated leader is not a reason to restart it (Figure 2, Followers).'
 
-// Together, these last several times as long as the longest election timeout.
+// `timesOut` waits for this many intervals. Together they last several times as long as the longest election timeout.
 const intervalMs = 50
 const intervals = 40
 
