@@ -176,7 +176,7 @@ export class NodeDisk implements Disk {
       this.inOrder((next) => {
         const synced = (error?: Error | null): void => {
           next()
-          const hasFailed = error && !isSyncUnsupported(error)
+          const hasFailed = error !== null && error !== undefined && !isSyncUnsupported(error)
           this.complete(() => done(hasFailed ? diskError(error, 'sync', this.directory) : undefined))
         }
         if (this.directoryDescriptor === undefined) setImmediate(synced)
