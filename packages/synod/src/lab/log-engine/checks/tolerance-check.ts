@@ -123,8 +123,17 @@ export class ToleranceCheck<Simulated extends Checked> {
       return `receives nothing from ${observer}`
     if ((this.stored.get(id)?.index ?? 0) < this.committed && hasLongBeenTrue(`synced ${syncs}`))
       return 'stores no entries'
+
+    // A healthy member learns of no commit during an election, which takes many timeouts if all disks are slow.
+    if (this.areAllDisksSlow()) return undefined
     if (member.applied < this.committed && hasLongBeenTrue(`applied ${member.applied}`)) return 'applies no entries'
     return undefined
+  }
+
+  /** Whether a sync takes longer than an election timeout on every machine, as in the last phase of some runs. */
+  private areAllDisksSlow(): boolean {
+    const machines = [...this.world.nodes.values()]
+    return machines.every(({ disk }) => (disk.faults.syncTime ?? 0) > this.cluster.electionTimeout)
   }
 
   /** Whether these members have no fault, have caught up, and are connected by links that are not too slow. */

@@ -1,0 +1,14 @@
+import { expect, test } from 'vitest'
+import { drawPlan, simulate } from '../../../simulator/index.ts'
+import { raftSubject } from '../../raft/index.ts'
+
+test('a candidate that waits for slow disks does not count as a failed voter', () => {
+  // At the end of this run, every sync takes 14 election timeouts. The leader commits an entry while it hands over, and
+  // its successor learns of that commit only after three syncs.
+  const plan = drawPlan(raftSubject, 1_952_000_381)
+
+  const { violation } = simulate(raftSubject, plan)
+
+  expect(plan.slowdown).toEqual({ syncTime: 2836, crashesLeader: true })
+  expect(violation).toBeUndefined()
+})
