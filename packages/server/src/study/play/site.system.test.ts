@@ -21,7 +21,9 @@ interface Response {
 
 /** Serves a small site from a folder that has a secret file beside it. Returns a function that makes a request. */
 async function startSite(): Promise<(path: string, method?: string, host?: string) => Promise<Response>> {
-  using folder = temporaryFolder()
+  // The secret must still exist during the requests. Otherwise even a server that looked for it would respond with 404.
+  const folder = temporaryFolder()
+  onTestFinished(() => folder[Symbol.dispose]())
   mkdirSync(join(folder.path, 'site/assets'), { recursive: true })
   writeFileSync(join(folder.path, 'secret'), 'secret')
   writeFileSync(join(folder.path, 'site/index.html'), '<p>page</p>')
@@ -48,6 +50,7 @@ test('the files of the folder are served, and no others', async () => {
   expect(await fetchFile('/?a')).toEqual({ status: 200, type: 'text/html; charset=utf-8', body: '<p>page</p>' })
   expect(await fetchFile('/assets/a.js')).toMatchObject({ status: 200, type: 'text/javascript; charset=utf-8' })
 
+  // None of these is a file of the site. The first two lead to the secret if they are resolved on the disk.
   for (const path of ['/../secret', '/%2e%2e/secret', '/assets', '//secret'])
     expect((await fetchFile(path)).status, path).toBe(404)
 
