@@ -67,6 +67,8 @@ test('the replayed WAL gives the same history as the snapshot that etcd saved', 
   const file = join(folderWith({ db: recorded('3.7-saved.db') }), 'db')
   const saved = await readSnapshot(file, { skipHashCheck: false, bumpRevision: 0, markCompacted: false })
 
+  // `replayed` counts the writes that were only in the WAL. It is not the revision, although both are 12 here: that is
+  // the revision of etcd's snapshot, whose history was compacted at revision 5.
   expect(imported).toMatchObject({ replayed: 12, machine: { store: { revision: 12, compacted: 5 } } })
   expect(contents(imported.machine.store)).toEqual(contents(saved.machine.store))
 })
@@ -111,9 +113,12 @@ test('a torn last record, which etcd never acknowledged, is left out', async () 
     expect((await restore(etcdDirectory(database, file))).stdout).toContain('at revision 11 ')
 })
 
+// The text "revoked" is in a write in the middle of the WAL, and "last" is in the last one. `wal.with(offset, byte)`
+// returns a copy with that one byte replaced.
 test.each([
   ['a changed byte', wal.with(wal.indexOf('revoked'), 0), 'is damaged at byte'],
   ['a changed byte in its last write', wal.with(wal.indexOf('last'), 0), 'is damaged at byte'],
+  // A frame begins with its length in little-endian order, so a 1 in its fourth byte adds 16 MiB.
   ['a length that exceeds the file', wal.with(frameOf('revoked') + 3, 1), 'is damaged at byte'],
   ['zeros in the middle', Buffer.from(wal).fill(0, frameOf('revoked'), frameOf('last')), 'is damaged at byte'],
   ['a change to roles', wholeWal, 'a change to users or roles'],
@@ -154,14 +159,16 @@ test('a transaction is replayed whatever its number of operations', () => {
 test('keys of the v2 API are named, and damage to them does not prevent the import', async () => {
   const directory = etcdDirectory(recorded('3.4-v2.db'), recorded('3.4-v2.wal'))
   const warned = (text: string): object => ({ code: 0, stderr: expect.stringContaining(text) })
-  const named = warned('v2 API: /new, /old/kept, /queue/*. ')
+  // The warning names the keys that remain. `/queue/*` stands for what was appended to /queue.
+  const successNamingKeys = warned('v2 API: /new, /old/kept, /queue/*. ')
 
-  // The keys are found in the WAL alone, and also with the .snap file.
-  expect(await restore(directory)).toMatchObject(named)
+  // Without a .snap file, the keys are found by replaying the whole WAL.
+  expect(await restore(directory)).toMatchObject(successNamingKeys)
 
+  // With it, only the WAL's entries after it are replayed. Its name is its term and index, in hexadecimal.
   const snap = join(directory, 'member/snap/0000000000000002-000000000000000d.snap')
   writeFileSync(snap, recorded('3.4-v2.snap'))
-  expect(await restore(directory)).toMatchObject(named)
+  expect(await restore(directory)).toMatchObject(successNamingKeys)
 
   writeFileSync(snap, 'damaged')
   expect(await restore(directory)).toMatchObject(warned('cannot tell whether'))

@@ -18,7 +18,10 @@ export interface MemberIdentity {
 /** The options that are groups of limits. Each group is merged with its defaults field by field. */
 type Limits = 'proposals' | 'changes' | 'snapshots'
 
-/** A member's identity, and those of its options that differ from `defaultMemberOptions`. */
+/**
+ * A member's identity, its `diskId`, and those of its options that differ from `defaultMemberOptions`. A group of
+ * limits may also be given in part.
+ */
 export type MemberSettings = MemberIdentity &
   Pick<MemberOptions, 'diskId'> &
   Partial<Omit<MemberOptions, Limits>> & { readonly [Group in Limits]?: Partial<MemberOptions[Group]> }
@@ -50,17 +53,10 @@ export function memberPartsOf<Message, Durable, Context>(
   parts: AssemblyParts<Message, Durable, Context>,
 ): MemberParts<Message, Durable, Context> {
   const { engine, ports, machine, settings, signatures, digests } = parts
-  const { proposals, changes, snapshots } = defaultMemberOptions
-  const options: MemberOptions = {
-    ...defaultMemberOptions,
-    membership: simpleMembership([]),
-    ...settings,
-    proposals: { ...proposals, pause: engine.proposalPause ?? proposals.pause, ...settings.proposals },
-    changes: { ...changes, ...settings.changes },
-    snapshots: { ...snapshots, ...settings.snapshots },
-  }
+  const options = withDefaults(settings, engine.proposalPause)
 
   const { cluster, electionTimeout, fastFailover = false } = options
+  // An explicit `timing` replaces the one that follows from the election timeout. `fastFailover` only adds a maximum.
   const baseTiming = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
   const timing = fastFailover ? failoverTiming(baseTiming) : baseTiming
   const snapshotEntries = options.snapshots.entries
@@ -82,5 +78,24 @@ export function memberPartsOf<Message, Durable, Context>(
         digests,
       }),
     ...(digests !== undefined && { digests }),
+  }
+}
+
+/**
+ * Completes the settings. A given setting always wins. The pause between proposals falls back to the engine's own, and
+ * everything else to `defaultMemberOptions`.
+ */
+function withDefaults(settings: MemberSettings, enginePause: number | undefined): MemberOptions {
+  // A member that was added later has no initial membership.
+  const defaults = { ...defaultMemberOptions, membership: simpleMembership([]) }
+  const defaultProposals = { ...defaults.proposals, pause: enginePause ?? defaults.proposals.pause }
+
+  return {
+    ...defaults,
+    ...settings,
+    // `settings` may have only a part of a group, so each group is merged separately.
+    proposals: { ...defaultProposals, ...settings.proposals },
+    changes: { ...defaults.changes, ...settings.changes },
+    snapshots: { ...defaults.snapshots, ...settings.snapshots },
   }
 }

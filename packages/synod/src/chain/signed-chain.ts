@@ -5,6 +5,9 @@ import type { Caught, Equivocation } from './equivocation.ts'
 import type { FinalChainNode, FinalChainState } from './final-chain.ts'
 import type { SignedBlock } from './signed-block.ts'
 
+// A node's block tree appears under two names: `state.tree` is its plain data, and `chain.tree` is the object whose
+// methods read and change that same data.
+
 /** The state of a node in a slot-based chain with signed blocks and finality. */
 export interface SignedChainState<Block, Derived> extends FinalChainState<Block, Derived> {
   /** The first evidence of equivocation that this node found against each producer. */
@@ -15,7 +18,7 @@ export interface SignedChainState<Block, Derived> extends FinalChainState<Block,
 
 /** The first block of each producer in each slot. */
 export interface SlotIndex {
-  /** The tree's `arrivals` when the index was last updated. */
+  /** The number of blocks that had ever been added to the tree (its `arrivals`) when the index was last updated. */
   arrivals: number
   readonly blocks: Record<NodeId, Record<number, BlockId>>
 }
@@ -38,6 +41,7 @@ export function placeBlock<Block extends SignedBlock, Derived>(
   const placed = chain.tree.add(block).map((entry) => entry.block)
   for (const connected of placed) {
     env.persist({ type: 'block', block: connected })
+    // `open` lists the blocks that are not finalized yet, parents first.
     state.open.push(connected.id)
   }
 

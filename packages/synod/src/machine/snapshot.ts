@@ -13,10 +13,13 @@ import { chunkBytesMax, framed, FrameReader, PieceSource } from './pieces.ts'
  * Each text in the first three parts follows its length in bytes (u32).
  */
 export class MachineSnapshot implements SnapshotSource {
+  /** Undefined once it is written, or if this cluster level has none. */
   private barrier: Uint8Array | undefined
   /** The part of the head that is not written yet. */
   private head: Uint8Array
+  /** Undefined if the snapshot has no pages. */
   private readonly pages: SnapshotSource | undefined
+  /** The storage's bytes. Undefined if the snapshot has none. */
   private readonly state: SnapshotSource | undefined
 
   constructor(head: Head, state: SnapshotSource | undefined, pages?: Iterator<string>) {
@@ -30,13 +33,21 @@ export class MachineSnapshot implements SnapshotSource {
   /** Returns the next chunk, or undefined at the end. `isBorrowed` allows the storage to reuse the chunk's memory later. */
   next(isBorrowed?: boolean): Uint8Array | undefined {
     const { barrier, head } = this
-    this.barrier = undefined
-    if (barrier !== undefined) return barrier
 
-    if (head.length === 0) return this.pages?.next() ?? this.state?.next(isBorrowed)
+    // Part 1: the barrier, in one chunk.
+    if (barrier !== undefined) {
+      this.barrier = undefined
+      return barrier
+    }
 
-    this.head = head.subarray(chunkBytesMax)
-    return head.subarray(0, chunkBytesMax)
+    // Part 2: the head, which may need several chunks.
+    if (head.length > 0) {
+      this.head = head.subarray(chunkBytesMax)
+      return head.subarray(0, chunkBytesMax)
+    }
+
+    // Parts 3 and 4: the pages until they run out, and then the storage's bytes.
+    return this.pages?.next() ?? this.state?.next(isBorrowed)
   }
 
   close(): void {
@@ -44,7 +55,14 @@ export class MachineSnapshot implements SnapshotSource {
   }
 }
 
-/** Reads the head and the pages of a `MachineSnapshot`, and streams the rest to the sink that `begin` returns. */
+/**
+ * Reads the head and the pages of a `MachineSnapshot`, and streams the rest to the sink that `begin` returns. Two
+ * fields tell which part it expects:
+ *
+ * 1. Until `head` is set: the barrier or the head.
+ * 2. Until `state` is set: a page, or the end of the pages.
+ * 3. From then on: the storage's bytes, which go to `state`.
+ */
 export class MachineSink implements SnapshotSink {
   private readonly begin: (head: Head) => SnapshotSink
   private readonly page: (name: string, text: string) => void
@@ -66,15 +84,20 @@ export class MachineSink implements SnapshotSink {
     this.frames.add(part)
     for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
       const head = this.read(text)
-      if (head === undefined) continue
+      const expectsMoreTexts = head === undefined
+      if (expectsMoreTexts) continue
 
+      // The bytes that are left in the reader already belong to the storage.
       this.state = this.begin(head)
       this.state.write(this.frames.peek())
       return
     }
   }
 
-  /** Takes the barrier, the head or a page. Returns the head if the storage's bytes follow this text. */
+  /**
+   * Takes the barrier, the head or a page. Returns the head if the storage's bytes follow this text, and undefined if
+   * another text does.
+   */
   private read(text: string): Head | undefined {
     if (this.head === undefined) {
       if (isBarrier(text)) return undefined
@@ -109,9 +132,12 @@ export class MachineSink implements SnapshotSink {
  */
 export function deferringErrors(sink: SnapshotSink, run = (step: () => unknown): unknown => step()): SnapshotSink {
   let failure: Malformed | undefined
+  /** Returns the step's result, or the `Malformed` error of this step or an earlier one. */
   const attempt = (step: () => unknown): unknown => {
+    if (failure !== undefined) return failure
+
     try {
-      return failure ?? run(step)
+      return run(step)
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       failure = error

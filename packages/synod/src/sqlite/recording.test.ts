@@ -276,12 +276,16 @@ test('the values that an ORM computes are recorded', () => {
 })
 
 test('a speculation does not change the time that a simulated read sees', () => {
+  // A store in memory, as in a simulation, gives a read the time of the last command instead of the real time.
+  // `run` applies a command at `context.now`, which is 04:05:06.
   const store = openWith(keylessTable)
   run(store, 'SELECT 1')
 
-  speculate(store, [], 1000, [() => undefined])
+  // The fixture runs a recording `stamp` seconds after `context.now`. This one is undone, and its time must be too.
+  const laterStamp = 1000
+  const emptyCommand = (): undefined => undefined
+  speculate(store, [], laterStamp, [emptyCommand])
 
-  // This is the time of `context`, which the first command had.
   expect(store.state.prepare('SELECT CURRENT_TIME AS time').get()).toEqual({ time: '04:05:06' })
 })
 

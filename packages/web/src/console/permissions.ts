@@ -28,7 +28,13 @@ async function grantsOf(api: Api, user: string): Promise<Grants> {
   return { roles, permissions: granted.flatMap(({ perm = [] }) => perm) }
 }
 
-/** Returns the keys and prefixes that the user may read, or an empty list if there is no user. */
+/**
+ * Suggests what the user may read instead, after the member has refused to list a prefix. Without a user there are no
+ * roles to look up, so the empty result means "no suggestion", and not that nothing is readable.
+ *
+ * A row can link only to a folder or to one key. A permission for a prefix becomes a folder. Any other range is
+ * represented by its first key alone.
+ */
 export async function readableRows(api: Api, user: string | undefined): Promise<readonly Row[]> {
   if (user === undefined) return []
 
@@ -45,7 +51,10 @@ export function scopeOf({ key = '', range_end: end = '' }: Permission): 'key' | 
   return end === base64Of(prefixEnd(bytesOf(key))) ? 'prefix' : 'range'
 }
 
-/** Whether the user may change this key. With authentication disabled, every caller may. */
+/**
+ * Whether the console should offer to change this key. Without a user, as when authentication is disabled, there are no
+ * roles to restrict it, so the change is offered and the member decides.
+ */
 export async function mayChange(api: Api, user: string | undefined, key: Base64): Promise<boolean> {
   if (user === undefined) return true
 

@@ -7,6 +7,11 @@ import type { Message } from './message.ts'
 import { marked, phrase } from './phrase.ts'
 import { typicalLatencyOf, type Recorded, type StateSample, type Timeout } from './recording.ts'
 
+/** For a run that counts steps. It has no latencies, so this only scales the timeline and the playback. */
+const typicalLatencyInSteps = 0.5
+
+type GenericLens = ReturnType<typeof genericRunLens>
+
 /**
  * A run of a user's own protocol. The page does not have that protocol's code, so it cannot simulate the run. It shows
  * the tape instead: the states and messages that the replay file has recorded. The run can be viewed but not changed.
@@ -41,7 +46,7 @@ export class TapedRecording implements Recorded {
     this.unit = plan === undefined ? 'step' : 'ms'
     this.text = text
     this.lens = lens
-    this.typicalLatency = plan === undefined ? 0.5 : typicalLatencyOf(plan)
+    this.typicalLatency = plan === undefined ? typicalLatencyInSteps : typicalLatencyOf(plan)
     this.members = members
     this.now = end
     this.trace = tape.trace
@@ -53,31 +58,25 @@ export class TapedRecording implements Recorded {
     )
 
     this.samplesById = new Map(members.map((id) => [id, []]))
+    const changeEvents = this.storeChanges(changes, lens)
 
-    // Collect the events from all sources. They are sorted by time at the end.
-    const story: TimedEvent[] = [
-      ...(plan === undefined ? [] : faultStory(plan, undefined)),
-      ...steps.map((step, i): TimedEvent => ({
-        at: i + 1,
-        phrase: marked(step, members),
-        tone: 'calm',
-        isKeyEvent: true,
-        // `synod exercise` marks the step at which the student's code broke a rule with this prefix.
-        isMistake: step.startsWith('The mistake: '),
-      })),
-      ...(plan?.operations ?? []).map(({ at, node, operation }): TimedEvent => {
-        return { at, phrase: phrase`A client asks ${[node]}: ${lens.describe(operation)}`, tone: 'calm' }
-      }),
-    ]
+    const faultEvents = plan === undefined ? [] : faultStory(plan, undefined)
+    const events = [...faultEvents, ...stepEvents(steps, members), ...requestEvents(plan, lens), ...changeEvents]
+    if (violation !== undefined) events.push({ at: end, ...violationEvent(violation, members) })
+    this.story = events.filter(({ at }) => at <= end).toSorted((a, b) => a.at - b.at)
+  }
 
-    // Store each member's states, and describe new leaders and new decisions.
+  /** Stores each member's states in `samplesById`. Returns the events that describe new leaders and new decisions. */
+  private storeChanges(changes: Tape['changes'], lens: GenericLens): TimedEvent[] {
+    const events: TimedEvent[] = []
     const decidedCounts = new Map<NodeId, number>()
+
     for (const { at, id, node } of changes) {
       // `node` is the member's new state, or undefined if it has gone down.
-      const look = node && lens.look(node, members)
+      const look = node && lens.look(node, this.members)
       const becomesLeader = look?.role === 'leads' && this.samples(id).at(-1)?.look?.role !== 'leads'
       if (becomesLeader)
-        story.push({
+        events.push({
           at,
           phrase: phrase`${[id]} becomes the leader${look.number && ` of ${look.number}`}`,
           tone: 'leads',
@@ -88,12 +87,10 @@ export class TapedRecording implements Recorded {
       if (node === undefined) continue
 
       for (const value of node.decided.slice(decidedCounts.get(id)))
-        story.push({ at, phrase: phrase`${[id]} decides ${lens.describe(value)}`, tone: 'leads', isKeyEvent: true })
+        events.push({ at, phrase: phrase`${[id]} decides ${lens.describe(value)}`, tone: 'leads', isKeyEvent: true })
       decidedCounts.set(id, node.decided.length)
     }
-
-    if (violation !== undefined) story.push({ at: end, ...violationEvent(violation, members) })
-    this.story = story.filter(({ at }) => at <= end).toSorted((a, b) => a.at - b.at)
+    return events
   }
 
   /** The whole run is known from the start. */
@@ -112,4 +109,23 @@ export class TapedRecording implements Recorded {
   artefact(): string {
     return this.text
   }
+}
+
+/** One event for each step of a model checker path. The first step is at time 1. */
+function stepEvents(steps: readonly string[], members: readonly NodeId[]): TimedEvent[] {
+  return steps.map((step, i) => ({
+    at: i + 1,
+    phrase: marked(step, members),
+    tone: 'calm',
+    isKeyEvent: true,
+    // `synod exercise` marks the step at which the student's code broke a rule with this prefix.
+    isMistake: step.startsWith('The mistake: '),
+  }))
+}
+
+/** One event for each client operation in the plan. */
+function requestEvents(plan: Plan | undefined, lens: GenericLens): TimedEvent[] {
+  return (plan?.operations ?? []).map(({ at, node, operation }) => {
+    return { at, phrase: phrase`A client asks ${[node]}: ${lens.describe(operation)}`, tone: 'calm' }
+  })
 }

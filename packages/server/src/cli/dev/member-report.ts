@@ -14,7 +14,13 @@ export interface MemberReport {
   readonly term: number
   /** 0 if the member names no leader. */
   readonly leader: bigint
-  /** True if the member serves clients even where `leader` is 0. If false, only `leader` tells whether it does. */
+  /**
+   * True if the member is known to serve clients, whatever `leader` says. False proves nothing: a member that names the
+   * current leader serves too. It is needed because a member can serve while `leader` is 0, in two cases:
+   *
+   * - A PBFT member that alone has asked for a view change names no primary, but the others still serve it.
+   * - A follower's metrics say that it has a leader, but not which one.
+   */
   readonly serves: boolean
 }
 
@@ -31,7 +37,8 @@ export async function reportOf(address: Address, tls: Tls): Promise<MemberReport
   const client = new Client({ endpoints: address.url, commandTimeout: `${timeoutMs}ms`, ...tls })
   try {
     const status = await client.askOne(address, ...rpc('/etcdserverpb.Maintenance/Status'))
-    return { id: status.header.memberId, term: status.raftTerm, leader: status.leader, serves: isServedAlone(status) }
+    const servesWithoutPrimary = isServedAlone(status)
+    return { id: status.header.memberId, term: status.raftTerm, leader: status.leader, serves: servesWithoutPrimary }
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error
     if (!needsLogin.test(error.message)) return undefined
@@ -63,5 +70,6 @@ function reportFromMetrics(metrics: string): MemberReport | undefined {
   const id = BigInt(`0x${hexId}`)
   // The metrics say whether this member leads, but not who else does.
   const leader = /^etcd_server_is_leader 1$/m.test(metrics) ? id : 0n
-  return { id, term: Number(term), leader, serves: /^etcd_server_has_leader 1$/m.test(metrics) }
+  const hasLeader = /^etcd_server_has_leader 1$/m.test(metrics)
+  return { id, term: Number(term), leader, serves: hasLeader }
 }

@@ -4,6 +4,9 @@ import type { Client, Lease, Lock } from '@synod/client'
 import { isFailure, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
+// `trial.inForce(guarantee)` asserts nothing. It records that the run has reached a situation in which a bug would
+// violate that guarantee. A check fails only by throwing a `violation`.
+
 /** The TTL of the leases. It is long enough for the slowest failover between two renewals. */
 const leaseSeconds = 20
 
@@ -40,7 +43,9 @@ async function keepKey(trial: Trial, name: string, client: Client, { id, signal 
 
   while (!trial.isEnding && !signal.aborted) {
     const entry = await trial.call(name, 'read', async () => client.get(key))
-    if (!isFailure(entry) && !signal.aborted) trial.inForce('a lease does not expire before its holder is told')
+    const isChecked = !isFailure(entry) && !signal.aborted
+    if (isChecked) trial.inForce('a lease does not expire before its holder is told')
+
     if (entry === undefined && !signal.aborted)
       throw violation('a lease does not expire before its holder is told', `${key} is gone`)
     await think(1500)
@@ -94,6 +99,7 @@ export class Locks {
   /** Keeps the lock for up to six seconds, and checks all the while that nobody else has got it. */
   private async hold(name: string, { token, signal }: Lock): Promise<void> {
     this.trial.count('locks that were held')
+    // The two guarantees can be violated only from the second holder on.
     if (this.highestToken > 0) {
       this.trial.inForce('each holder of a lock has its own token')
       this.trial.inForce('a lock has one holder at a time')

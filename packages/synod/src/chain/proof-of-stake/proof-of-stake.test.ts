@@ -49,7 +49,8 @@ describe('the fork choice', () => {
   })
 
   test('pitfall N10: the larger ID breaks a tie between branches', () => {
-    const reordered = blocks.toReversed().toSorted((block) => (block.parent === 'g' ? -1 : 1))
+    // The branch of c comes first here, so the order of the blocks cannot be what breaks the tie.
+    const reordered = [...blocks.slice(2), ...blocks.slice(0, 2)]
 
     expect(heaviestHead({ ...choice, stakes: {} })).toBe('d')
     expect(heaviestHead({ ...choice, stakes: {}, blocks: reordered })).toBe('d')
@@ -65,13 +66,14 @@ describe('the fork choice', () => {
   // Excluding such a branch would also exclude its descendants, and the chain would stop growing.
   test('pitfall N11: a branch may win even if the finalizing votes are in another branch', () => {
     const finalized = { epoch: 1, root: 'a' }
+    // Two more children of a. Only e contains the votes that finalize a, but f has the vote with more stake.
     const more: VotedBlock[] = [
-      { id: 'x', parent: 'a', finalized },
-      { id: 'y', parent: 'a', finalized: genesis },
+      { id: 'e', parent: 'a', finalized },
+      { id: 'f', parent: 'a', finalized: genesis },
     ]
-    const votes = { x: { root: 'x', targetEpoch: 1 }, y: { root: 'y', targetEpoch: 1 } }
+    const votes = { x: { root: 'e', targetEpoch: 1 }, y: { root: 'f', targetEpoch: 1 } }
 
-    expect(heaviestHead({ ...choice, blocks: [...blocks, ...more], finalized, votes })).toBe('y')
+    expect(heaviestHead({ ...choice, blocks: [...blocks, ...more], finalized, votes })).toBe('f')
   })
 })
 
@@ -202,9 +204,15 @@ describe('the inactivity leak', () => {
   })
 
   test('pitfall N15: starts after four epochs, and lets both sides of a partition finalize separately', () => {
-    expect([1, 2, 3, 4].map((epochs) => leakedStake(32, epochs, 100))).toEqual([32, 32, 32, 32])
+    const stake = 32
+    const quotient = 100
+    for (const epochsWithoutFinality of [1, 2, 3, 4])
+      expect(leakedStake(stake, epochsWithoutFinality, quotient)).toBe(stake)
 
-    // Each side considers the other half inactive. No validator votes twice, so none can be slashed.
-    expect(epochsUntilFinality(0.5, 1000)).toBeLessThan(40)
+    // In an even partition, each side considers the other half inactive, so this one calculation holds for both. Each
+    // finalizes its own branch after about 37 epochs, as in the table above. No validator votes twice, so none can be
+    // slashed.
+    const absentPart = 0.5
+    expect(epochsUntilFinality(absentPart, 1000)).toBeLessThan(40)
   })
 })

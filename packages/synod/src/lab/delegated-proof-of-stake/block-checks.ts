@@ -75,26 +75,33 @@ function checkVotes(entry: Entry, parent: Entry, options: DelegatedProofOfStakeO
   return isSameSet(entry.barred, guilty) ? undefined : `bars [${entry.barred.join()}] instead of [${guilty.join()}]`
 }
 
-/** Checks both stages, and that a schedule begins exactly when its election has passed them. */
+/**
+ * Checks both stages, and that a schedule begins exactly when its election has passed them. Any two quorums of one
+ * schedule share an honest producer, so only the blocks of the current schedule count toward a quorum.
+ */
 function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: Entry): string | undefined {
   const { schedule, next } = parent
   const isQuorum = (producers: ReadonlySet<NodeId>): boolean => 3 * producers.size > 2 * schedule.length
 
-  const counted = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
+  // The blocks that act as votes. Those up to the irreversible height cannot confirm anything above it.
+  const votingBlocks = [entry, ...blocksOfSchedule(state, parent, parent.irreversible)]
   const isConfirmed = ({ height }: Entry): boolean => {
-    const confirming = counted.filter(
+    const confirming = votingBlocks.filter(
       (candidate) => candidate.block.confirmsFrom <= height && height <= candidate.height,
     )
     return isQuorum(new Set(confirming.map(({ block }) => block.producer)))
   }
-  // Only the heights that this block confirms can have gained a quorum.
-  const touched = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
-  const proposed = touched.find(isConfirmed)?.height ?? parent.proposed
+
+  // The first stage. Only the heights that this block confirms can have gained a quorum, and only those above the
+  // parent's proposed height can raise it. They are listed newest first, so the first with a quorum is the greatest.
+  const newlyConfirmed = ancestry(state, entry, Math.max(parent.proposed, entry.block.confirmsFrom - 1))
+  const proposed = newlyConfirmed.find(isConfirmed)?.height ?? parent.proposed
 
   // The second stage. This block's own proposed height is the one that was just computed.
   const proposedAt = (candidate: Entry): number => (candidate === entry ? proposed : candidate.proposed)
   let irreversible = proposed
-  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, counted, proposedAt))) irreversible--
+  while (irreversible > parent.irreversible && !isQuorum(lockedOn(irreversible, votingBlocks, proposedAt)))
+    irreversible--
 
   const handsOver = next !== undefined && irreversible >= next.height
   const expected = handsOver
@@ -113,13 +120,20 @@ function checkFinality(state: DelegatedProofOfStakeState, entry: Entry, parent: 
   return `shows ${JSON.stringify(found)} instead of ${JSON.stringify(expected)}`
 }
 
-/** The producers that know this height to be proposed, and have left no block from there on unconfirmed. */
-function lockedOn(height: number, counted: readonly Entry[], proposedAt: (entry: Entry) => number): Set<NodeId> {
+/**
+ * The producers that know this height to be proposed, and have left no block from there on unconfirmed.
+ *
+ * An honest producer that has shown a proposed height builds on no branch with a lower one, so it will not help a rival
+ * branch from then on. But it may have done so before. It never confirms a height twice, so that would have left a
+ * _gap_ in its confirmations on this branch, at this height or above. A producer with such a gap therefore does not
+ * count.
+ */
+function lockedOn(height: number, votingBlocks: readonly Entry[], proposedAt: (entry: Entry) => number): Set<NodeId> {
   const informed = new Set<NodeId>()
   const withGap = new Set<NodeId>()
   const confirmedUpTo = new Map<NodeId, number>()
 
-  for (const entry of counted.toReversed()) {
+  for (const entry of votingBlocks.toReversed()) {
     const { producer, confirmsFrom } = entry.block
     const firstNeeded = Math.max(height, (confirmedUpTo.get(producer) ?? 0) + 1)
     if (confirmsFrom > firstNeeded) withGap.add(producer)
@@ -153,7 +167,10 @@ function checkElection(entry: Entry, { genesis, producers }: DelegatedProofOfSta
   // Stakes are integers, so half a unit breaks ties in favor of the current producers.
   const scoreOf = (id: NodeId): number => supportOf(id) + (schedule.includes(id) ? 0.5 : 0)
   const ranked = [...eligible].toSorted().toSorted((a, b) => scoreOf(b) - scoreOf(a))
-  const winners = ranked.slice(0, Math.max(producers, schedule.length))
+  // The genesis may have more producers than the option `producers` has seats. They keep their seats, because the first
+  // voter must not choose among them.
+  const seats = Math.max(producers, schedule.length)
+  const winners = ranked.slice(0, seats)
 
   const expected = winners.length > 0 ? winners : schedule
   const found = next?.schedule ?? schedule

@@ -54,10 +54,12 @@ export const delegatedProofOfStakeSubject: Subject<
   ],
   situations: [reorganization, paymentInBlock, punishedBlocks, ...electionSituations],
   quorum: (nodes, settings) => nodes - crashesTolerated(settings),
-  // A quorum that shares a wrong time finalizes blocks of the future, and the chain then waits for that time.
+  // The number of nodes whose clocks may be wrong by hours: at most half of the smallest schedule. A quorum that shares
+  // a wrong time would finalize blocks of the future, and the chain would then wait for that time.
   farOffMax: (_, settings) => Math.floor(leastProducers(settings) / 2),
   settled: allTakePart,
   liars: liarsOf,
+  // The simulator calls `SimulatedProducer.favor` with the drawn positions, and that node then votes for those nodes.
   inputs: { favor: drawFavorites },
 })
 
@@ -116,7 +118,10 @@ function faultsTolerated(producers: number): number {
   return Math.floor((producers - 1) / 3)
 }
 
-/** The size of the smallest schedule that a run's votes can elect. */
+/**
+ * A lower bound for the size of any schedule that a run's votes can elect. Drawn settings always have `seated`. For
+ * others, the bound falls back to 1, which holds for any run, although `producerOptions` then seats up to 4 nodes.
+ */
 function leastProducers(settings: Json): number {
   const { seated = 1, fullSlates = false } = settingsOf(settings)
   return fullSlates ? seated : 1

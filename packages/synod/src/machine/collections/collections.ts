@@ -127,11 +127,15 @@ export function collections<
  * Throws a `TypeError` if the definition is invalid.
  */
 export function collections<
+  // The tables and handlers of this version. `Inputs` has the handlers' input schemas, and `Internal` the names of the
+  // handlers that the definition lists as `internal`.
   Schema extends TableSchema,
   Commands extends HandlersFor<'command', Tables<Schema>, Inputs>,
   Queries extends HandlersFor<'query', ReadonlyTables<Schema>, Inputs>,
   Inputs extends InputSchemas = None,
   Internal extends keyof Commands | keyof Queries = never,
+  // The types of `previous`, or `never` without it. The result includes them, because the cluster runs the previous
+  // version until all voters support this one.
   OldCommand = never,
   OldResult = never,
   OldEffect = never,
@@ -153,21 +157,23 @@ export function collections<
   EffectIn<Commands> | EffectOf<OldResult> | OldEffect
 > &
   Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
+// The implementation of both overloads. `handlers` is undefined for the first, which has a single `apply` function.
 export function collections(
   schema: TableSchema,
-  second: TablesDefinition['apply'] | (GivenDeclarations & AnyOptions),
+  applyOrDefinition: TablesDefinition['apply'] | (GivenDeclarations & AnyOptions),
   options?: AnyOptions,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
-  if (typeof second === 'function') return tablesMachine(schema, second, options ?? {}, undefined)
+  if (typeof applyOrDefinition === 'function') return tablesMachine(schema, applyOrDefinition, options ?? {}, undefined)
 
-  if ((second as GivenDeclarations | undefined)?.commands === undefined)
+  if ((applyOrDefinition as GivenDeclarations | undefined)?.commands === undefined)
     throw new TypeError('the second argument of `collections` must be a function, or an object with `commands`')
   if (options !== undefined) throw new TypeError('pass the options beside `commands`, not as a third argument')
 
-  const handlers = new Handlers(second, second.version ?? 1)
-  return tablesMachine(schema, handlers.apply, second, handlers)
+  const handlers = new Handlers(applyOrDefinition, applyOrDefinition.version ?? 1)
+  return tablesMachine(schema, handlers.apply, applyOrDefinition, handlers)
 }
 
+/** Validates one version, and returns a machine with that version after all those of `options.previous`. */
 function tablesMachine(
   schema: TableSchema,
   apply: TablesDefinition['apply'],
@@ -183,18 +189,21 @@ function tablesMachine(
   if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
 
   const migrate = options.migrate?.bind(options)
+  // The `apply` of declared commands is Synod's own dispatcher, so the text of the commands stands in for it.
+  const userCode = handlers ? { ...options, apply: handlers.source } : { apply, migrate }
   const definition = {
     version,
     names: Object.keys(schema),
     apply,
     migrate,
-    source: sourceText(handlers ? { ...options, apply: handlers.source } : { apply, migrate }),
+    source: sourceText(userCode),
     migration: migrationText(options),
   }
 
   if (earlier instanceof TablesMachine)
     return new TablesMachine(earlier.plain, [...earlier.definitions, definition], handlers)
 
+  // This is the first version with tables.
   if (!(earlier instanceof PlainMachine))
     throw new TypeError('previous must be a `Machine`, or a result of `collections` or `versioned`')
   if (previous !== undefined && definition.migrate === undefined)

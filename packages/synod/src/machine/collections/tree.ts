@@ -135,33 +135,48 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
 }
 
 /** Splits this child if it is too large, and removes or merges it if it is too small. */
-function rebalance({ keys, children }: Branch, index: number): void {
-  const child = present(children[index], 'the child exists')
+function rebalance(parent: Branch, index: number): void {
+  const child = present(parent.children[index], 'the child exists')
   const length = typeof child === 'string' ? child.length : child.children.length
 
-  // An empty child is removed together with the key that separates it from its neighbor.
   if (length === 0) {
-    children.splice(index, 1)
-    keys.splice(Math.max(0, index - 1), 1)
-  } else if (typeof child !== 'string') {
-    if (length <= childrenMax) return
-
-    // Split the branch in half. The key between the halves moves up.
-    const right = { keys: child.keys.splice(length >>> 1), children: child.children.splice(length >>> 1) }
-    children.splice(index + 1, 0, right)
-    keys.splice(index, 0, ...child.keys.splice(-1))
-  } else if (length > pageLengthMax) {
-    const pages = paginate(child)
-    children.splice(index, 1, ...pages)
-    keys.splice(index, 0, ...pages.slice(1).map((page) => keyAt(page, 0)))
-  } else if (length < pageLengthMax / 4) {
-    // Merge a short page into its left neighbor, if they fit together.
-    const left = children[index - 1]
-    if (typeof left !== 'string' || left.length + length > pageLengthMax) return
-
-    children.splice(index - 1, 2, [left, child].join(''))
-    keys.splice(index - 1, 1)
+    removeChild(parent, index)
+  } else if (typeof child === 'string') {
+    if (length > pageLengthMax) splitPage(parent, index, child)
+    else if (length < pageLengthMax / 4) mergePageIntoLeft(parent, index, child)
+  } else if (length > childrenMax) {
+    splitBranch(parent, index, child)
   }
+}
+
+/** Removes a child together with the key that separates it from its neighbor. */
+function removeChild({ keys, children }: Branch, index: number): void {
+  children.splice(index, 1)
+  keys.splice(Math.max(0, index - 1), 1)
+}
+
+/** Replaces the page at `index` with shorter ones. Each is separated from the one before by its first key. */
+function splitPage({ keys, children }: Branch, index: number, child: Page): void {
+  const pages = paginate(child)
+  children.splice(index, 1, ...pages)
+  keys.splice(index, 0, ...pages.slice(1).map((page) => keyAt(page, 0)))
+}
+
+/** Merges the page at `index` into its left neighbor, if it has one and they fit together. */
+function mergePageIntoLeft({ keys, children }: Branch, index: number, child: Page): void {
+  const left = children[index - 1]
+  if (typeof left !== 'string' || left.length + child.length > pageLengthMax) return
+
+  children.splice(index - 1, 2, [left, child].join(''))
+  keys.splice(index - 1, 1)
+}
+
+/** Splits the branch at `index` in half. The key between the halves moves up into the parent. */
+function splitBranch({ keys, children }: Branch, index: number, child: Branch): void {
+  const half = child.children.length >>> 1
+  const right = { keys: child.keys.splice(half), children: child.children.splice(half) }
+  children.splice(index + 1, 0, right)
+  keys.splice(index, 0, ...child.keys.splice(-1))
 }
 
 /** Adds a page after the last one below this branch. It takes the place of an empty page, as a new tree has. */

@@ -11,7 +11,14 @@ export interface Chosen {
   readonly choice: Choice
 }
 
-/** Sent in each turn, if the chain began with the earlier election rules. */
+/**
+ * Tells the peers from which slot the sender applies the _safe_ election rules. The _earlier_ rules are those of
+ * releases before 0.2.0, under which the first voter decided alone, and an election during a fork could make two
+ * branches irreversible. A chain that began with them keeps them until a slot that its operators choose.
+ *
+ * The nodes of such a chain send this in each turn. Blocks do not show which rules they follow, so a peer with an empty
+ * journal would otherwise assume the safe rules from slot 0.
+ */
 export interface Rules {
   readonly type: 'rules'
   readonly safeElectionsFrom: number

@@ -7,8 +7,13 @@ import type { Choice } from './choice.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
 /**
- * The state of a `DelegatedProofOfStake` node. Its field `locked` is the greatest proposed height that this node's
- * blocks have shown in the term `lockedTerm`. It builds on no branch with an earlier term or a lower proposed height.
+ * The state of a `DelegatedProofOfStake` node. Stakeholders elect a schedule of producers, which make blocks in turn,
+ * one in each time _slot_. A _term_ is the time in which one schedule serves. A height is _proposed_ once more than two
+ * thirds of the producers have confirmed it.
+ *
+ * The field `locked` is the greatest proposed height that this node's blocks have shown in the term `lockedTerm`. The
+ * node builds on no branch with an earlier term, or with that term and a lower proposed height. `WithLater` adds this
+ * field so that it reads as a number, but programs that were written before it existed may omit it.
  */
 export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
   /** The last irreversible block. Every later chain contains it. */
@@ -23,9 +28,16 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   producedSlots?: Record<number, true>
   /** The term to which `locked` belongs. */
   lockedTerm?: number
-  /** The slot from which this node applies the safe election rules. It is undefined until the journal has one. */
+  /**
+   * The slot from which this node applies the _safe_ election rules. Earlier slots follow the rules of releases before
+   * 0.2.0, under which the first voter decided alone, and an election during a fork could make two branches
+   * irreversible. It is 0 for a new chain, and undefined until the journal or the node's start has set it.
+   */
   safeElectionsFrom?: number
-  /** The initial producers that have reported another slot, while this node uses the default. */
+  /**
+   * The initial producers that have reported a later `safeElectionsFrom`, while this node assumes the default of 0. The
+   * node stops with an error once they are more than a third of the initial producers.
+   */
   dissenters?: readonly NodeId[]
 }
 

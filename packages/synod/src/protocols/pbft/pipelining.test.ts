@@ -56,6 +56,8 @@ test('late requests are resent together, and pause the pipeline for a while', ()
   expect(propose(world, 'd', 'x', 6)).toBe(true)
 })
 
+// A request in d's name with a higher number was signed by another process with d's key. A request is executed only if
+// its number exceeds the member's last one, so one that is queued behind it could never be executed.
 test('no request is pipelined behind a higher number that a peer has forwarded', () => {
   const world = pipelining()
   world.deliverAll()
@@ -65,6 +67,8 @@ test('no request is pipelined behind a higher number that a peer has forwarded',
   expect(propose(world, 'd', 'x', 4)).toBe(false)
 })
 
+// A faulty primary could otherwise skip the same operation forever, while the backups see steady progress. With only
+// one request in flight, the view-change timer covers every request.
 test('a skipped request pauses the pipeline', () => {
   const world = pipelining()
 
@@ -73,10 +77,13 @@ test('a skipped request pauses the pipeline', () => {
   world.deliverAll()
 
   expect(executed(world)).toEqual([2, 3])
+  // During the pause, d has only one request in flight.
   expect(propose(world, 'd', 'x', 4)).toBe(true)
   expect(propose(world, 'd', 'x', 5)).toBe(false)
 })
 
+// Metadata, such as a member's contact, is never pipelined, because the member is not told when it is executed. If the
+// commands did not pause for it, a busy member could never publish it.
 test('the pipeline drains for metadata, and no command follows metadata', () => {
   const world = pipelining()
 
@@ -90,6 +97,8 @@ test('the pipeline drains for metadata, and no command follows metadata', () => 
   expect(propose(world, 'd', 'x', 7)).toBe(false)
 })
 
+// Without the bound, a faulty member could make its peers store any number of requests. The signature does not cover
+// `after`, so a faulty peer could change the order of another member's requests if forwarded ones were queued.
 test('a queue is bounded, and only its own member can add to it', () => {
   const world = pbftWorld('abcd')
 
@@ -104,6 +113,8 @@ test('a queue is bounded, and only its own member can add to it', () => {
   expect(queueOf(world.node('b').state, 'd')).toHaveLength(32)
 })
 
+// Backups replace a primary that does not order the request that they time. If d's pipeline could keep that request
+// waiting, a faulty d could get a correct primary replaced.
 test('a faulty member cannot keep the request that backups time behind its pipeline', () => {
   const world = pipelining()
   world.deliverAll(({ message }) => message.type === 'request' || message.type === 'prePrepare')

@@ -58,9 +58,16 @@ export class KeyRetention {
     const { member, clock } = this.parts
     if (this.isProposing || this.wanted() === undefined) return
 
-    // If `clock.read` returns false, the clock is being checked, and `clockChecked` brings us back here.
-    if (member.now() < this.nextAttempt) this.alarm.at(this.nextAttempt)
-    else if (clock.read()) void this.propose()
+    if (member.now() < this.nextAttempt) {
+      this.alarm.at(this.nextAttempt)
+      return
+    }
+
+    // The proposal needs a time. `clock.read` stores one in `clock.reading` and returns true. If the clock must first
+    // be compared with the other voters' clocks, it starts that check and returns false. `clockChecked` then brings us
+    // back.
+    const hasTime = clock.read()
+    if (hasTime) void this.propose()
   }
 
   private async propose(): Promise<void> {
@@ -70,8 +77,11 @@ export class KeyRetention {
     // Catch up with a linearizable read first. A member that lags may not know that another one has raised its setting.
     const read = await member.read(() => undefined)
     const retention = this.wanted()
-    if (!isError(read) && retention !== undefined && clock.read())
-      await member.submit({ type: 'retainKeys', retention, time: clock.reading })
+    if (!isError(read) && retention !== undefined) {
+      // Time has passed while we caught up, so update `clock.reading`.
+      const hasTime = clock.read()
+      if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })
+    }
 
     if (this.wanted() !== undefined) this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false

@@ -39,7 +39,15 @@ export class KeyRanges {
     return found.end === undefined || key < found.end ? found : undefined
   }
 
-  /** @internal Returns this set if it has the key, and otherwise the smallest single interval that contains both. */
+  /**
+   * Returns this set if it has the key, and otherwise the smallest single interval that contains both.
+   *
+   * That interval includes the gaps, so it is no union and must not be used to grant permissions. It serves a lease,
+   * which caches an outer bound of its keys so that a permission check need not visit each one. A bound that is too
+   * wide only makes the lease scan its keys.
+   *
+   * @internal
+   */
   reaching(key: KeyText): KeyRanges {
     if (this.around(key) !== undefined) return this
 

@@ -216,21 +216,29 @@ test('an incremental snapshot that is saved during reclaiming does not make the 
   put(store, 'a')
   compact(store, store.revision)
 
-  // The next snapshot is saved in the middle of the pass over the log.
+  // The changes of the first key span two pages. The next snapshot is saved between them, which allows more deletions
+  // to be freed. The pass must not use that yet: a key's record is freed with its last change, and the first page still
+  // has the deletions that were kept.
   store.reclaim(1)
   store.keepFrom(store.revision)
   store.reclaim(1)
-  // This key would reuse the other key's record if that were freed too early.
+
+  // If the record had been freed, this key would reuse it. The kept deletions would then be subtracted from the size
+  // with this key's length, which differs.
   put(store, 'comes, and stays')
   reclaimAll(store)
 
+  // A restored store computes its size afresh.
   expect(store.sizeBytes).toBe(restored(snapshotOf(store)).sizeBytes)
 })
 
+// The deletions of the compacted revision itself normally stay until the next compaction, for watches that start there.
+// The NOSPACE alarm, which means that the store has exceeded its quota, gives them up.
 test.each(['before', 'after'])('NOSPACE %s a compaction frees the deletions of the compacted revision', (when) => {
   const store = new Store()
   const raiseNoSpace = (): OperationResult =>
     store.apply({ type: 'alarm', on: true, alarm: alarmTypes.noSpace, member: 1n, quotaBytes: 1 })
+  // This operation enables the format in which those deletions stay.
   store.apply({ type: 'upgrade' })
   put(store, 'a')
 

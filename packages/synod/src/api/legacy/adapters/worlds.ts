@@ -14,12 +14,18 @@ export interface EngineParts<Message, Durable> extends Omit<current.EngineParts<
   readonly engine: MemberParts<Message, Durable, unknown>['engine']
 }
 
+/** A simulated cluster of members with any engine. `Running` is the class of the members that `create` returns. */
 export class MemberWorld<
   Message,
   Durable,
   Context,
   Running extends Member<Message, Durable, Context> = Member<Message, Durable, Context>,
 > extends current.MemberWorld<Message, Durable, Context, Running> {
+  /**
+   * Makes `instanceof MemberWorld` true for every instance of the base class, `current.MemberWorld`. Some worlds, such
+   * as `TallyCluster`, extend that class without extending this one. For a subclass such as `RaftWorld`, the usual test
+   * applies.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return isInstance(value, this, MemberWorld)
   }
@@ -43,6 +49,7 @@ export class RaftWorld<Context> extends MemberWorld<RaftMessage, RaftDurable, Co
   }
 }
 
+/** A simulated cluster of Raft members, by default a, b and c, with the tally state machine. */
 export class TallyCluster extends TallyWorld<RaftMessage, RaftDurable, RaftMember<TallyContext>> {
   constructor(options: Partial<RaftWorldOptions<TallyContext>> = {}) {
     super(['a', 'b', 'c'], raftParts(options.raft, Raft), options, (parts) => new Member(parts))

@@ -9,6 +9,7 @@ import { initialState } from '../state.ts'
 // A `World` is a simulated cluster. `elect` starts it with the given leader, whose no-op has index 1. `run(ms)` lets
 // time pass, `deliver()` only delivers messages, and `fire(id, timer)` fires one timer. `propose(id, number)` proposes
 // a numbered command. `partition(['a'])` isolates a. `sync` and `syncOf` give the range of a disk sync in milliseconds.
+// `reach(condition)` delivers messages until the condition holds. Pitfalls are listed by number in verify/pitfalls.md.
 
 // Goal: an entry of an older term is not committed just because a majority has it (§5.4.2, Figure 8; see also
 // testdata/figure-8.txt). Method: a and b have two old entries, and a becomes the leader. The test then sends b's
@@ -25,12 +26,15 @@ describe('pitfall B1: entries of an older term', () => {
         prevTerm: 0,
         entries: [{ term: 1 }, { term: 2 }],
       })
-      world.member(id).synced = 2 // The initial checkpoint and this record.
+      // The whole journal is on disk, so the member starts with these entries.
+      world.member(id).synced = world.member(id).journal.length
     }
 
     world.startAll()
     world.fire('a', 'election')
     world.reach(() => world.state('a').role === 'leader')
+
+    // Isolate the new leader before its no-op reaches anyone. Its only acknowledgements from b are then the ones below.
     world.partition(['a'])
     world.deliver()
     const { currentTerm: term } = world.state('a')
@@ -170,6 +174,7 @@ describe('pitfall B6: acknowledgements in any order', () => {
 // Goal: a follower with a waiting client learns of the commit at once. A heartbeat that overtakes the entries must not
 // count as having announced it (etcd's sentCommit). Method: entries to b take 10 ms longer than heartbeats. A read
 // sends a heartbeat in that time, and b must still commit long before the next regular one.
+// "Own" marks a past bug of Synod itself, which has no number in the list of pitfalls.
 describe('pitfall own: announcing a commit', () => {
   test('a heartbeat that overtakes the entries does not delay their commit on a member with a waiting client', () => {
     const world = new World({ members: ['a', 'b', 'c'], raft: { heartbeatInterval: 100 } })
