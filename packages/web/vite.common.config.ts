@@ -23,11 +23,11 @@ const modulePreload = {
 const groups = [
   {
     name: 'shared',
-    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|quorum-status|disagreement|explored-lens)|json-text)\.ts$|preload-helper/,
+    test: /\/(core\/(contract|quorum|membership-steps|sha256)|recording\/(recording|quorum-status|disagreement|explored-lens)|json-text|status-text|hues)\.ts$|preload-helper/,
   },
   {
     name: 'store',
-    test: /\/(log-engine\/store-run|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
+    test: /\/(store\/(store-run|member-settings)|checks\/repair-invariants|lenses\/parts\/(damage|state-machine)|limits\/budget|lenses\/parts\/store-text|synced-records|virtual-signatures|recording\/recorder)\.ts$/,
   },
 ]
 
