@@ -98,17 +98,19 @@ async function allServeReads(cluster: RealCluster): Promise<boolean> {
 }
 
 test('a member refuses the snapshot file of another cluster', async () => {
-  const snapshotIn = ({ directory }: RealMember): string | undefined =>
-    readdirSync(directory).findLast((name) => /^snapshot-\d+-\d+$/.test(name))
+  const snapshotsIn = ({ directory }: RealMember): string[] =>
+    readdirSync(directory).filter((name) => /^snapshot-\d+-\d+$/.test(name))
   const clusters = await Promise.all([startCluster(1, { snapshotCount: 1 }), startCluster(1, { snapshotCount: 1 })])
   for (const cluster of clusters) {
-    await cluster.until(async () => snapshotIn(cluster.member(1)) !== undefined)
+    await cluster.until(async () => snapshotsIn(cluster.member(1)).length > 0)
     await cluster.member(1).stop(2000)
   }
   const own = clusters[0].member(1)
   const other = clusters[1].member(1)
 
-  cpSync(join(other.directory, snapshotIn(other) ?? ''), join(own.directory, snapshotIn(own) ?? ''))
+  // The member may have stopped before its journal named the newest file, so replace all of them.
+  const foreignFile = join(other.directory, snapshotsIn(other).at(-1) ?? '')
+  for (const name of snapshotsIn(own)) cpSync(foreignFile, join(own.directory, name))
 
   await expect(own.start()).rejects.toThrow('belongs to another cluster')
 })
