@@ -1,3 +1,7 @@
+// Checks at startup that a member's URLs agree with its TLS settings. A member has one port for clients and one for its
+// peers, the other members. The peer port is checked more strictly, because whoever can talk to it unauthenticated can
+// take control of the cluster.
+
 import { faultModels } from 'synod/internal/assembly/names'
 import { isLoopback, parseAddress, type Address } from './addresses.ts'
 import { UsageError } from '../base/exit.ts'
@@ -6,86 +10,92 @@ import { isYes } from './options.ts'
 import type { StartOptions } from './start-settings.ts'
 import type { TlsSettings } from './tls-settings.ts'
 
-/** Checks a port's URLs against its TLS settings: certificates need https:// URLs, and those need certificates. */
+/**
+ * Throws a `UsageError` if a port has an https:// URL but no certificate, or a certificate that none of its URLs uses.
+ * `tls` is undefined if the port has no certificate. `flag` is the flag that sets the port's URLs.
+ */
 export function mustBeUsed(tls: TlsSettings | undefined, addresses: readonly Address[], flag: string): void {
-  const secure = addresses.find((address) => address.secure)
-  if (secure !== undefined && tls === undefined) {
-    const files =
+  const httpsAddress = addresses.find((address) => address.secure)
+  if (httpsAddress !== undefined && tls === undefined) {
+    const missingFlags =
       flag === '--listen-client-urls'
         ? '--cert-file and --key-file'
         : '--peer-cert-file, --peer-key-file and --peer-trusted-ca-file'
-    throw new UsageError(`${flag}: ${secure.url} needs ${files}: \`synod certificates create\` creates them`)
+    throw new UsageError(
+      `${flag}: ${httpsAddress.url} needs ${missingFlags}: \`synod certificates create\` creates them`,
+    )
   }
 
-  const [plain] = addresses
-  if (secure === undefined && tls !== undefined && plain !== undefined) {
+  const [firstAddress] = addresses
+  if (httpsAddress === undefined && tls !== undefined && firstAddress !== undefined) {
     throw new UsageError(
-      `${tls.certificate.flag} is given, but ${flag} is ${plain.url}, which is plaintext: use https://, or omit the certificate`,
+      `${tls.certificate.flag} is given, but ${flag} is ${firstAddress.url}, which is plaintext: use https://, or omit the certificate`,
     )
   }
 }
 
 /**
- * Checks the peer URLs against the peer port's certificates (`tls`, undefined if it has none). Throws a `UsageError` if
- * they do not match, or if other machines could connect without authentication and `--insecure-peers` is not set.
+ * Checks the peer port, whose certificate settings are `tls`. Throws a `UsageError` if the URLs do not agree with them,
+ * or if another machine could connect without authentication. An operator can accept that risk with `--insecure-peers`,
+ * in which case a message is added to `warnings` instead.
  */
 export function checkPeerTls(
   options: StartOptions,
   tls: TlsSettings | undefined,
-  listening: readonly [Address, ...Address[]],
+  listenAddresses: readonly [Address, ...Address[]],
   cluster: ClusterIdentity,
   self: FirstMember,
   warnings: string[],
 ): void {
-  const [peerAddress] = listening
-  const allowsInsecure = isYes(options.insecurePeers)
-  const advertised = parseAddress(self.peerUrl, '--initial-cluster')
-
-  if (advertised.secure !== peerAddress.secure) {
-    const isDefault = (options.initialAdvertisePeerUrls ?? options.initialCluster) === undefined
-    const advice = isDefault ? '. Set --initial-advertise-peer-urls, which TLS needs at every start' : ''
-    throw new UsageError(
-      `--listen-peer-urls is ${peerAddress.url}, but the advertised peer URL is ${advertised.url}: both must use the same scheme${advice}`,
-    )
-  }
+  const [mainAddress] = listenAddresses
+  checkAdvertisedScheme(options, mainAddress, self)
 
   const clusterAddresses = cluster.members.flatMap(peerUrlsOf).map((url) => parseAddress(url, '--initial-cluster'))
   if (tls === undefined && isYes(options.peerAutoTls)) {
-    checkAutoTls(options, [...listening, ...clusterAddresses], warnings)
+    checkAutoTls(options, [...listenAddresses, ...clusterAddresses], warnings)
     return
   }
 
-  // --insecure-peers allows certificates together with http:// URLs. A cluster needs that to move to TLS member by
-  // member: all get their certificates before the first one switches to https://.
-  if (!allowsInsecure || tls === undefined) mustBeUsed(tls, [peerAddress, ...clusterAddresses], '--listen-peer-urls')
-  if (!allowsInsecure && tls !== undefined && !peerAddress.secure) {
-    throw new UsageError(
-      `${tls.certificate.flag} is given, but this member's peer URL ${peerAddress.url} is plaintext: use https://, ` +
-        'or add --insecure-peers while the cluster moves to TLS',
-    )
+  // A running cluster moves to TLS one member at a time. First all members get certificates while they still use
+  // http://, and only then does the first one switch to https://. `--insecure-peers` allows that intermediate state.
+  const allowsInsecure = isYes(options.insecurePeers)
+  const mayBeMovingToTls = allowsInsecure && tls !== undefined
+  if (!mayBeMovingToTls) {
+    mustBeUsed(tls, [mainAddress, ...clusterAddresses], '--listen-peer-urls')
+    checkOwnUrlUsesCertificate(tls, mainAddress)
   }
 
-  // Look for plaintext beyond loopback. The other members' URLs are included only if this member has certificates.
-  const remote = tls === undefined ? [] : clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
-  for (const address of [...listening, ...remote]) {
-    if (address.secure || isLoopback(address)) continue
-    if (!allowsInsecure) {
-      throw new UsageError(
-        `--listen-peer-urls: ${address.url} can be reached from other machines, and is plaintext: any process that reaches it ` +
-          'can take control of the cluster. Use https:// with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file; or, on a network ' +
-          'that you trust, add --insecure-peers',
-      )
-    }
+  for (const address of listenAddresses.filter(isExposedPlaintext)) {
+    if (!allowsInsecure) throw exposedPlaintextError(address)
+    warnings.push(plaintextWarning('peers connect to', address))
+  }
 
-    const direction = listening.includes(address) ? 'peers connect to' : 'this member connects to'
-    warnings.push(
-      `${direction} ${address.url} in plaintext (--insecure-peers): any process that reaches it can take control of the cluster`,
-    )
+  // A member that has a certificate is meant to use TLS, so its connections to the other members are checked as well.
+  if (tls === undefined) return
+  const otherMembersAddresses = clusterAddresses.filter(({ url }) => !peerUrlsOf(self).includes(url))
+  for (const address of otherMembersAddresses.filter(isExposedPlaintext)) {
+    if (!allowsInsecure) throw exposedPlaintextError(address)
+    warnings.push(plaintextWarning('this member connects to', address))
   }
 }
 
 /**
- * Checks `--peer-auto-tls`. Its certificates authenticate nobody, so beyond loopback it needs `--insecure-peers` too.
+ * Peers connect to the URL that this member advertises, so that URL must have the scheme that the member listens on.
+ */
+function checkAdvertisedScheme(options: StartOptions, listenAddress: Address, self: FirstMember): void {
+  const advertised = parseAddress(self.peerUrl, '--initial-cluster')
+  if (advertised.secure === listenAddress.secure) return
+
+  const advertisesDefaultUrl = (options.initialAdvertisePeerUrls ?? options.initialCluster) === undefined
+  const advice = advertisesDefaultUrl ? '. Set --initial-advertise-peer-urls, which TLS needs at every start' : ''
+  throw new UsageError(
+    `--listen-peer-urls is ${listenAddress.url}, but the advertised peer URL is ${advertised.url}: both must use the same scheme${advice}`,
+  )
+}
+
+/**
+ * With `--peer-auto-tls`, each member generates its own certificate. That encrypts the connections, but authenticates
+ * nobody. So unless all addresses are on loopback, the operator must also set `--insecure-peers`.
  */
 function checkAutoTls(
   { engine, insecurePeers }: StartOptions,
@@ -97,11 +107,41 @@ function checkAutoTls(
 
   const exposed = addresses.find((address) => !isLoopback(address))
   if (exposed === undefined) return
-  const danger = `--peer-auto-tls does not authenticate peers: any process that reaches ${exposed.url} can take control of the cluster`
+
+  const risk = `--peer-auto-tls does not authenticate peers: any process that reaches ${exposed.url} can take control of the cluster`
   if (!isYes(insecurePeers)) {
     throw new UsageError(
-      `${danger}. Use certificates from \`synod certificates create\`; or, on a network that you trust, add --insecure-peers`,
+      `${risk}. Use certificates from \`synod certificates create\`; or, on a network that you trust, add --insecure-peers`,
     )
   }
-  warnings.push(danger)
+  warnings.push(risk)
+}
+
+/**
+ * `mustBeUsed` is satisfied if any member has an https:// URL. A member with a certificate must also have one itself.
+ */
+function checkOwnUrlUsesCertificate(tls: TlsSettings | undefined, ownAddress: Address): void {
+  if (tls === undefined || ownAddress.secure) return
+
+  throw new UsageError(
+    `${tls.certificate.flag} is given, but this member's peer URL ${ownAddress.url} is plaintext: use https://, ` +
+      'or add --insecure-peers while the cluster moves to TLS',
+  )
+}
+
+/** Whether the address is unencrypted, and other machines can reach it. */
+function isExposedPlaintext(address: Address): boolean {
+  return !address.secure && !isLoopback(address)
+}
+
+function exposedPlaintextError({ url }: Address): UsageError {
+  return new UsageError(
+    `--listen-peer-urls: ${url} can be reached from other machines, and is plaintext: any process that reaches it ` +
+      'can take control of the cluster. Use https:// with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file; or, on a network ' +
+      'that you trust, add --insecure-peers',
+  )
+}
+
+function plaintextWarning(direction: 'peers connect to' | 'this member connects to', { url }: Address): string {
+  return `${direction} ${url} in plaintext (--insecure-peers): any process that reaches it can take control of the cluster`
 }

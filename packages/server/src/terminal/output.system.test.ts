@@ -5,54 +5,72 @@ import { keyText } from './key-text.ts'
 import { printError, printJson, printLine, table } from './output.ts'
 import { quoted } from '../base/shell.ts'
 
-// Goal: text from a cluster or a file cannot control the terminal. Method: print a name with escape sequences, a line
-// break and a right-to-left override through each kind of output.
+// The CLI prints text that others have written, such as keys and member names. A terminal would obey any control
+// characters in that text, so every kind of output must escape them.
 
-const name = "a\u001B[2J\u009B1m\r\n\u202E\u007F'\\é"
-const escaped = String.raw`a\u001b[2J\u009b1m\u000d\u000a\u202e\u007f'\é`
+/**
+ * A name that would disturb a terminal. In order, it has: the sequences for "clear the screen" and "bold", a line
+ * break, a right-to-left override, and DEL. It ends with a quote, a backslash and an accented letter, which are
+ * harmless.
+ */
+const hostileName = "a\u001B[2J\u009B1m\r\n\u202E\u007F'\\é"
 
 afterEach(() => void vi.restoreAllMocks())
 
-/** Returns what `print` writes to the stream. */
-function written(stream: NodeJS.WriteStream, print: () => void): string {
+/** Calls `print`, and returns what it has written to the stream. */
+function captureOutput(stream: NodeJS.WriteStream, print: () => void): string {
   const write = vi.spyOn(stream, 'write').mockReturnValue(true)
   print()
   return write.mock.calls.map(([text]) => String(text)).join('')
 }
 
-test('control characters are escaped, and other scripts and emoji are not', () => {
-  expect(printable(name)).toBe(escaped)
+/** `printable` escapes all control characters, so it leaves a text unchanged only if the text has none. */
+function expectNoControlCharacters(text: string): void {
+  expect(printable(text)).toBe(text)
+}
+
+test('control characters are escaped, but non-Latin letters and emoji are not', () => {
+  expect(printable(hostileName)).toBe(String.raw`a\u001b[2J\u009b1m\u000d\u000a\u202e\u007f'\é`)
   expect(printable('Zoë 東京 שלום 👩‍💻')).toBe('Zoë 東京 שלום 👩‍💻')
 })
 
-test('messages and errors keep only line feeds and tabs', () => {
-  expect(written(process.stdout, () => printLine('a\n\tb\u001B\r'))).toBe('a\n\tb\\u001b\\u000d\n')
-  expect(written(process.stderr, () => printError('a\n\tb\u0007'))).toBe('a\n\tb\\u0007\n')
+test('messages and errors keep line feeds and tabs, and escape all other control characters', () => {
+  const message = captureOutput(process.stdout, () => printLine('a\n\tb\u001B\r'))
+  expect(message).toBe('a\n\tb\\u001b\\u000d\n')
+
+  const error = captureOutput(process.stderr, () => printError('a\n\tb\u0007'))
+  expect(error).toBe('a\n\tb\\u0007\n')
 })
 
-test('a table cell stays on its line, and its column is as wide as the escaped text', () => {
+test('a table escapes a line feed in a cell, and widens the column to fit the escaped text', () => {
   const rows = [
     ['a\nb', '1'],
     ['c', '2'],
   ]
 
-  expect(table(rows)).toBe('a\\u000ab  1\nc         2')
+  expect(table(rows).split('\n')).toEqual([String.raw`a\u000ab  1`, 'c         2'])
 })
 
-test('JSON output has no control characters and the same values', () => {
-  const line = written(process.stdout, () => printJson({ name })).trimEnd()
+test('JSON output has no control characters, and still parses to the original values', () => {
+  const json = captureOutput(process.stdout, () => printJson({ name: hostileName })).trimEnd()
 
-  expect(printable(line)).toBe(line)
-  expect(JSON.parse(line)).toEqual({ name })
+  expectNoControlCharacters(json)
+  expect(JSON.parse(json)).toEqual({ name: hostileName })
 })
 
-test('a key in a message is quoted if it is not plain text', () => {
-  const keys = [Buffer.from('é/b'), Buffer.from('a\u009B'), Buffer.of(0xff, 0x1b)]
+test('a key in a message is quoted and escaped unless it is plain text', () => {
+  const plain = Buffer.from('é/b')
+  const withControlCharacter = Buffer.from('a\u009B')
+  const invalidUtf8 = Buffer.of(0xff, 0x1b)
 
-  expect(keys.map(keyText)).toEqual(['é/b', String.raw`"a\u009b"`, String.raw`"\xff\x1b"`])
+  expect(keyText(plain)).toBe('é/b')
+  expect(keyText(withControlCharacter)).toBe(String.raw`"a\u009b"`)
+  expect(keyText(invalidUtf8)).toBe(String.raw`"\xff\x1b"`)
 })
 
-test('a shell reads a quoted word with control characters as the same word', () => {
-  expect(printable(quoted(name))).toBe(quoted(name))
-  expect(execFileSync('bash', ['-c', `printf %s ${quoted(name)}`], { encoding: 'utf8' })).toBe(name)
+test('a word that is quoted for the shell has no control characters, and bash reads it as the original', () => {
+  const shellWord = quoted(hostileName)
+
+  expectNoControlCharacters(shellWord)
+  expect(execFileSync('bash', ['-c', `printf %s ${shellWord}`], { encoding: 'utf8' })).toBe(hostileName)
 })

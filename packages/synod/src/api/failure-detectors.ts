@@ -1,17 +1,28 @@
 /**
- * Failure detectors to embed in other protocols. Each reports the processes that it suspects, and declares its
- * completeness and accuracy guarantees.
+ * Failure detectors to embed in other protocols. A failure detector tells a process which other processes it
+ * _suspects_ of having crashed. Each detector declares two guarantees: its _completeness_ (which crashes it notices)
+ * and its _accuracy_ (which mistakes it avoids).
  *
- * This program shows that a detector cannot tell a crash from a partition. It withdraws the wrong suspicion, and keeps
- * the right one. Save it as `example.mjs`, and run `node example.mjs`.
+ * A detector cannot tell a crashed process from an unreachable one. In the following program, process a suspects both
+ * kinds at first, and corrects its mistake when the network heals. Save the program as `example.mjs`, and run
+ * `node example.mjs`.
  *
  * ```ts
  * import { DetectorProcess } from 'synod/failure-detectors'
  * import { ManualWorld } from 'synod/testing'
  *
- * const heartbeats = { intervalMin: 100, intervalMax: 120, timeout: 500, growth: 100, grace: 10 }
+ * // All times are in milliseconds.
+ * const timing = {
+ *   intervalMin: 100, // Send a heartbeat every 100 to 120 ms.
+ *   intervalMax: 120,
+ *   timeout: 500, // Suspect a process that is silent for this long.
+ *   growth: 100, // After a wrong suspicion, lengthen that process's timeout by this much.
+ *   grace: 10, // Before suspecting, allow this long to handle messages that have already arrived.
+ * }
+ *
+ * // A `ManualWorld` is a simulated network. A `DetectorProcess` is a node that runs only a detector.
  * const world = new ManualWorld(['a', 'b', 'c'], (env, ids) => {
- *   return new DetectorProcess(env, ids, { kind: 'heartbeat', ...heartbeats })
+ *   return new DetectorProcess(env, ids, { kind: 'heartbeat', ...timing })
  * })
  * const { detector } = world.node('a')
  *
@@ -29,14 +40,18 @@
  * // afterwards, a suspects b
  * ```
  *
- * To embed a detector in your own protocol, keep the result of `initialDetection` in its state, and call
- * `makeDetector`. Forward the detector's messages and timers to it, as `DetectorProcess` does.
+ * To use a detector in your own protocol, follow the example of `DetectorProcess`:
  *
- * See protocols/failure-detectors/README.md for the algorithm.
+ * 1. Call `initialDetection` to create the detector's state, and keep the result in your protocol's state.
+ * 2. Call `makeDetector` to create the detector.
+ * 3. Pass the detector's messages and timeouts on to it.
+ *
+ * protocols/failure-detectors/README.md explains the algorithms.
  *
  * @module
  */
-export { type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
+
+// Creating and running a detector of any kind.
 export { detectorCodec } from '../protocols/failure-detectors/codec.ts'
 export { DetectorProcess } from '../protocols/failure-detectors/detector-process.ts'
 export type {
@@ -45,15 +60,22 @@ export type {
 } from '../protocols/failure-detectors/detector-process.ts'
 export { initialDetectorState } from '../protocols/failure-detectors/detector.ts'
 export type { DetectorClass, DetectorState, FailureDetector } from '../protocols/failure-detectors/detector.ts'
+export { initialDetection, makeDetector } from '../protocols/failure-detectors/kinds.ts'
+export type { Detection, DetectorOptions } from '../protocols/failure-detectors/kinds.ts'
+export type { DetectorMessage, Life } from '../protocols/failure-detectors/messages.ts'
+
+// The individual kinds of detector, with their options and states.
+export { type AccrualOptions, type AccrualState } from '../protocols/failure-detectors/accrual.ts'
 export { GossipDetector, type GossipOptions } from '../protocols/failure-detectors/gossip.ts'
 export type { HeartbeatInterval } from '../protocols/failure-detectors/heartbeat-listener.ts'
 export { initialHeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
 export type { HeartbeatOptions, HeartbeatState } from '../protocols/failure-detectors/heartbeat.ts'
-export { initialDetection, makeDetector } from '../protocols/failure-detectors/kinds.ts'
-export type { Detection, DetectorOptions } from '../protocols/failure-detectors/kinds.ts'
-export type { DetectorMessage, Life } from '../protocols/failure-detectors/messages.ts'
 export { type PerfectOptions } from '../protocols/failure-detectors/perfect.ts'
 export type { ArrivalOptions, Distribution } from '../protocols/failure-detectors/phi.ts'
 export { RingDetector, type RingOptions, type RingState } from '../protocols/failure-detectors/ring.ts'
+
+// These three detectors have wrappers that keep the interface of earlier releases working.
 export { AccrualDetector, HeartbeatDetector, PerfectDetector } from './legacy/adapters/failure-detectors.ts'
+
+// Deprecated names that earlier releases exported.
 export * from './legacy/failure-detectors.ts'

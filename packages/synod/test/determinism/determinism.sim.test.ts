@@ -4,53 +4,69 @@ import { MendedPaxos } from '../../../../examples/mended-paxos.ts'
 import type { Durable, Message } from '../../../../examples/paxos.ts'
 import { tracedRun, tracedRuns } from './runs.ts'
 
-// Goal: a plan always gives the same run, and any nondeterminism is located. Method: run everything twice, and run a
-// protocol that uses the platform's random numbers, which is forbidden.
+// The simulator must be deterministic: the same _plan_, which lists a run's faults and client operations, must always
+// produce the same events. If a protocol breaks that, `firstDifference` must show where two runs begin to differ.
+//
+// `tracedRuns` simulates a fixed selection of plans for several protocols, one of which has a deliberate bug. For each
+// run it returns the events (`steps`), a hash of those events, and the violated invariant, if there is one.
 
-const seeds = 8
-const runs = tracedRuns(seeds)
+const seedCount = 8
+const firstRuns = tracedRuns(seedCount)
 
 test('the same plan produces the same events', () => {
-  const second = tracedRuns(seeds)
+  const secondRuns = tracedRuns(seedCount)
 
-  for (const [i, { name, nodes, steps, hash, violation }] of runs.entries()) {
-    expect(firstDifference(steps, second[i]?.steps ?? [], nodes), name).toBe(undefined)
-    expect({ name, hash, violation }).toEqual({ name, hash: second[i]?.hash, violation: second[i]?.violation })
+  for (const [i, first] of firstRuns.entries()) {
+    const second = secondRuns[i]
+    expect(firstDifference(first.steps, second?.steps ?? [], first.nodes), first.name).toBe(undefined)
+    expect(second?.hash, first.name).toBe(first.hash)
+    expect(second?.violation, first.name).toBe(first.violation)
   }
 })
 
+// The comparison above would prove little if the runs were empty, or all alike.
 test('the compared runs are distinct and nontrivial, and include a violation', () => {
-  expect(new Set(runs.map(({ hash }) => hash)).size).toBe(runs.length)
-  for (const { name, steps } of runs) expect(steps.length, name).toBeGreaterThan(50)
-  expect(runs.filter(({ violation }) => violation !== undefined).map(({ violation }) => violation)).not.toEqual([])
+  const distinctHashes = new Set(firstRuns.map(({ hash }) => hash))
+  expect(distinctHashes.size).toBe(firstRuns.length)
+
+  for (const { name, steps } of firstRuns) expect(steps.length, name).toBeGreaterThan(50)
+
+  expect(firstRuns.some(({ violation }) => violation !== undefined)).toBe(true)
 })
 
-test('nondeterminism is traced to the node where it occurred', () => {
-  // Once `leaky` is set, node b lets Math.random() influence its retry timer.
-  let leaky = false
-  class Leaky extends MendedPaxos {
-    override timeout(): void {
-      super.timeout()
-      if (leaky && this.env.self === 'b') this.env.setTimer('retry', 200 + Math.random(), 600)
-    }
+/** A correct Paxos, except that node b uses `Math.random()` for its retry timer. Protocols must never do that. */
+class NondeterministicPaxos extends MendedPaxos {
+  override timeout(): void {
+    super.timeout()
+    if (this.env.self === 'b') this.env.setTimer('retry', 200 + Math.random(), 600)
   }
-  const subject = describeProtocol({
+}
+
+/** Describes a Paxos class to the simulator. */
+function subjectFor(PaxosClass: typeof MendedPaxos) {
+  return describeProtocol({
     name: 'leaky',
-    make: (env: ParticipantEnvironment<Message, Durable>, nodes) => new Leaky(env, nodes),
+    make: (env: ParticipantEnvironment<Message, Durable>, nodes) => new PaxosClass(env, nodes),
     inputs: { propose: () => 'red' },
   })
+}
+
+test('nondeterminism is traced to the node where it occurred', () => {
+  const deterministic = subjectFor(MendedPaxos)
+  const nondeterministic = subjectFor(NondeterministicPaxos)
+
+  // Begin with a plan that has no faults. Node b proposes a value, but its messages are lost, so its retry timer fires.
+  const seed = 1
   const plan: Plan = {
-    ...drawPlan(subject, 1, { nodes: 3, duration: 5000, without: 'all' }),
+    ...drawPlan(deterministic, seed, { nodes: 3, duration: 5000, without: 'all' }),
     operations: [{ at: 500, client: 'client', node: 'b', operation: { propose: 'red' } }],
-    // None of b's messages arrive, so b retries.
     faults: [{ type: 'partition', shape: 'mute', at: 100, for: 4000, links: ['b>a', 'b>c'] }],
   }
 
-  const orderly = tracedRun(subject, plan)
-  leaky = true
-  const difference = firstDifference(orderly.steps, tracedRun(subject, plan).steps, plan.nodes)
+  const expectedSteps = tracedRun(deterministic, plan).steps
+  const actualSteps = tracedRun(nondeterministic, plan).steps
 
-  expect(difference).toMatch(
+  expect(firstDifference(expectedSteps, actualSteps, plan.nodes)).toMatch(
     /^event \d+ differs: in the first run a timer fires at b at [\d.]+ ms, in the second a timer fires at b at [\d.]+ ms$/,
   )
 })

@@ -1,38 +1,48 @@
 import { expect, it } from 'vitest'
 import { runMembershipChurn } from '../fixtures/member/membership-churn.ts'
 
-/**
- * Goal: while members are added and removed, no acknowledged write is lost, no change gets a wrong response, no member
- * halts without reason, and the cluster converges. Method: random runs of sixty events each, after which all faults are
- * healed. Runs are added until each important event has occurred often enough.
- */
-const minimum = { runs: 20, occurrences: 4 }
-const runsMax = 100
+// `runMembershipChurn` simulates a cluster through sixty random events, which are membership changes, writes and
+// faults. Then it heals all faults. It reports a violation if an acknowledged write was lost, a membership change got a
+// wrong response, a member halted without a reason, or the members did not converge. It also counts what has happened.
+//
+// Random runs prove little about an event that they never contain. So the test adds runs until each important event has
+// occurred often enough.
 
-/** Names under which `runMembershipChurn` counts events. `part two` is a partition between two members. */
+const runsMin = 20
+const runsMax = 100
+const occurrencesMin = 4
+
+/** The names under which `runMembershipChurn` counts these events. */
 const importantEvents = [
+  // Membership changes that have succeeded.
   'addVoter: done',
   'addLearner: done',
   'promote: done',
   'remove: done',
-  'exchange a disk',
+  // Faults.
+  'exchange a disk', // A member gets an empty disk.
   'cut the power',
   'kill',
-  'part two',
+  'part two', // The network between two members is cut.
+  // A leadership transfer.
   'transfer',
+  // A member has stopped itself for a good reason.
   'halted: removed',
   'halted: lost-disk',
 ]
 
 it('membership changes are safe under crashes, partitions and replaced disks', () => {
-  const counts: Record<string, number> = {}
-  const rareEvents = (): string[] => importantEvents.filter((event) => (counts[event] ?? 0) < minimum.occurrences)
+  const totals: Record<string, number> = {}
+  const tooRareEvents = (): string[] => importantEvents.filter((event) => (totals[event] ?? 0) < occurrencesMin)
 
-  for (let seed = 1; seed <= minimum.runs || (rareEvents().length > 0 && seed <= runsMax); seed++) {
-    const run = runMembershipChurn(seed)
-    expect(run.violations, `seed ${seed}`).toEqual([])
-    for (const [event, times] of Object.entries(run.counts)) counts[event] = (counts[event] ?? 0) + times
+  const runSeed = (seed: number): void => {
+    const { violations, counts } = runMembershipChurn(seed)
+    expect(violations, `seed ${seed}`).toEqual([])
+    for (const [event, count] of Object.entries(counts)) totals[event] = (totals[event] ?? 0) + count
   }
 
-  expect(rareEvents()).toEqual([])
+  for (let seed = 1; seed <= runsMin; seed++) runSeed(seed)
+  for (let seed = runsMin + 1; seed <= runsMax && tooRareEvents().length > 0; seed++) runSeed(seed)
+
+  expect(tooRareEvents()).toEqual([])
 })

@@ -1,30 +1,38 @@
+// Renders the playground's text. Member names are highlighted, because a member named "a" would read as an article.
+
 import type { JSX } from 'preact'
 import type { Phrase } from '../recording/phrase.ts'
 
-/** Prevents a line break inside "x = 1" or "3f + 1". */
-function unbroken(text: string): string {
-  return text.replaceAll(/ ([=+<]) /g, '\u00A0$1\u00A0')
+/** Renders a `Phrase`, which is a list of plain texts and member names, such as `[{ member: 'a' }, ' crashes']`. */
+export function Words({ of: phrase }: { readonly of: Phrase }): JSX.Element {
+  const parts = phrase.map((part) => (typeof part === 'string' ? keepFormulasTogether(part) : memberName(part.member)))
+  return <>{parts}</>
 }
 
-/** A phrase, with the member names highlighted. */
-export function Words({ of }: { readonly of: Phrase }): JSX.Element {
-  return <>{of.map((part) => (typeof part === 'string' ? unbroken(part) : <b class="member-name">{part.member}</b>))}</>
-}
+/**
+ * Matches the markup of a lesson: `{a}` for a member, `*term*` for a term that is being defined, backticks for code.
+ */
+const markupPattern = /(\{\w+\}|\*[^*]+\*|`[^`]+`)/
 
-/** A lesson's text: `{a}` is a member, `*term*` is a term that is being defined, and backticks mark code. */
+/** Renders a lesson's text with its markup. */
 export function Prose({ text }: { readonly text: string }): JSX.Element {
-  const styled = (part: string): JSX.Element => {
-    const inner = part.slice(1, -1)
-    if (part.startsWith('{')) return <b class="member-name">{inner}</b>
-    return part.startsWith('*') ? <dfn>{inner}</dfn> : <code>{inner}</code>
-  }
+  // The pattern is a capturing group, so `split` keeps the matches: plain text, markup, plain text, and so on.
+  const parts = keepFormulasTogether(text).split(markupPattern)
+  return <>{parts.map((part, i) => (i % 2 === 0 ? part : renderMarkup(part)))}</>
+}
 
-  // Splitting on a group puts the plain text at even indexes, and the marked parts at odd ones.
-  return (
-    <>
-      {unbroken(text)
-        .split(/(\{\w+\}|\*[^*]+\*|`[^`]+`)/)
-        .map((part, i) => (i % 2 === 0 ? part : styled(part)))}
-    </>
-  )
+function renderMarkup(markup: string): JSX.Element {
+  const content = markup.slice(1, -1)
+  if (markup.startsWith('{')) return memberName(content)
+  if (markup.startsWith('*')) return <dfn>{content}</dfn>
+  return <code>{content}</code>
+}
+
+function memberName(name: string): JSX.Element {
+  return <b class="member-name">{name}</b>
+}
+
+/** Puts non-breaking spaces around operators, so that a line never breaks inside "x = 1" or "3f + 1". */
+function keepFormulasTogether(text: string): string {
+  return text.replaceAll(/ ([=+<]) /g, '\u00A0$1\u00A0')
 }

@@ -3,16 +3,24 @@ import { UsageError } from '../../base/exit.ts'
 import { prefixEnd } from '@synod/client/internal/cluster'
 import { parseTxn } from './txn-text.ts'
 
-// Goal: `synod txn` reads its input as etcdctl does, and refuses anything that it could misread. Method: parse sample
-// transactions. The results have the values of etcd's enums: `target` 2 is the modification revision and 3 the value,
-// `result` 0 is "equal" and 1 "greater", and `sortOrder` 2 is descending.
+// `synod txn` reads a transaction from text, in either etcdctl's format or JSON. A transaction has three parts: the
+// comparisons, the operations to run if all comparisons hold (`success`), and those to run otherwise (`failure`). The
+// parser must read valid input as etcdctl does, and refuse any input that it might misread.
+
+// Values of the enums in etcd's API.
+const compareTarget = { modRevision: 2, value: 3 }
+const compareResult = { equal: 0, greater: 1 }
+const sortOrder = { descending: 2 }
+
+/** In etcd's API, a single zero byte stands for the lowest key, or for a range that has no upper end. */
+const unbounded = Uint8Array.of(0)
 
 function bytes(text: string): Uint8Array {
   return new TextEncoder().encode(text)
 }
 
-/** Returns the message with which the text is refused. */
-function refusal(text: string): string {
+/** Returns the parser's error message. If there is no error, it returns "accepted", which no test expects. */
+function errorFor(text: string): string {
   try {
     parseTxn(text)
   } catch (error) {
@@ -22,16 +30,35 @@ function refusal(text: string): string {
   return 'accepted'
 }
 
-test('empty input, as left by a failed export, is rejected', () => {
-  expect(refusal(' \n')).toContain('the transaction is empty')
+/** Parses a single operation in etcdctl's format. The empty first line says that there are no comparisons. */
+function parseOperation(line: string): unknown {
+  return parseTxn(`\n${line}\n`).success[0]
+}
+
+test('empty input is refused, since it may come from a script whose previous step has failed', () => {
+  expect(errorFor(' \n')).toContain('the transaction is empty')
 })
 
 describe("etcdctl's form", () => {
   test('has comparisons, success operations and failure operations, each ended by an empty line', () => {
-    expect(parseTxn('value("foo") = "bar2"\nmod("a b") > "1"\n\nput foo done\nget foo\n\ndel none\n\n')).toMatchObject({
+    const comparisons = 'value("foo") = "bar2"\nmod("a b") > "1"\n'
+    const onSuccess = 'put foo done\nget foo\n'
+    const onFailure = 'del none\n'
+
+    expect(parseTxn(`${comparisons}\n${onSuccess}\n${onFailure}\n`)).toMatchObject({
       compare: [
-        { target: 3, result: 0, key: bytes('foo'), operand: { field: 'value', bytes: bytes('bar2') } },
-        { target: 2, result: 1, key: bytes('a b'), operand: { field: 'modRevision', number: 1 } },
+        {
+          target: compareTarget.value,
+          result: compareResult.equal,
+          key: bytes('foo'),
+          operand: { field: 'value', bytes: bytes('bar2') },
+        },
+        {
+          target: compareTarget.modRevision,
+          result: compareResult.greater,
+          key: bytes('a b'),
+          operand: { field: 'modRevision', number: 1 },
+        },
       ],
       success: [
         { type: 'put', key: bytes('foo'), value: bytes('done') },
@@ -41,12 +68,12 @@ describe("etcdctl's form", () => {
     })
   })
 
-  test('lines may end as on other systems', () => {
+  test('lines may also end with CRLF or CR', () => {
     const text = 'ver("a") = "0"\n\nput foo done\n\ndel a b\n'
     for (const end of ['\r\n', '\r']) expect(parseTxn(text.replaceAll('\n', end))).toEqual(parseTxn(text))
   })
 
-  test('no comparisons: the first line is empty', () => {
+  test('an empty first line means that there are no comparisons', () => {
     expect(parseTxn('\nput d 1\n\n\n')).toMatchObject({ compare: [], success: [{ type: 'put' }], failure: [] })
   })
 
@@ -56,79 +83,97 @@ describe("etcdctl's form", () => {
     expect(put).toMatchObject({ key: bytes('a key'), value: bytes('say "hi"\n') })
   })
 
-  /** Parses one line as the only success operation. */
-  const operation = (line: string): unknown => parseTxn(`\n${line}\n`).success[0]
-
-  test('a flag is recognized in any position, and is never a range end', () => {
-    // A prefix is the range up to the same text with its last byte increased, and "0" follows "/".
-    const prefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
+  test('a flag is recognized in any position, and is never taken for the end of a range', () => {
+    // The keys with the prefix "/reg/" are the range from "/reg/" up to "/reg0", because "0" is the character after
+    // "/".
+    const deletePrefix = { type: 'deleteRange', key: bytes('/reg/'), rangeEnd: bytes('/reg0') }
     for (const line of ['del --prefix /reg/', 'del /reg/ --prefix', 'del /reg/ "--prefix"', 'del --prefix=true /reg/'])
-      expect(operation(line)).toMatchObject(prefix)
+      expect(parseOperation(line)).toMatchObject(deletePrefix)
 
+    // An empty range end selects a single key. The "#" is part of the key, and does not begin a comment.
     const singleKey = { key: bytes('#a'), rangeEnd: bytes('') }
-    expect(operation('del #a --prev-kv')).toMatchObject({ ...singleKey, prevKv: true })
-    expect(operation('del #a --prefix=false')).toMatchObject(singleKey)
+    expect(parseOperation('del #a --prev-kv')).toMatchObject({ ...singleKey, prevKv: true })
+    expect(parseOperation('del #a --prefix=false')).toMatchObject(singleKey)
   })
 
-  test('an operation accepts the flags of its command', () => {
-    expect(operation('get m --from-key --limit 2 --rev=5 --order descend')).toMatchObject({
+  test('an operation accepts the same flags as the CLI command of that name', () => {
+    expect(parseOperation('get m --from-key --limit 2 --rev=5 --order descend')).toMatchObject({
       key: bytes('m'),
-      rangeEnd: Uint8Array.of(0),
+      rangeEnd: unbounded,
       limit: 2,
       revision: 5,
-      sortOrder: 2,
+      sortOrder: sortOrder.descending,
     })
-    expect(operation('get "" --prefix')).toMatchObject({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) })
-    expect(operation('put --lease 1f k v')).toMatchObject({ key: bytes('k'), value: bytes('v'), lease: 0x1fn })
-    expect(operation('put k --ignore-value --lease=1f')).toMatchObject({ ignoreValue: true, lease: 0x1fn })
+    expect(parseOperation('get "" --prefix')).toMatchObject({ key: unbounded, rangeEnd: unbounded })
+
+    // Lease IDs are written in hexadecimal.
+    const lease = 0x1fn
+    expect(parseOperation('put --lease 1f k v')).toMatchObject({ key: bytes('k'), value: bytes('v'), lease })
+    expect(parseOperation('put k --ignore-value --lease=1f')).toMatchObject({ ignoreValue: true, lease })
   })
 
-  test('a key or value may contain dashes and quotes, and may look like a flag if it is quoted or follows --', () => {
+  test('a key or value may contain dashes and quotes', () => {
     for (const value of ['-5', '--', '{"a":1}', "it's", 'l’été', 'a="b"'])
-      expect(operation(`put k ${value}`)).toMatchObject({ value: bytes(value) })
-    expect(operation('put k "--prev-kv"')).toMatchObject({ value: bytes('--prev-kv'), prevKv: false })
-    expect(operation('del -- --prefix')).toMatchObject({ key: bytes('--prefix'), rangeEnd: bytes('') })
-    expect(operation('del "--from-key" x')).toMatchObject({ key: bytes('--from-key'), rangeEnd: bytes('x') })
-    expect(operation('put -- v')).toMatchObject({ key: bytes('--'), value: bytes('v') })
-    expect(operation('get -9 -1')).toMatchObject({ key: bytes('-9'), rangeEnd: bytes('-1') })
-    expect(operation('del "--key"')).toMatchObject({ key: bytes('--key') })
+      expect(parseOperation(`put k ${value}`)).toMatchObject({ value: bytes(value) })
+
+    expect(parseOperation('get -9 -1')).toMatchObject({ key: bytes('-9'), rangeEnd: bytes('-1') })
+  })
+
+  test('a key or value may look like a flag if it is quoted', () => {
+    expect(parseOperation('put k "--prev-kv"')).toMatchObject({ value: bytes('--prev-kv'), prevKv: false })
+    expect(parseOperation('del "--from-key" x')).toMatchObject({ key: bytes('--from-key'), rangeEnd: bytes('x') })
+    expect(parseOperation('del "--key"')).toMatchObject({ key: bytes('--key') })
+  })
+
+  test('-- ends the flags, unless the operation needs it as its key', () => {
+    expect(parseOperation('del -- --prefix')).toMatchObject({ key: bytes('--prefix'), rangeEnd: bytes('') })
+    expect(parseOperation('put -- v')).toMatchObject({ key: bytes('--'), value: bytes('v') })
   })
 
   test.each([
+    // Misspelled flags. The third has an en dash in place of the hyphens.
     ['del --prefx /reg/', '--prefx is not one of --prefix, --from-key, --prev-kv: quote it if it is a key'],
     ['del -prefix /reg/', '-prefix is not one of'],
     ['del /reg/ –prefix', '–prefix is not one of'],
     ['put k --ignore-valu', '--ignore-valu is not one of'],
     ['put --leas=1f k', '--leas=1f is not one of'],
     ['del --prefx', '--prefx is not one of'],
+    // Wrong quotes.
     ['del "a"z', 'expected a space after "a", found z'],
     ["put 'a''b'", "expected a space after 'a', found 'b'"],
     ['del “a z”', '“a has unsupported quotation marks'],
     ['put `k` v', '`k` has unsupported quotation marks'],
     ['put k ‘v’', '‘v’ has unsupported quotation marks'],
     ['del a z"', 'z" has an unmatched quote'],
+    // Invisible characters.
     ['put k\u200B v', 'found the invisible character U+200B'],
     ['del a\rz', 'found the invisible character U+000D'],
-    [String.raw`put k "a\.b"`, String.raw`\. is not an escape`],
+    // Missing, conflicting or invalid arguments.
     ['del "" --prefix', 'the key is empty'],
     ['del a b --prefix', 'give only one of --prefix, --from-key and a range end'],
     ['put q --lease=1234', 'expected put <key> <value>'],
     ['get a --limit', "option '--limit <count>' argument missing"],
     ['get a --limit many', "option '--limit <count>' argument 'many' is invalid"],
+    // Mistakes inside double quotes.
     ['del "a b', 'the quote of "a is not closed'],
+    [String.raw`put k "a\.b"`, String.raw`\. is not an escape`],
     [String.raw`put k "C:\dir"`, String.raw`\d is not an escape`],
     [String.raw`put k "\x4"`, String.raw`\x is not an escape`],
     [String.raw`put k "\U00110000"`, String.raw`\U00110000 is not an escape`],
     [String.raw`put k "\ud800"`, String.raw`"\ud800" has half a surrogate pair`],
-  ])('%s is refused', (line, message) => {
-    expect(refusal(`\n${line}\n`)).toContain(`line 2: ${line}: ${message}`)
+  ])('the operation %s is refused', (line, message) => {
+    // The operation is on line 2, after the empty line that ends the comparisons.
+    expect(errorFor(`\n${line}\n`)).toContain(`line 2: ${line}: ${message}`)
   })
 
   test('escapes give the bytes that etcdctl stores, in comparisons too', () => {
-    const word = String.raw`"a\x41\u00e9\r\000\xff\\z"`
-    const stored = Uint8Array.of(97, 65, 0xc3, 0xa9, 13, 0, 0xff, 92, 122)
+    const escaped = String.raw`"a\x41\u00e9\r\000\xff\\z"`
+    // The zero byte was written in octal. 0xff is a raw byte, which is not valid UTF-8.
+    const stored = Uint8Array.of(...bytes('aAé\r'), 0, 0xff, ...bytes('\\z'))
+    // Single quotes leave escapes as they are.
+    const singleQuoted = String.raw`'\x41'`
 
-    expect(parseTxn(`value(${word}) = ${word}\n\nput ${word} '\\x41'\n`)).toMatchObject({
+    expect(parseTxn(`value(${escaped}) = ${escaped}\n\nput ${escaped} ${singleQuoted}\n`)).toMatchObject({
       compare: [{ key: stored, operand: { bytes: stored } }],
       success: [{ key: stored, value: bytes(String.raw`\x41`) }],
     })
@@ -140,6 +185,7 @@ describe("etcdctl's form", () => {
     for (const line of ["value('/a/b') != 'x-1'", 'value(/a/b)!=x-1', 'value ( "/a/b" )\t!=  "x-1" '])
       expect(parseTxn(`${line}\n`)).toEqual(expected)
 
+    // Inside quotes, parentheses and operators have no special meaning.
     expect(parseTxn(`value("a) = (b") = '= "c"'\n`).compare).toMatchObject([
       { key: bytes('a) = (b'), operand: { bytes: bytes('= "c"') } },
     ])
@@ -162,24 +208,24 @@ describe("etcdctl's form", () => {
     ['value("k") != a;', 'expected one operand'],
     ['value("k") != "a";', 'expected a space after "a", found ;'],
   ])('the comparison %s is refused', (line, message) => {
-    expect(refusal(`${line}\n\nput k v\n`)).toContain(`line 1: ${line}: ${message}`)
+    expect(errorFor(`${line}\n\nput k v\n`)).toContain(`line 1: ${line}: ${message}`)
   })
 
   test('a lease is compared by its hexadecimal id', () => {
-    // Lease IDs are signed 64-bit integers.
+    // Lease IDs are signed 64-bit integers, so an ID with the highest bit set is negative.
     expect(parseTxn('lease("k") = "fffffffffffffff7"\n').compare).toMatchObject([
       { operand: { field: 'lease', id: -9n } },
     ])
   })
 
-  test('errors name their line', () => {
-    expect(refusal('value("k") = "abc\n')).toContain('line 1: value("k") = "abc: the quote of "abc is not closed')
-    expect(refusal('nonsense\n')).toContain('line 1: nonsense')
-    expect(refusal('\nput onlykey\n')).toContain('line 2: put onlykey')
-    expect(refusal('\nput a 1 2\n')).toContain('line 2')
-    expect(refusal('size("a") = "1"\n')).toContain('size: expected version, create, mod, value or lease')
-    expect(refusal('mod("a") = "many"\n')).toContain('many: expected an integer')
-    expect(refusal('\n\n\nput a 1\n')).toContain('only three parts')
+  test('an error names the line or the word that is wrong', () => {
+    expect(errorFor('value("k") = "abc\n')).toContain('line 1: value("k") = "abc: the quote of "abc is not closed')
+    expect(errorFor('nonsense\n')).toContain('line 1: nonsense')
+    expect(errorFor('\nput onlykey\n')).toContain('line 2: put onlykey')
+    expect(errorFor('\nput a 1 2\n')).toContain('line 2')
+    expect(errorFor('size("a") = "1"\n')).toContain('size: expected version, create, mod, value or lease')
+    expect(errorFor('mod("a") = "many"\n')).toContain('many: expected an integer')
+    expect(errorFor('\n\n\nput a 1\n')).toContain('only three parts')
   })
 })
 
@@ -208,50 +254,70 @@ describe('the JSON form', () => {
     expect(parseTxn('{"success":[{"get":{"key":"a","prefix":false}}]}')).toEqual(parseTxn('\nget a\n'))
   })
 
-  test('a number is stored as written', () => {
-    for (const number of [
-      '9007199254740993',
-      '-1797612183074123457',
-      '1.10',
-      '1e3',
-      '0.1000000000000000055',
-      '1E400',
-    ]) {
+  test('a number that is used as a key or value is stored exactly as written', () => {
+    // `JSON.parse` would round or reformat each of these.
+    const numbers = ['9007199254740993', '-1797612183074123457', '1.10', '1e3', '0.1000000000000000055', '1E400']
+
+    for (const number of numbers) {
       const { success } = parseTxn(`{"success":[{"put":{"key":${number},"value":${number}}}]}`)
       expect(success).toMatchObject([{ key: bytes(number), value: bytes(number) }])
     }
-
-    const compare = (operand: string): string => `{"compare":[{"target":"mod","key":"a","operand":${operand}}]}`
-    expect(refusal(compare('9007199254740993'))).toContain('9007199254740993: expected an integer')
-    expect(parseTxn(compare('2.0'))).toEqual(parseTxn(compare('2')))
   })
 
-  test('errors name their location', () => {
-    expect(refusal('{')).toContain('not JSON')
-    expect(refusal('{"success":[{"del":{"key":"","prefix":true}}]}')).toContain('del: the key is empty')
-    expect(refusal('{"compare":[{"target":"constructor","key":"a","operand":1}]}')).toContain('expected version')
-    expect(refusal('{"compare":[{"target":"mod","result":"toString","key":"a","operand":1}]}')).toContain('expected =')
-    expect(refusal(String.raw`{"success":[{"put":{"key":"a","value":"\ud800"}}]}`)).toMatch(/put\.value: .* surrogate/)
-    expect(refusal(`{"success":${'['.repeat(20_000)}${']'.repeat(20_000)}}`)).toContain(
-      'success[0]: expected an object',
+  test('a revision in a comparison must be a safe integer, in any notation', () => {
+    const comparingWith = (revision: string): string => `{"compare":[{"target":"mod","key":"a","operand":${revision}}]}`
+
+    expect(errorFor(comparingWith('9007199254740993'))).toContain('9007199254740993: expected an integer')
+    expect(parseTxn(comparingWith('2.0'))).toEqual(parseTxn(comparingWith('2')))
+  })
+
+  test('malformed JSON is refused', () => {
+    expect(errorFor('{')).toContain('not JSON')
+
+    // `JSON.parse` would silently drop the first of the two puts.
+    const repeatedKey = '{"success":[{"put":{"key":"a","value":"1"},"put":{"key":"b","value":"2"}}]}'
+    expect(errorFor(repeatedKey)).toContain('"put" appears twice in one object')
+
+    // Deep nesting gives an ordinary error, and not a stack overflow.
+    const deeplyNested = `{"success":${'['.repeat(20_000)}${']'.repeat(20_000)}}`
+    expect(errorFor(deeplyNested)).toContain('success[0]: expected an object')
+  })
+
+  test('an unknown field is refused', () => {
+    expect(errorFor('{"succes":[]}')).toContain('succes is unknown')
+    expect(errorFor('{"success":[{"put":{"key":"a","value":"1","end":"b"}}]}')).toContain('end is unknown')
+    expect(errorFor('{"success":[{"get":{"key":"a","value":"1"}}]}')).toContain('value is unknown')
+  })
+
+  test('fields that exclude each other are refused', () => {
+    expect(errorFor('{"success":[{"del":{"key":"a","end":"b","prefix":true}}]}')).toContain('one of end, prefix')
+    expect(errorFor('{"success":[{"put":{"key":"a","value":"1"},"del":{"key":"a"}}]}')).toContain(
+      'one of put, get, del',
     )
-    expect(refusal('{"succes":[]}')).toContain('succes is unknown')
-    expect(refusal('{"success":[{"put":{"key":"a","value":"1"},"put":{"key":"b","value":"2"}}]}')).toContain(
-      '"put" appears twice in one object',
-    )
-    expect(refusal('{"success":[{"put":{"key":"a"}}]}')).toContain('success[0].put.value')
-    expect(refusal('{"success":[{"put":{"key":"a","value":"1","end":"b"}}]}')).toContain('end is unknown')
-    expect(refusal('{"success":[{"get":{"key":"a","value":"1"}}]}')).toContain('value is unknown')
-    expect(refusal('{"success":[{"del":{"key":"a","end":"b","prefix":true}}]}')).toContain('one of end, prefix')
-    expect(refusal('{"success":[{"get":{"key":"a","prefix":"yes"}}]}')).toContain('success[0].get.prefix')
-    expect(refusal('{"success":[{"put":{"key":"a","value":"1"},"del":{"key":"a"}}]}')).toContain('one of put, get, del')
-    expect(refusal('{"compare":[{"target":"mod","key":"a","result":"~","operand":1}]}')).toContain('compare[0].result')
+  })
+
+  test('the error for a missing or invalid value says where it is', () => {
+    expect(errorFor('{"success":[{"del":{"key":"","prefix":true}}]}')).toContain('del: the key is empty')
+    expect(errorFor(String.raw`{"success":[{"put":{"key":"a","value":"\ud800"}}]}`)).toMatch(/put\.value: .* surrogate/)
+    expect(errorFor('{"success":[{"put":{"key":"a"}}]}')).toContain('success[0].put.value')
+    expect(errorFor('{"success":[{"get":{"key":"a","prefix":"yes"}}]}')).toContain('success[0].get.prefix')
+    expect(errorFor('{"compare":[{"target":"mod","key":"a","result":"~","operand":1}]}')).toContain('compare[0].result')
+  })
+
+  test('a property that every JavaScript object inherits is not mistaken for a target or an operator', () => {
+    expect(errorFor('{"compare":[{"target":"constructor","key":"a","operand":1}]}')).toContain('expected version')
+    expect(errorFor('{"compare":[{"target":"mod","result":"toString","key":"a","operand":1}]}')).toContain('expected =')
   })
 })
 
-test('the end of a prefix is the first key after all that begin with it', () => {
+// `--prefix` is sent to the server as a range, and `prefixEnd` computes where that range ends.
+test('the end of a prefix is the first key after all keys that begin with the prefix', () => {
   expect(prefixEnd(bytes('a'))).toEqual(bytes('b'))
+
+  // 0xff cannot be incremented, so such bytes are dropped from the end first.
   expect(prefixEnd(Uint8Array.of(1, 0xff, 0xff))).toEqual(Uint8Array.of(2))
-  expect(prefixEnd(Uint8Array.of(0xff))).toEqual(Uint8Array.of(0))
-  expect(prefixEnd(bytes(''))).toEqual(Uint8Array.of(0))
+
+  // If no byte is left to increment, the range has no upper end.
+  expect(prefixEnd(Uint8Array.of(0xff))).toEqual(unbounded)
+  expect(prefixEnd(bytes(''))).toEqual(unbounded)
 })

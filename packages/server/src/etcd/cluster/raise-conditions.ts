@@ -1,29 +1,37 @@
+// During an upgrade, the members of a cluster run different releases, and an old member could not apply a new kind of
+// log entry. The _cluster level_ is a number that says which features the members may use. Each member publishes the
+// highest level that its release supports, and the cluster level may be raised only when all members support the new
+// one.
+
 import { membersOf, type NodeId } from 'synod/internal/core'
 import { levels } from 'synod/internal/store'
 import { levelSupport } from '../../base/level-support.ts'
 import type { OpenedMember } from '../opened-member.ts'
 
-// When the cluster level may be raised. The level says which operations the members may put in the log, and each member
-// publishes the highest level that it supports.
-
-/** The other members that have not published support for a level: they run an earlier release, or have never started. */
+/**
+ * Returns the other members that are not known to support `level`. Such a member either runs an older release, or has
+ * never started and so has published nothing.
+ */
 export function membersLacking(
   { identity, replica }: Pick<OpenedMember, 'identity' | 'replica'>,
   level: number,
 ): NodeId[] {
-  const { committedMembership, membership } = replica.status
-  const all = new Set([...membersOf(committedMembership), ...membersOf(membership)])
-  const supportedBy = (id: NodeId): number =>
-    levelSupport.of(membership, id) ?? levelSupport.of(committedMembership, id) ?? 0
+  // The latest membership may contain a change that is not committed yet, so the members of both count.
+  const { committedMembership: committed, membership: latest } = replica.status
+  const members = new Set([...membersOf(committed), ...membersOf(latest)])
 
-  return [...all].filter((id) => id !== identity.self && supportedBy(id) < level)
+  // The published levels are stored in the membership. Every release supports level 0.
+  const highestLevelOf = (id: NodeId): number => levelSupport.of(latest, id) ?? levelSupport.of(committed, id) ?? 0
+
+  return [...members].filter((id) => id !== identity.self && highestLevelOf(id) < level)
 }
 
 /**
- * The lowest level above `current` that the leader raises by itself, or undefined if there is none. A level's number is
- * its index in `levels`.
+ * The leader raises the cluster to some levels automatically, while other levels wait until a request needs them.
+ * Returns the first automatic level above `currentLevel`, or undefined if there is none.
  */
-export function nextAutomaticLevel(current: number): number | undefined {
-  const next = levels.findIndex(({ raise }, level) => level > current && raise === 'automatic')
-  return next === -1 ? undefined : next
+export function nextAutomaticLevel(currentLevel: number): number | undefined {
+  // `levels[n]` describes level n.
+  const nextLevel = levels.findIndex(({ raise }, level) => level > currentLevel && raise === 'automatic')
+  return nextLevel === -1 ? undefined : nextLevel
 }

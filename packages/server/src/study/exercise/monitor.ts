@@ -1,3 +1,12 @@
+// In `synod exercise`, a student implements a protocol such as Raft, one stage at a time. This file watches the
+// student's nodes during one test run, and describes the first mistake that they make.
+//
+// Each call of one of the student's handlers is a _step_. After every step, two kinds of checks run:
+//
+// - A _rule_ comes from the protocol's paper, such as "vote at most once per term". It catches a mistake immediately.
+// - An _invariant_ is a property of the whole cluster, such as agreement. It catches the damage that a mistake causes,
+//   which may be many steps later.
+
 import { isError } from 'synod/internal/core'
 import type { Command, NodeId, Watch } from 'synod/internal/core'
 import { valueText, type Decision, type Input, type Json, type ParticipantNode } from 'synod/internal/simulator'
@@ -5,155 +14,184 @@ import type { Attempt, Environment, Finding, Participant, Rule, Step, Typed } fr
 import { Misuse, MonitoredNode, type Call, type NodeObserver } from './monitored-node.ts'
 import type { Watchdog } from './watchdog.ts'
 
-const eventsShown = 6
-/** A usual run has a few thousand steps. */
+/** How many of the latest steps a finding shows to the student. */
+const stepsShown = 6
+
+/** A normal run has a few thousand steps. A run that reaches this limit is reported as a message storm. */
 const stepsMax = 200_000
 
-/** The name of the finding for a run that exceeds `stepsMax`. */
+/** The name of the check that fails when a run reaches `stepsMax`. */
 export const stormName = 'no message storm'
 
-/** What the invariants know about a node across its restarts. */
-interface Past {
-  /** How often it has started. */
+/** What a node has done since the run began. Unlike the node's own state, this record survives its restarts. */
+interface NodeRecord {
+  /** How many times the node has started. */
   incarnation: number
   readonly decided: Decision[]
+  /** The values that clients have proposed at the node. */
   readonly inputs: Input[]
 }
 
-/**
- * Checks one run, scripted or random, against the rules and invariants of a stage and of the stages before it. The run
- * creates its nodes with `make`, and each of them reports every call of the student's code here, as a step.
- */
+interface InvariantCheck<State> {
+  readonly name: string
+  /** Returns a description of the violation, or undefined if the invariant holds. */
+  readonly check: Watch<ParticipantNode<State>>
+}
+
+/** Checks one run of a student's solution. The run creates its nodes with `make`, and they report each step here. */
 export class Monitor<State, Message extends Typed> implements NodeObserver<State, Message> {
-  /** The first thing that went wrong. */
+  /** The first problem of any kind: an exception, a broken rule, a violated invariant or a message storm. */
   finding: Finding | undefined
-  /** The first violation of an invariant, such as agreement. It is either the finding, or damage that followed it. */
+  /** The first violated invariant. If `finding` is an earlier mistake, this shows the damage that the mistake did. */
   violation: Finding | undefined
-  /** Whether the run broke a later stage's rule (`postponed`) before anything else. Such a run has no verdict. */
+  /** True if the run neither passes nor fails, because the first rule that it broke was `postponedRule`. */
   isVoid = false
-  /** Each node after its last step, as the invariants see it. */
+  /** Each node after its latest step, in the form that the invariants read. */
   readonly nodes: Map<NodeId, ParticipantNode<State>> = new Map()
+
+  /** The student's solution, with the exercise and the stage that it is tested against. */
   private readonly attempt: Attempt<State, Message>
+  /** Detects endless loops in the student's code. */
   private readonly watchdog: Watchdog
-  private readonly postponed: Rule<State, Message> | undefined
+  /** A rule that only a later stage teaches. A run may happen to break it, and the student is not blamed for that. */
+  private readonly postponedRule: Rule<State, Message> | undefined
   private readonly rules: readonly Rule<State, Message>[]
-  /** Each invariant's name, and the function that checks it after a step. */
-  private readonly watches: readonly (readonly [string, Watch<ParticipantNode<State>>])[]
-  private readonly history: Step<State, Message>[] = []
-  private readonly pasts = new Map<NodeId, Past>()
+  private readonly invariants: readonly InvariantCheck<State>[]
+  /** The steps of all nodes, oldest first. */
+  private readonly steps: Step<State, Message>[] = []
+  private readonly records = new Map<NodeId, NodeRecord>()
 
-  constructor(attempt: Attempt<State, Message>, watchdog: Watchdog, postponed?: Rule<State, Message>) {
-    const { exercise, stage } = attempt
-    const stages = exercise.stages.slice(0, exercise.stages.indexOf(stage) + 1)
-
+  constructor(attempt: Attempt<State, Message>, watchdog: Watchdog, postponedRule?: Rule<State, Message>) {
     this.attempt = attempt
     this.watchdog = watchdog
-    this.postponed = postponed
-    this.rules = stages.flatMap(({ rules }) => rules)
-    this.watches = stages.flatMap(({ invariants }) => invariants).map(({ name, watch }) => [name, watch()])
+    this.postponedRule = postponedRule
+
+    // The checks of the earlier stages still apply.
+    const { exercise, stage } = attempt
+    const stagesSoFar = exercise.stages.slice(0, exercise.stages.indexOf(stage) + 1)
+    this.rules = stagesSoFar.flatMap(({ rules }) => rules)
+    this.invariants = stagesSoFar
+      .flatMap(({ invariants }) => invariants)
+      .map(({ name, watch: createCheck }) => ({ name, check: createCheck() }))
 
     watchdog.beginRun()
   }
 
-  /** Creates one incarnation of a student's node. */
+  /** Creates a node that runs the student's code. The run calls this each time that the node starts. */
   make(env: Environment, nodes: readonly NodeId[]): Participant {
     return new MonitoredNode(this.attempt, this, env, nodes)
   }
 
-  /** Returns a copy of the node's state after its last step. */
+  /** Returns the copy of the node's state that was taken after its latest step. */
   state(id: NodeId): State | undefined {
-    return this.history.findLast((step) => step.id === id)?.after
+    return this.steps.findLast((step) => step.id === id)?.after
   }
 
-  /** Returns `state(id)` for every node that has started. */
+  /** Returns the latest state of every node that has started. */
   latestStates(): Map<NodeId, State> {
-    return new Map(this.history.map(({ id, after }) => [id, after]))
+    // A node's later step overwrites its earlier ones in the map.
+    return new Map(this.steps.map(({ id, after }) => [id, after]))
   }
 
-  /** Runs the student's code. An exception becomes the finding, unless there is one already, and is thrown again. */
+  /** Runs the student's code. If the code throws, the exception is recorded as a finding, and then rethrown. */
   guard<Result>(call: Call, run: () => Result): Result {
     try {
       return this.watchdog.call(run)
     } catch (error) {
-      const what = error instanceof Misuse ? error.message : `threw ${String(error)}`
-      const finding = this.describe('no errors', `At ${call.id}, ${call.handler} ${what}.`, '')
-      const stack = isError(error) ? error.stack : undefined
-      // A call that throws never becomes a step, so the history lacks it.
-      const events = [...finding.events, callText(call)]
-
-      if (!this.isVoid) this.finding ??= { ...finding, stack, events }
+      const finding = this.describeException(call, error)
+      if (!this.isVoid) this.finding ??= finding
       throw error
     }
   }
 
+  /** Called when a node starts or restarts. */
+  starts(id: NodeId): void {
+    this.recordOf(id).incarnation++
+  }
+
+  /** Called when a node decides a log entry. The `command` of a no-op is undefined. */
   decides(id: NodeId, index: number, term: number, command: Command | undefined): void {
-    const { decided, incarnation } = this.past(id)
+    const { decided, incarnation } = this.recordOf(id)
     decided.push({ index, term, command, incarnation })
   }
 
-  starts(id: NodeId): void {
-    this.past(id).incarnation++
-  }
-
-  /** Records and checks a step. `durable` is the state that a crash would leave now. */
+  /** Called after each step. `durable` is the state with which the node would restart if it crashed now. */
   stepped(step: Step<State, Message>, state: State, durable: State): void {
     const { id, handler, argument } = step
-    const past = this.past(id)
-    if (handler === 'propose') past.inputs.push({ method: handler, argument: argument as Json })
+    const record = this.recordOf(id)
+    if (handler === 'propose') record.inputs.push({ method: handler, argument: argument as Json })
 
-    const node = { id, state, durable, ...past }
+    const node = { id, state, durable, ...record }
     this.nodes.set(id, node)
-    this.history.push(step)
-    if (this.isVoid) return
+    this.steps.push(step)
 
-    // The invariants are still checked after a broken rule, so that a script can show the damage.
-    this.finding ??= this.findBrokenRule(step)
-    this.violation ??= this.findViolatedInvariant(node)
-    this.finding ??= this.violation ?? this.findStorm()
-    this.isVoid = this.finding === undefined && this.postponed?.check(step, this.history) !== undefined
+    if (!this.isVoid) this.checkStep(step, node)
   }
 
-  /** Creates a finding, with the latest events and the current states. */
+  /** Creates a finding, and adds its context: the latest steps, and the current state of each node. */
   describe(name: string, happened: string, advice: string): Finding {
-    const { history, attempt } = this
-    const states = [...this.latestStates()]
-      .map(([id, state]) => `${id}: ${attempt.exercise.stateText(state)}`)
-      .toSorted()
-    return { name, happened, advice, states, events: history.slice(-eventsShown).flatMap(stepLines) }
+    const { exercise } = this.attempt
+    const states = [...this.latestStates()].map(([id, state]) => `${id}: ${exercise.stateText(state)}`).toSorted()
+    const events = this.steps.slice(-stepsShown).flatMap(stepLines)
+    return { name, happened, advice, states, events }
   }
 
-  private findStorm(): Finding | undefined {
-    if (this.history.length < stepsMax) return undefined
+  private checkStep(step: Step<State, Message>, node: ParticipantNode<State>): void {
+    this.finding ??= this.findBrokenRule(step)
+    // Check the invariants even after a broken rule, so that the report can show what the mistake leads to.
+    this.violation ??= this.findViolatedInvariant(node)
+    this.finding ??= this.violation ?? this.findMessageStorm()
+
+    if (this.finding === undefined) this.isVoid = this.breaksPostponedRule(step)
+  }
+
+  private findBrokenRule(step: Step<State, Message>): Finding | undefined {
+    for (const rule of this.rules) {
+      const mistake = rule.check(step, this.steps)
+      if (mistake !== undefined) return this.describe(rule.source, mistake, `The rule (${rule.source}): ${rule.text}`)
+    }
+    return undefined
+  }
+
+  private findViolatedInvariant(changedNode: ParticipantNode<State>): Finding | undefined {
+    const allNodes = [...this.nodes.values()]
+    for (const { name, check } of this.invariants) {
+      const damage = check(changedNode, allNodes)
+      if (damage !== undefined) return this.describe(name, `${damage}.`, `This violates ${name}.`)
+    }
+    return undefined
+  }
+
+  private findMessageStorm(): Finding | undefined {
+    if (this.steps.length < stepsMax) return undefined
 
     const advice = 'What to check: messages multiply if a late or duplicated response causes new requests.'
     return this.describe(stormName, `The nodes handled ${stepsMax} events in one short run.`, advice)
   }
 
-  private findBrokenRule(step: Step<State, Message>): Finding | undefined {
-    for (const rule of this.rules) {
-      const happened = rule.check(step, this.history)
-      if (happened !== undefined) return this.describe(rule.source, happened, `The rule (${rule.source}): ${rule.text}`)
-    }
-    return undefined
+  private breaksPostponedRule(step: Step<State, Message>): boolean {
+    return this.postponedRule?.check(step, this.steps) !== undefined
   }
 
-  private findViolatedInvariant(node: ParticipantNode<State>): Finding | undefined {
-    const nodes = [...this.nodes.values()]
-    for (const [name, watch] of this.watches) {
-      const happened = watch(node, nodes)
-      if (happened !== undefined) return this.describe(name, `${happened}.`, `This violates ${name}.`)
-    }
-    return undefined
+  private describeException(call: Call, error: unknown): Finding {
+    // A `Misuse` is a wrong use of the exercise's API. Its message already fits here, as in "never returns".
+    const misbehavior = error instanceof Misuse ? error.message : `threw ${String(error)}`
+    const noAdvice = ''
+    const finding = this.describe('no errors', `At ${call.id}, ${call.handler} ${misbehavior}.`, noAdvice)
+    const stack = isError(error) ? error.stack : undefined
+
+    // A call that throws is never recorded as a step, so it has to be added to the events here.
+    return { ...finding, stack, events: [...finding.events, callText(call)] }
   }
 
-  private past(id: NodeId): Past {
-    const past = this.pasts.get(id) ?? { incarnation: 0, decided: [], inputs: [] }
-    this.pasts.set(id, past)
-    return past
+  private recordOf(id: NodeId): NodeRecord {
+    const record = this.records.get(id) ?? { incarnation: 0, decided: [], inputs: [] }
+    this.records.set(id, record)
+    return record
   }
 }
 
-/** Describes a call of the student's code as an event. */
+/** Describes a call of the student's code in one line. */
 export function callText({ id, handler, argument, from }: Call): string {
   switch (handler) {
     case 'constructor':
@@ -170,17 +208,17 @@ export function callText({ id, handler, argument, from }: Call): string {
   }
 }
 
-/** Describes a step and its effects. A message that went to several nodes takes one line. */
+/** Describes a step: first the call, then what it sent and decided. A broadcast takes only one line. */
 function stepLines(step: Step<unknown, unknown>): string[] {
-  const recipients = new Map<string, NodeId[]>()
+  const recipientsByText = new Map<string, NodeId[]>()
   for (const { to, message } of step.sent) {
     const text = valueText(message)
-    recipients.set(text, [...(recipients.get(text) ?? []), to])
+    recipientsByText.set(text, [...(recipientsByText.get(text) ?? []), to])
   }
 
   return [
     callText(step),
-    ...[...recipients].map(([text, ids]) => `  sends to ${ids.join(', ')}: ${text}`),
+    ...[...recipientsByText].map(([text, recipients]) => `  sends to ${recipients.join(', ')}: ${text}`),
     ...step.decided.map(({ index, value }) => `  decides ${JSON.stringify(value) ?? 'a no-op'} at index ${index}`),
   ]
 }

@@ -5,9 +5,12 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { run } from '../../cli/program.ts'
 import { boundNames, models } from './models.ts'
 
-// Goal: `synod explore` reports the number of states, what was not explored, and for a violation a file that replays
-// it. Method: the command as `bin` runs it, its output and exit codes. `--artefact` names the replay file: with a model
-// it is written, and without one it is replayed. `single-copy-register --servers 2` is a model with a known violation.
+// `synod explore MODEL` is the model checker: it visits every state that a small model of a protocol can reach. A
+// model's _bounds_ are the flags that set its size, such as `--servers`. If a state violates a property, the command
+// exits with 1, and saves the events that lead there (the _counterexample_) in a replay file.
+//
+// The flag `--artefact FILE` names that replay file. With a model, the command searches, and writes any counterexample
+// to the file. Without a model, it replays the file.
 
 let folder: string
 beforeAll(() => {
@@ -16,224 +19,249 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 interface Output {
+  /** The exit code. */
   readonly code: number
-  readonly out: string
-  readonly error: string
+  readonly stdout: string
+  readonly stderr: string
 }
 
-/** Runs `synod explore`. */
-function explore(...words: readonly string[]): Promise<Output> {
-  return command('explore', ...words)
-}
-
-/** Runs any command in this process, and captures its output. */
-async function command(...words: readonly string[]): Promise<Output> {
-  const output = { out: '', error: '' }
-  const listen = (stream: NodeJS.WriteStream, to: 'out' | 'error'): { mockRestore(): void } =>
-    vi.spyOn(stream, 'write').mockImplementation((text) => {
-      output[to] += String(text)
+/** Runs the CLI in this process, with no environment variables, and captures its output. */
+async function synod(...args: readonly string[]): Promise<Output> {
+  const captured = { stdout: '', stderr: '' }
+  const capture = (stream: 'stdout' | 'stderr'): { mockRestore(): void } =>
+    vi.spyOn(process[stream] as NodeJS.WriteStream, 'write').mockImplementation((text) => {
+      captured[stream] += String(text)
       return true
     })
-  const spies = [listen(process.stdout, 'out'), listen(process.stderr, 'error')]
+  const spies = [capture('stdout'), capture('stderr')]
 
   try {
-    return { code: await run(['node', 'synod', ...words], {}), ...output }
+    const code = await run(['node', 'synod', ...args], {})
+    return { code, ...captured }
   } finally {
     for (const spy of spies) spy.mockRestore()
   }
 }
 
-/** A path in the temporary folder. */
-function file(name: string): string {
+function explore(...args: readonly string[]): Promise<Output> {
+  return synod('explore', ...args)
+}
+
+function temporaryPath(name: string): string {
   return join(folder, name)
 }
 
-test('reports the published number of states, and what was not explored', async () => {
-  const { code, out } = await explore('paxos-register', '--clients', '2', '--artefact', file('paxos.json'))
+/** A model with a known violation: a register on two servers that do not replicate it, so a read can miss a write. */
+const brokenRegister = ['single-copy-register', '--servers', '2']
+
+/** What an incomplete search says about the states that it has found, but has not continued from. */
+const unexploredSuccessors = /Not explored:\n {2}the successors of [\d,]+ states?/
+
+test('a complete search reports the number of states, and what the model leaves out', async () => {
+  const { code, stdout } = await explore('paxos-register', '--clients', '2', '--artefact', temporaryPath('paxos.json'))
 
   expect(code).toBe(0)
-  expect(out).toContain('16,668 distinct states')
-  expect(out).toMatch(/^Not explored:\n( {2}.*\n)* {2}crashes$/m)
-  expect(out).toMatch(/\nNo violation within these bounds\.\n$/)
+  // This is the published number of states for this model.
+  expect(stdout).toContain('16,668 distinct states')
+  // One of the indented lines under "Not explored:" is "crashes".
+  expect(stdout).toMatch(/^Not explored:\n( {2}.*\n)* {2}crashes$/m)
+  expect(stdout).toMatch(/\nNo violation within these bounds\.\n$/)
 })
 
 test('a violation exits with 1, prints the shortest counterexample, and saves a replay file', async () => {
-  const artefact = file('single.json')
+  const replayFile = temporaryPath('single.json')
 
-  const { code, out } = await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+  const search = await explore(...brokenRegister, '--artefact', replayFile)
+  expect(search.code).toBe(1)
+  expect(search.stdout).toContain('Violated: linearizable')
+  expect(search.stdout).toContain('Counterexample (4 events)')
+  expect(search.stdout).toContain(`\nView it in a browser:\n  npx synod play ${replayFile}\n`)
 
-  expect(code).toBe(1)
-  expect(out).toContain('Violated: linearizable')
-  expect(out).toContain('Counterexample (4 events)')
-  expect(out).toContain(`\nView it in a browser:\n  npx synod play ${artefact}\n`)
-
-  const again = await explore('--artefact', artefact)
-  expect(again.code).toBe(1)
-  expect(again.out).toContain('c receives getOk request=4 value="-" from b')
-  expect(again.out).toContain('Violated: linearizable')
+  // The replay shows the stale read: client c gets the register's initial value, "-", although it has written another.
+  const replay = await explore('--artefact', replayFile)
+  expect(replay.code).toBe(1)
+  expect(replay.stdout).toContain('c receives getOk request=4 value="-" from b')
+  expect(replay.stdout).toContain('Violated: linearizable')
 })
 
-test('Dolev-Strong with f rounds gives a counterexample to agreement', async () => {
-  const { code, out } = await explore('dolev-strong', '--rounds', '1', '--artefact', file('dolev-strong.json'))
+// To tolerate f faulty nodes, the Dolev-Strong broadcast needs f + 1 rounds. Here f is 1.
+test('Dolev-Strong with one round too few gives a counterexample to agreement', async () => {
+  const replayFile = temporaryPath('dolev-strong.json')
+
+  const { code, stdout } = await explore('dolev-strong', '--rounds', '1', '--artefact', replayFile)
 
   expect(code).toBe(1)
-  expect(out).toContain('Violated: IC1: all honest nodes decide the same\n  b decides the default, and d decides 1')
-  expect(out).toContain('4  round 1: d hears 1 (signed a)')
+  expect(stdout).toContain('Violated: IC1: all honest nodes decide the same\n  b decides the default, and d decides 1')
+  expect(stdout).toContain('4  round 1: d hears 1 (signed a)')
 })
 
 test('a replay reports an event that is no longer possible', async () => {
-  const artefact = file('gone.json')
-  await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
-  writeFileSync(artefact, readFileSync(artefact, 'utf8').replace('b receives', 'b forgets'))
+  const replayFile = temporaryPath('gone.json')
+  await explore(...brokenRegister, '--artefact', replayFile)
+  // Put an event into the file that the model does not have.
+  writeFileSync(replayFile, readFileSync(replayFile, 'utf8').replace('b receives', 'b forgets'))
 
-  const { code, out } = await explore('--artefact', artefact)
+  const { code, stdout } = await explore('--artefact', replayFile)
 
+  // The replay ends before it reaches the violation, so the exit code is 0.
   expect(code).toBe(0)
-  expect(out).toContain('This event is no longer possible: b forgets')
+  expect(stdout).toContain('This event is no longer possible: b forgets')
 })
 
+// The FLP theorem says that a consensus protocol can be kept from ever deciding. The model `flp` constructs such a run.
 test('flp finds, saves and replays a run that never decides', async () => {
-  const artefact = file('flp.json')
+  const replayFile = temporaryPath('flp.json')
 
-  const { code, out } = await explore('flp', '--steps', '30', '--artefact', artefact)
+  // Finding the run is this model's purpose, so the search exits with 0.
+  const search = await explore('flp', '--steps', '30', '--artefact', replayFile)
+  expect(search.code).toBe(0)
+  // With the inputs 0, 0 and 1, either value can still be decided.
+  expect(search.stdout).toContain('001 is bivalent')
+  expect(search.stdout).toContain('no process crashed, and none decided')
 
-  expect(code).toBe(0)
-  expect(out).toContain('001 is bivalent')
-  expect(out).toContain('no process crashed, and none decided')
-
-  const again = await explore('--artefact', artefact)
-  expect(again.code).toBe(1)
-  expect(again.out).toContain('Violated: somebody has decided\n  no process has decided')
+  // A replay treats the run like any other counterexample.
+  const replay = await explore('--artefact', replayFile)
+  expect(replay.code).toBe(1)
+  expect(replay.stdout).toContain('Violated: somebody has decided\n  no process has decided')
 })
 
-describe('`synod simulate` also replays a counterexample', () => {
-  test('with the same output, or as JSON', async () => {
-    const artefact = file('simulated.json')
-    await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+describe("`synod simulate` with the model checker's replay file", () => {
+  test('replays it with the same output, as JSON, or quietly', async () => {
+    const replayFile = temporaryPath('simulated.json')
+    await explore(...brokenRegister, '--artefact', replayFile)
 
-    const explored = await explore('--artefact', artefact)
-    const simulated = await command('simulate', '--artefact', artefact)
+    const explored = await explore('--artefact', replayFile)
+    const simulated = await synod('simulate', '--artefact', replayFile)
     expect(simulated).toEqual(explored)
     expect(simulated.code).toBe(1)
 
-    const { code, out } = await command('simulate', '--artefact', artefact, '--json')
-    expect(code).toBe(1)
-    expect(JSON.parse(out)).toMatchObject({ model: 'single-copy-register', property: 'linearizable', stopsAt: null })
+    // `stopsAt` would name an event that is no longer possible.
+    const json = await synod('simulate', '--artefact', replayFile, '--json')
+    expect(json.code).toBe(1)
+    expect(JSON.parse(json.stdout)).toMatchObject({
+      model: 'single-copy-register',
+      property: 'linearizable',
+      stopsAt: null,
+    })
 
-    const quiet = await command('simulate', 'single-copy-register', '--artefact', artefact, '--quiet')
-    expect(quiet.out).not.toContain('c receives getOk')
-    expect(quiet.out).toContain('Violated: linearizable')
+    // `--quiet` prints the violation without the events.
+    const quiet = await synod('simulate', 'single-copy-register', '--artefact', replayFile, '--quiet')
+    expect(quiet.stdout).not.toContain('c receives getOk')
+    expect(quiet.stdout).toContain('Violated: linearizable')
   })
 
-  test('but not for another protocol, or with campaign flags', async () => {
-    const artefact = file('of-single.json')
-    await explore('single-copy-register', '--servers', '2', '--artefact', artefact)
+  test('refuses to replay it for another protocol, or to overwrite it', async () => {
+    const replayFile = temporaryPath('of-single.json')
+    await explore(...brokenRegister, '--artefact', replayFile)
 
-    const ofRaft = await command('simulate', 'raft', '--artefact', artefact)
-    expect(ofRaft).toMatchObject({ code: 2, error: expect.stringContaining('for single-copy-register, not for raft') })
+    const asRaft = await synod('simulate', 'raft', '--artefact', replayFile)
+    expect(asRaft).toMatchObject({ code: 2, stderr: expect.stringContaining('for single-copy-register, not for raft') })
 
-    const campaign = await command('simulate', 'raft', '--seeds', '1', '--artefact', artefact)
-    expect(campaign).toMatchObject({ code: 2, error: expect.stringContaining('already exists') })
+    // `--seeds` asks for new runs, so the file would be written instead of replayed.
+    const newRuns = await synod('simulate', 'raft', '--seeds', '1', '--artefact', replayFile)
+    expect(newRuns).toMatchObject({ code: 2, stderr: expect.stringContaining('already exists') })
   })
 })
 
-test('overwrites an old replay file, but no other file', async () => {
-  const foreignFile = file('other.json')
-  const oldReplayFile = file('older.json')
-  writeFileSync(foreignFile, '{"synod":"artefact"}')
+test('a search overwrites an old replay file, but no other file', async () => {
+  const unrelatedFile = temporaryPath('other.json')
+  const oldReplayFile = temporaryPath('older.json')
+  writeFileSync(unrelatedFile, '{"synod":"artefact"}')
   writeFileSync(oldReplayFile, '{\n "format": "synod exploration 1"\n}')
-  const findViolation = ['single-copy-register', '--servers', '2', '--artefact']
+  const searchInto = (path: string): Promise<Output> => explore(...brokenRegister, '--artefact', path)
+  const replay = (path: string): Promise<Output> => explore('--artefact', path)
 
-  const refused = await explore(...findViolation, foreignFile)
-  expect(refused).toMatchObject({ code: 2, error: expect.stringContaining('is not overwritten') })
-
-  // The old file cannot be replayed until a search has replaced it.
-  expect(await explore('--artefact', oldReplayFile)).toMatchObject({
+  expect(await searchInto(unrelatedFile)).toMatchObject({
     code: 2,
-    error: expect.stringContaining('it has format version 1, but this release uses version 2'),
+    stderr: expect.stringContaining('is not overwritten'),
   })
-  expect(await explore(...findViolation, oldReplayFile)).toMatchObject({ code: 1 })
-  expect(await explore('--artefact', oldReplayFile)).toMatchObject({ code: 1 })
+
+  // The old replay file has an outdated format, so it cannot be replayed.
+  expect(await replay(oldReplayFile)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('it has format version 1, but this release uses version 2'),
+  })
+
+  // A search replaces it with a new counterexample, which can be replayed.
+  expect(await searchInto(oldReplayFile)).toMatchObject({ code: 1 })
+  expect(await replay(oldReplayFile)).toMatchObject({ code: 1 })
 })
 
 test('random walks report an incomplete search', async () => {
-  const walked = await explore(
-    'raft',
-    '--order',
-    'random',
-    '--max-states',
-    '500',
-    '--json',
-    '--artefact',
-    file('r.json'),
-  )
+  const randomWalks = ['raft', '--order', 'random', '--max-states', '500']
 
-  expect(walked.code).toBe(0)
-  expect(JSON.parse(walked.out)).toMatchObject({ model: 'raft', complete: false })
+  const { code, stdout } = await explore(...randomWalks, '--json', '--artefact', temporaryPath('r.json'))
+
+  expect(code).toBe(0)
+  expect(JSON.parse(stdout)).toMatchObject({ model: 'raft', complete: false })
 })
 
 test('a search that stops at --max-states is reported as incomplete', async () => {
-  const { out } = await explore('raft', '--max-states', '500', '--artefact', file('r.json'))
+  const { stdout } = await explore('raft', '--max-states', '500', '--artefact', temporaryPath('r.json'))
 
-  expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
-  expect(out).toMatch(/\nNo violation so far, but the search is incomplete: stopped at --max-states\.\n$/)
+  expect(stdout).toMatch(unexploredSuccessors)
+  expect(stdout).toMatch(/\nNo violation so far, but the search is incomplete: stopped at --max-states\.\n$/)
 })
 
-// Sleep sets let a search skip orders of independent events that lead to the same state.
+// If two events are independent, both of their orders lead to the same state. Sleep sets are an optimization that tries
+// only one of the orders.
 test('sleep sets reach the same states with fewer transitions', async () => {
-  const words = ['paxos', '--proposers', '1', '--retries', '0', '--json', '--artefact', file('s.json')]
-  const countsOf = ({ out }: Output) => JSON.parse(out) as { states: number; generated: number; complete: boolean }
+  const args = ['paxos', '--proposers', '1', '--retries', '0', '--json', '--artefact', temporaryPath('s.json')]
+  // `states` counts the distinct states, and `generated` counts the transitions that led to them.
+  const countsOf = ({ stdout }: Output) =>
+    JSON.parse(stdout) as { states: number; generated: number; complete: boolean }
 
-  const plain = countsOf(await explore(...words))
-  const reduced = countsOf(await explore(...words, '--sleep-sets'))
+  const withoutSleepSets = countsOf(await explore(...args))
+  const withSleepSets = countsOf(await explore(...args, '--sleep-sets'))
 
-  expect(reduced).toMatchObject({ states: plain.states, complete: true })
-  expect(reduced.generated).toBeLessThan(plain.generated)
+  expect(withSleepSets).toMatchObject({ states: withoutSleepSets.states, complete: true })
+  expect(withSleepSets.generated).toBeLessThan(withoutSleepSets.generated)
 })
 
-test('sleep sets still find a violation, which replays', async () => {
-  const artefact = file('asleep.json')
+test('a search with sleep sets still finds a violation, and its counterexample can be replayed', async () => {
+  const replayFile = temporaryPath('asleep.json')
 
-  const found = await explore('single-copy-register', '--servers', '2', '--sleep-sets', '--artefact', artefact)
-  const replayed = await explore('--artefact', artefact)
+  const search = await explore(...brokenRegister, '--sleep-sets', '--artefact', replayFile)
+  const replay = await explore('--artefact', replayFile)
 
-  expect(found.code).toBe(1)
-  expect(replayed.code).toBe(1)
+  expect(search.code).toBe(1)
+  expect(replay.code).toBe(1)
 })
 
 test('Ctrl-C exits with 130 and reports partial results', async () => {
-  const search = explore('raft', '--crashes', '2', '--elections', '9', '--artefact', file('i.json'))
+  // With these bounds, the search is far too large to finish first.
+  const search = explore('raft', '--crashes', '2', '--elections', '9', '--artefact', temporaryPath('i.json'))
 
-  // Wait until the search listens for the signal.
+  // Wait until the search has installed its signal handler.
   await expect.poll(() => process.listenerCount('SIGINT')).toBeGreaterThan(0)
   process.emit('SIGINT')
 
-  const { code, out } = await search
+  const { code, stdout } = await search
   expect(code).toBe(130)
-  expect(out).toMatch(/Checked [\d,]+ distinct states?/)
-  expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
-  expect(out).toMatch(/\nNo violation so far, but the search is incomplete: interrupted\.\n$/)
+  expect(stdout).toMatch(/Checked [\d,]+ distinct states?/)
+  expect(stdout).toMatch(unexploredSuccessors)
+  expect(stdout).toMatch(/\nNo violation so far, but the search is incomplete: interrupted\.\n$/)
 })
 
 test('running out of memory exits with 3', async () => {
-  // The search keeps its states in typed arrays. Make the allocation of a large one fail.
-  const LimitedArray = new Proxy(Int32Array, {
-    construct(array, [length]: [number]) {
+  // A search keeps its states in `Int32Array`s. To imitate a lack of memory, let the allocation of a large one fail.
+  const LimitedInt32Array = new Proxy(Int32Array, {
+    construct(RealInt32Array, [length]: [number]) {
       if (length > 65_536) throw new RangeError('Array buffer allocation failed')
-      return new array(length)
+      return new RealInt32Array(length)
     },
   })
-  vi.stubGlobal('Int32Array', LimitedArray)
+  vi.stubGlobal('Int32Array', LimitedInt32Array)
 
   try {
-    const { code, out } = await explore('raft', '--artefact', file('m.json'))
-    expect(code).toBe(3)
-    expect(out).toMatch(/Not explored:\n {2}the successors of [\d,]+ states?/)
-    expect(out).toMatch(/\nNo violation so far, but the search is incomplete: out of memory\.\n$/)
+    const exhaustive = await explore('raft', '--artefact', temporaryPath('m.json'))
+    expect(exhaustive.code).toBe(3)
+    expect(exhaustive.stdout).toMatch(unexploredSuccessors)
+    expect(exhaustive.stdout).toMatch(/\nNo violation so far, but the search is incomplete: out of memory\.\n$/)
 
-    const walked = await explore('raft', '--order', 'random', '--artefact', file('m.json'))
-    expect(walked.code).toBe(3)
-    expect(walked.out).toContain('Not explored:\n  states that the walks did not reach')
+    const randomWalks = await explore('raft', '--order', 'random', '--artefact', temporaryPath('m.json'))
+    expect(randomWalks.code).toBe(3)
+    expect(randomWalks.stdout).toContain('Not explored:\n  states that the walks did not reach')
   } finally {
     vi.unstubAllGlobals()
   }
@@ -269,55 +297,63 @@ describe('invalid arguments exit with 2', () => {
     [['ping-pong', '--sleep-sets', '--duplicating', '1'], 'it is unknown which events of ping-pong commute'],
     [['flp', '--sleep-sets'], 'not supported for flp'],
     [['--artefact', '/dev/null'], 'cannot be replayed: it does not begin with'],
-  ])('%j', async (words, text) => {
-    const { code, error } = await explore(...words)
+  ])('%j', async (args, expectedMessage) => {
+    const { code, stderr } = await explore(...args)
 
     expect(code).toBe(2)
-    expect(error).toContain(text)
+    expect(stderr).toContain(expectedMessage)
   })
 })
+
+/** Returns the bounds, of any model, that a help text lists as options. */
+function boundsListedIn(help: string): string[] {
+  return [...boundNames].filter((bound) => help.includes(`\n  --${bound} <`))
+}
 
 test.each([
   ['explore', '--help'],
   ['help', 'explore'],
-])('synod %s %s leaves the bounds to the help of each model', async (...words) => {
-  const { out } = await command(...words)
+])('`synod %s %s` lists no bounds, and refers to the help of each model instead', async (...args) => {
+  const { stdout } = await synod(...args)
 
-  expect([...boundNames].filter((bound) => out.includes(`\n  --${bound} <`))).toEqual([])
-  expect(out).toContain('`synod explore MODEL --help`')
+  expect(boundsListedIn(stdout)).toEqual([])
+  expect(stdout).toContain('`synod explore MODEL --help`')
 })
 
 test.each(models)("synod explore $name --help lists only that model's bounds", async ({ name, parameters }) => {
-  const { code, out } = await explore(name, '--help')
+  const { code, stdout } = await explore(name, '--help')
 
-  const listed = [...boundNames].filter((bound) => out.includes(`\n  --${bound} <`))
-  expect(listed.toSorted()).toEqual(parameters.map((parameter) => parameter.name).toSorted())
+  const ownBounds = parameters.map((parameter) => parameter.name)
+  expect(boundsListedIn(stdout).toSorted()).toEqual(ownBounds.toSorted())
   expect(code).toBe(0)
 })
 
-test('the list has one line for each model', async () => {
-  const { code, out } = await explore()
+test('without arguments, the command lists the models, one per line', async () => {
+  const { code, stdout } = await explore()
 
-  const names = out.split('\n').map((line) => line.split(' ')[0])
-  expect(names.slice(0, models.length)).toEqual(models.map(({ name }) => name))
+  const firstWords = stdout.split('\n').map((line) => line.split(' ')[0])
+  expect(firstWords.slice(0, models.length)).toEqual(models.map(({ name }) => name))
   expect(code).toBe(0)
 })
 
-test('the shell completes the bounds', async () => {
-  const { out } = await command('completion', 'bash')
+test('the shell completion script contains all bounds', async () => {
+  const { stdout } = await synod('completion', 'bash')
 
-  for (const bound of boundNames) expect(out).toContain(`--${bound}`)
+  for (const bound of boundNames) expect(stdout).toContain(`--${bound}`)
 })
 
-test('a search leaves its statistics and the text of its prepared events to --json', async () => {
-  // `--begin 1` starts the search after a prepared sequence of events.
-  const words = ['raft', '--begin', '1', '--max-states', '100']
-  const { out } = await explore(...words, '--artefact', file('prepared.json'))
-  const json = await explore(...words, '--artefact', file('prepared.json'), '--json')
+test('technical details appear only in the JSON output', async () => {
+  // With `--begin 1`, the search starts after a prepared sequence of events, and not in the initial state.
+  const args = ['raft', '--begin', '1', '--max-states', '100', '--artefact', temporaryPath('prepared.json')]
+  const text = await explore(...args)
+  const json = await explore(...args, '--json')
 
-  expect(out).not.toMatch(/fingerprint|handler|"type"|--reads 0/)
-  expect(out).toContain('runs that do not start with the events of --begin')
-  expect(JSON.parse(json.out)).toMatchObject({
+  // The text has no statistics about fingerprints or handlers, no raw events, and no mention of the unused `--reads`.
+  expect(text.stdout).not.toMatch(/fingerprint|handler|"type"|--reads 0/)
+  expect(text.stdout).toContain('runs that do not start with the events of --begin')
+
+  // The JSON has the statistics, the chance that two states had the same fingerprint, and the prepared events in full.
+  expect(JSON.parse(json.stdout)).toMatchObject({
     statistics: { 'handler runs': expect.any(Number) },
     collisionBound: expect.any(Number),
     notExplored: expect.arrayContaining([expect.stringContaining('"type":"')]),

@@ -2,91 +2,100 @@ import { expect, test } from 'vitest'
 import { drawPlan, shrink, type Plan, type Subject } from '../../simulator/index.ts'
 import { raftSubject } from './index.ts'
 
+// A _plan_ lists everything that happens in a simulated run. When a run fails, `shrink` removes parts of its plan for
+// as long as the run still fails, to leave a small example.
+//
+// Goal: when shrinking removes a node, it also removes every mention of that node. Otherwise the smaller plan could not
+// be replayed. Method: shrink a plan that mentions nodes in every possible place, and check each intermediate plan.
+
 type RaftSubject = typeof raftSubject
 
-// Goal: every intermediate plan during shrinking can be replayed, because it refers only to nodes that exist. Shrinking
-// removes parts of a failing plan for as long as it still fails.
-//
-// Method: the failure needs just two faults. Every list in the plan refers to other nodes too, and one admin operation
-// adds several nodes. In a plan, `errands` are the admin operations, `deviations` are single lost messages, and `skew`
-// is each node's initial clock reading.
-
-/** Raft, with an invariant that is violated as long as the plan has both of these faults. */
-const subject: RaftSubject = {
+/** Raft with an artificial failure: the invariant `planted` fails whenever the plan has a partition and a blackout. */
+const failingRaft: RaftSubject = {
   ...raftSubject,
-  play(plan, stage) {
-    const types = new Set(plan.faults.map(({ type }) => type))
-    const isBroken = types.has('partition') && types.has('blackout')
-    const planted = { name: 'planted', watch: () => () => (isBroken ? 'both faults are there' : undefined) }
-    const play = raftSubject.play(plan, stage)
-    // The same run, with only the planted invariant.
-    return Object.create(play, { invariants: { value: [planted] } }) as ReturnType<Subject['play']> as ReturnType<
-      RaftSubject['play']
-    >
+  play(plan, context) {
+    const faultTypes = new Set(plan.faults.map(({ type }) => type))
+    const hasBothFaults = faultTypes.has('partition') && faultTypes.has('blackout')
+    const check = (): string | undefined => (hasBothFaults ? 'both faults are there' : undefined)
+    const planted = { name: 'planted', watch: () => check }
+
+    // Inherit everything from the real run, including its methods, and replace only the invariants.
+    const realRun = raftSubject.play(plan, context)
+    const failingRun = Object.create(realRun, { invariants: { value: [planted] } }) as ReturnType<Subject['play']>
+    return failingRun as ReturnType<RaftSubject['play']>
   },
 }
 
-/** The initial nodes of a plan, and those that its admin operations add. */
+/** Returns a plan that begins with the nodes a, b and c, and adds d, e and f. A link is written as `from>to`. */
+function planWithManyMentions(): Plan {
+  const seed = 3
+  const withoutFaults = drawPlan(raftSubject, seed, { nodes: 3, duration: 1000, without: 'all' })
+  const period = { at: 50, for: 100 }
+  const addVoter = (id: string): unknown => ({ type: 'addVoter', id })
+  // A new machine, which starts 1 ms after its admin operation.
+  const newcomer = (id: string) => ({ id, after: 1 })
+
+  return {
+    ...withoutFaults,
+    // Each node's initial clock reading.
+    skew: { a: 1, b: 2, c: 3 },
+    faults: [
+      { type: 'partition', shape: 'random', ...period, links: ['a>d', 'd>a', 'a>e', 'f>a', 'a>b'] },
+      // A power failure on all machines but c and d.
+      { type: 'blackout', ...period, except: ['c', 'd'] },
+      // Node d is paused, and node f needs 1 ms for each event.
+      { type: 'stall', ...period, node: 'd' },
+      { type: 'slow', ...period, node: 'f', turn: 1 },
+    ],
+    // The admin operations. Each is sent to one of its `nodes`. The first brings two new machines at once, and the
+    // second is sent to one of those, so it depends on the first.
+    errands: [
+      { at: 0, type: 'add', nodes: ['a', 'b'], newcomers: [newcomer('d'), newcomer('f')], operation: addVoter('d') },
+      { at: 0, type: 'add', nodes: ['d'], newcomers: [newcomer('e')], operation: addVoter('e') },
+    ],
+    // The first message on each of these links is lost.
+    deviations: ['a>d', 'd>e', 'b>f'].map((link) => ({ link, frame: 0, fate: 'lost' })),
+  }
+}
+
+/** Returns the plan's initial nodes, and the nodes that its admin operations add. */
 function existingNodes({ nodes, errands }: Plan): string[] {
   return [...nodes, ...errands.flatMap(({ newcomers }) => newcomers.map(({ id }) => id))]
 }
 
-/** The nodes to which any event of a plan refers. */
+/** Returns every node that the plan mentions anywhere. */
 function mentionedNodes({ errands, faults, operations, deviations, skew }: Plan): string[] {
-  const ends = (link: string): string[] => link.split('>')
-  const inFaults = faults.flatMap((fault) => {
+  const endsOf = (link: string): string[] => link.split('>')
+  const nodesInFaults = faults.flatMap((fault) => {
     if ('node' in fault) return [fault.node]
-    if ('links' in fault) return fault.links.flatMap(ends)
+    if ('links' in fault) return fault.links.flatMap(endsOf)
     return 'except' in fault ? fault.except : []
   })
 
   return [
-    ...inFaults,
+    ...nodesInFaults,
     ...operations.map(({ node }) => node),
-    ...deviations.flatMap(({ link }) => ends(link)),
+    ...deviations.flatMap(({ link }) => endsOf(link)),
     ...Object.keys(skew),
-    ...errands.flatMap((adminOperation) => adminOperation.nodes),
+    ...errands.flatMap(({ nodes }) => nodes),
   ]
 }
 
 test('removing a node or an admin operation also removes the events that refer to it', () => {
-  const quiet = drawPlan(raftSubject, 3, { nodes: 3, duration: 1000, without: 'all' })
-  const period = { at: 50, for: 100 }
-  const add = (id: string): unknown => ({ type: 'addVoter', id })
-  const plan: Plan = {
-    ...quiet,
-    skew: { a: 1, b: 2, c: 3 },
-    faults: [
-      { type: 'partition', shape: 'random', ...period, links: ['a>d', 'd>a', 'a>e', 'f>a', 'a>b'] },
-      { type: 'blackout', ...period, except: ['c', 'd'] },
-      { type: 'stall', ...period, node: 'd' },
-      { type: 'slow', ...period, node: 'f', turn: 1 },
-    ],
-    errands: [
-      {
-        at: 0,
-        type: 'add',
-        nodes: ['a', 'b'],
-        newcomers: ['d', 'f'].map((id) => ({ id, after: 1 })),
-        operation: add('d'),
-      },
-      { at: 0, type: 'add', nodes: ['d'], newcomers: [{ id: 'e', after: 1 }], operation: add('e') },
-    ],
-    deviations: ['a>d', 'd>e', 'b>f'].map((link) => ({ link, frame: 0, fate: 'lost' })),
+  let checkedPlans = 0
+  const checkIntermediatePlan = (plan: Plan): void => {
+    checkedPlans++
+    expect(existingNodes(plan)).toEqual(expect.arrayContaining(mentionedNodes(plan)))
   }
 
-  let intermediatePlans = 0
-  const shrunk = shrink(subject, plan, 'planted', {
-    progress: (smaller) => {
-      intermediatePlans++
-      expect(existingNodes(smaller)).toEqual(expect.arrayContaining(mentionedNodes(smaller)))
-    },
-  })
+  const result = shrink(failingRaft, planWithManyMentions(), 'planted', { progress: checkIntermediatePlan })
 
-  expect(intermediatePlans).toBeGreaterThan(3)
-  // Only the two faults remain, and they no longer refer to c, d, e or f.
-  expect(shrunk?.plan).toMatchObject({ nodes: ['a', 'b'], errands: [], deviations: [] })
-  const { faults } = shrunk?.plan ?? plan
+  // The check above has really run on several plans.
+  expect(checkedPlans).toBeGreaterThan(3)
+
+  // Only the partition and the blackout remain, and they no longer mention c, d, e or f.
+  expect(result?.plan).toMatchObject({ nodes: ['a', 'b'], errands: [], deviations: [] })
+  const faults = result?.plan.faults
   expect(faults).toHaveLength(2)
   expect(faults).toContainEqual(expect.objectContaining({ type: 'partition', links: ['a>b'] }))
   expect(faults).toContainEqual(expect.objectContaining({ type: 'blackout', except: [] }))

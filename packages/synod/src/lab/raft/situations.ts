@@ -1,146 +1,203 @@
+// The coverage goals of simulated Raft runs. A goal is a situation that at least one run of a test campaign must reach.
+// For example, passing all checks would prove little if no run had ever deposed a leader.
+//
+// The simulator tests each goal after every event, on the node that has handled the event. `whenever` declares a goal
+// that looks at the current state, and `onTransition` declares one that compares the states before and after the event.
+
 import { isJoint, type Index, type Membership, type NodeId } from '../../core/index.ts'
 import type { RaftNode, WatchedState } from '../../protocols/raft/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 import { whenever } from '../simulation/situations.ts'
 
-// The coverage goals of simulated Raft runs: situations that a campaign must reach at least once, or it would prove
-// little. `whenever` tests a node's state after an event, and `between` compares it with the state before the event.
-
-/** A node's state after its previous event. */
+/** The parts of a node's state that are remembered from one event to the next. */
 interface Before {
+  /** How many times the node had started. */
   incarnation: number
   role: WatchedState['role']
-  /** The index of the last log entry. */
-  last: Index
+  lastIndex: Index
   commitIndex: Index
-  compacted: Index
-  repairing: boolean
+  /** The entries up to this index had been discarded from the log, because a snapshot covers them. */
+  compactedIndex: Index
+  /** Whether the node was fetching entries that its disk had lost. */
+  wasRepairing: boolean
 }
 
-/** A coverage goal that compares a node before and after an event, within one incarnation. */
-function between(name: string, happened: (before: Before, state: WatchedState) => boolean): Situation<RaftNode> {
-  return {
-    name,
-    watch: () => {
-      const seen = new Map<NodeId, Before>()
-      return ({ id, state, incarnation }) => {
-        const before = seen.get(id)
-        if (before === undefined) {
-          seen.set(id, createBefore(state, incarnation))
-          return false
-        }
-
-        const hasHappened = before.incarnation === incarnation && happened(before, state)
-        updateBefore(before, state, incarnation)
-        return hasHappened
-      }
-    },
-  }
-}
-
-function createBefore(state: WatchedState, incarnation: number): Before {
-  const before = { incarnation, role: state.role, last: 0, commitIndex: 0, compacted: 0, repairing: false }
-  updateBefore(before, state, incarnation)
-  return before
-}
-
-/** Changes the object in place, since this happens after every event. */
-function updateBefore(before: Before, state: WatchedState, incarnation: number): void {
-  before.incarnation = incarnation
-  before.role = state.role
-  before.last = state.compacted.index + state.log.length
-  before.commitIndex = state.commitIndex
-  before.compacted = state.compacted.index
-  before.repairing = state.repair !== undefined
-}
-
-/** The coverage goals for Raft. */
+/** The coverage goals for all Raft runs. */
 export const raftSituations: readonly Situation<RaftNode>[] = [
-  between('a leader was deposed', ({ role }, { role: after }) => role === 'leader' && after !== 'leader'),
+  onTransition('a leader was deposed', (before, after) => before.role === 'leader' && after.role !== 'leader'),
   whenever('two led at once, in different terms', ({ state }, nodes) => {
     if (state.role !== 'leader') return false
     return nodes.some((other) => other.state.role === 'leader' && other.state.currentTerm !== state.currentTerm)
   }),
   whenever('two campaigned in one term', ({ state }, nodes) => {
     if (state.role !== 'candidate') return false
-    const candidates = nodes.filter(
+    const candidatesInTerm = nodes.filter(
       (other) => other.state.role === 'candidate' && other.state.currentTerm === state.currentTerm,
     )
-    return candidates.length > 1
+    return candidatesInTerm.length > 1
   }),
-  between(
+  onTransition(
     'a follower cut off what a deposed leader had sent it',
-    ({ last }, { compacted, log }) => compacted.index + log.length < last,
+    (before, after) => lastIndexOf(after) < before.lastIndex,
   ),
-  between(
-    'an entry of an older term was committed by one of the own (Figure 8)',
-    ({ commitIndex, role, compacted }, state) => {
-      if (role !== 'leader' || state.role !== 'leader' || state.commitIndex <= commitIndex) return false
-      if (compacted !== state.compacted.index) return false
-      const firstNewlyCommitted = state.log[commitIndex - state.compacted.index]
-      return firstNewlyCommitted !== undefined && firstNewlyCommitted.term < state.currentTerm
-    },
-  ),
+  onTransition('an entry of an older term was committed by one of the own (Figure 8)', hasCommittedOlderTerm),
   whenever('a leader offered a snapshot', ({ state }) => {
-    for (const id in state.progress) if (state.progress[id]?.mode === 'snapshot') return true
+    for (const follower in state.progress) if (state.progress[follower]?.mode === 'snapshot') return true
     return false
   }),
-  between('a snapshot replaced a log', ({ last }, { compacted }) => compacted.index > last),
-  between('a log was compacted', ({ compacted }, state) => state.compacted.index > compacted),
+  onTransition('a snapshot replaced a log', (before, after) => after.compacted.index > before.lastIndex),
+  onTransition('a log was compacted', (before, after) => after.compacted.index > before.compactedIndex),
   whenever('a read waited for a quorum', ({ state }) => state.reads.length > 0),
   whenever('leadership was handed over', ({ state }) => state.transfer !== undefined),
   whenever('a hole was found in a log', ({ state }) => state.repair !== undefined),
-  between('a hole was repaired by the peers', ({ repairing }, { repair }) => repairing && repair === undefined),
+  onTransition(
+    'a hole was repaired by the peers',
+    (before, after) => before.wasRepairing && after.repair === undefined,
+  ),
   whenever('a restart found a log', ({ state, incarnation }) => incarnation > 1 && state.log.length > 0),
 ]
 
-/** Returns a node's newest membership and, unless it was compacted, the previous one. */
-function lastTwo({ memberships }: WatchedState): readonly [Membership | undefined, Membership | undefined] {
-  return [memberships.at(-1)?.membership, memberships.at(-2)?.membership]
-}
-
-/** Additional coverage goals for runs with membership changes. */
+/**
+ * The additional goals for runs that change the membership. Raft changes the voters in two steps. The first log entry
+ * begins a _joint phase_, in which the old and the new voters must both agree, and the second entry ends that phase.
+ */
 export const membershipSituations: readonly Situation<RaftNode>[] = [
   whenever('a joint phase was entered', ({ state }) => {
-    const [newest] = lastTwo(state)
+    const newest = newestMembership(state)
     return newest !== undefined && isJoint(newest)
   }),
-  whenever('a joint phase was left by another leader than it was entered by', ({ state }) => {
-    const [newest, before] = lastTwo(state)
-    if (state.role !== 'leader' || newest === undefined || before === undefined) return false
-    if (isJoint(newest) || !isJoint(before)) return false
-
-    const termOf = (logged: { readonly index: Index } | undefined): number | undefined =>
-      state.log[(logged?.index ?? 0) - state.compacted.index - 1]?.term
-    const leftIn = termOf(state.memberships.at(-1))
-    const enteredIn = termOf(state.memberships.at(-2))
-    return leftIn === state.currentTerm && enteredIn !== undefined && enteredIn < state.currentTerm
-  }),
+  whenever('a joint phase was left by another leader than it was entered by', ({ state }) =>
+    hasEndedInheritedJointPhase(state),
+  ),
   whenever('a leader removed itself', ({ id, state }) => {
-    const [newest] = lastTwo(state)
+    const newest = newestMembership(state)
     if (state.role !== 'leader' || newest === undefined) return false
+    // `outgoing` lists the old voters during a joint phase.
     return !newest.voters.includes(id) && !newest.outgoing.includes(id) && !newest.learners.includes(id)
   }),
   whenever('a learner was made a voter', ({ state }) => {
-    const [newest, before] = lastTwo(state)
-    return newest !== undefined && before !== undefined && before.learners.some((id) => newest.voters.includes(id))
+    const newest = newestMembership(state)
+    const previous = previousMembership(state)
+    if (newest === undefined || previous === undefined) return false
+    return previous.learners.some((id) => newest.voters.includes(id))
   }),
-  between('a newcomer was caught up by a snapshot', ({ last }, { compacted }) => last === 0 && compacted.index > 0),
-  {
-    name: 'a change of the membership was taken back',
-    watch: () => {
-      /** The index of each node's newest membership. It goes back only if that entry is overwritten. */
-      const newest = new Map<NodeId, { readonly incarnation: number; readonly index: Index }>()
-      return ({ id, state, incarnation }) => {
-        const index = state.memberships.at(-1)?.index ?? 0
-        const before = newest.get(id)
-        // Remember the new index, and then compare it with the previous one.
-        if (before?.index !== index || before.incarnation !== incarnation) newest.set(id, { incarnation, index })
-        return before?.incarnation === incarnation && index < before.index
-      }
-    },
-  },
+  onTransition(
+    'a newcomer was caught up by a snapshot',
+    (before, after) => before.lastIndex === 0 && after.compacted.index > 0,
+  ),
+  { name: 'a change of the membership was taken back', watch: watchForOverwrittenMembership },
 ]
 
-/** Invariants do not see stopped nodes, so `StoreRun` checks this coverage goal itself. */
+/**
+ * The name of one more goal. The goals above see only running nodes, so the class that drives the run (`StoreRun`) has
+ * to test this one itself.
+ */
 export const removedStopped = 'a removed member stopped'
+
+/**
+ * Whether a leader has just committed an entry from an earlier term. As Figure 8 of the Raft paper shows, it may do so
+ * only by committing a later entry from its own term.
+ */
+function hasCommittedOlderTerm(before: Before, after: WatchedState): boolean {
+  if (before.role !== 'leader' || after.role !== 'leader') return false
+  if (after.commitIndex <= before.commitIndex) return false
+  // If the same event has compacted the log, the entry may be gone.
+  if (after.compacted.index !== before.compactedIndex) return false
+
+  const firstCommittedTerm = termAt(after, before.commitIndex + 1)
+  return firstCommittedTerm !== undefined && firstCommittedTerm < after.currentTerm
+}
+
+/** Whether this node is a leader that has ended a joint phase which a leader of an earlier term began. */
+function hasEndedInheritedJointPhase(state: WatchedState): boolean {
+  const ending = state.memberships.at(-1)
+  const beginning = state.memberships.at(-2)
+  if (state.role !== 'leader' || ending === undefined || beginning === undefined) return false
+  if (isJoint(ending.membership) || !isJoint(beginning.membership)) return false
+
+  const endingTerm = termAt(state, ending.index)
+  const beginningTerm = termAt(state, beginning.index)
+  return endingTerm === state.currentTerm && beginningTerm !== undefined && beginningTerm < state.currentTerm
+}
+
+/**
+ * Returns a test for one run, which detects that a node's newest membership entry was overwritten. Nothing else can
+ * lower the log index of the newest membership while the node keeps running.
+ */
+function watchForOverwrittenMembership(): (node: RaftNode) => boolean {
+  const lastSeen = new Map<NodeId, { readonly incarnation: number; readonly index: Index }>()
+
+  return ({ id, state, incarnation }) => {
+    const index = state.memberships.at(-1)?.index ?? 0
+    const before = lastSeen.get(id)
+    const isSameIncarnation = before !== undefined && before.incarnation === incarnation
+    if (isSameIncarnation && index === before.index) return false
+
+    lastSeen.set(id, { incarnation, index })
+    return isSameIncarnation && index < before.index
+  }
+}
+
+/** Declares a goal that compares a node's state before and after an event. A restart does not count as a transition. */
+function onTransition(name: string, isReached: (before: Before, after: WatchedState) => boolean): Situation<RaftNode> {
+  return {
+    name,
+    // The simulator calls `watch` once per run, and the returned function after every event.
+    watch: () => {
+      const beforeByNode = new Map<NodeId, Before>()
+
+      return ({ id, state, incarnation }) => {
+        const before = beforeByNode.get(id)
+        if (before === undefined) {
+          beforeByNode.set(id, createBefore(state, incarnation))
+          return false
+        }
+
+        const wasReached = before.incarnation === incarnation && isReached(before, state)
+        updateBefore(before, state, incarnation)
+        return wasReached
+      }
+    },
+  }
+}
+
+function createBefore(state: WatchedState, incarnation: number): Before {
+  return {
+    incarnation,
+    role: state.role,
+    lastIndex: lastIndexOf(state),
+    commitIndex: state.commitIndex,
+    compactedIndex: state.compacted.index,
+    wasRepairing: state.repair !== undefined,
+  }
+}
+
+/** Like `createBefore`, but reuses the object. This runs after every event, so it should not allocate. */
+function updateBefore(before: Before, state: WatchedState, incarnation: number): void {
+  before.incarnation = incarnation
+  before.role = state.role
+  before.lastIndex = lastIndexOf(state)
+  before.commitIndex = state.commitIndex
+  before.compactedIndex = state.compacted.index
+  before.wasRepairing = state.repair !== undefined
+}
+
+/** The array `log` holds only the entries after `compacted.index`. */
+function lastIndexOf({ compacted, log }: WatchedState): Index {
+  return compacted.index + log.length
+}
+
+/** Returns the term of the entry at `index`, or undefined if the log does not hold that entry. */
+function termAt({ compacted, log }: WatchedState, index: Index): number | undefined {
+  const firstIndex = compacted.index + 1
+  return log[index - firstIndex]?.term
+}
+
+function newestMembership({ memberships }: WatchedState): Membership | undefined {
+  return memberships.at(-1)?.membership
+}
+
+/** Returns the membership before the newest one, or undefined if there is none or compaction has discarded it. */
+function previousMembership({ memberships }: WatchedState): Membership | undefined {
+  return memberships.at(-2)?.membership
+}

@@ -4,76 +4,85 @@ import type { MemberCore } from '../member-core.ts'
 import type { KnownDisks } from './known-disks.ts'
 import { PeerSet } from './peer-set.ts'
 
-// Goal: only a node that really left the membership is recorded as removed, because such a node can never return.
-// Method: feed `PeerSet` a sequence of memberships.
+// A `PeerSet` follows the cluster's membership on behalf of one member, and reports each node that disappears from it
+// as removed. A removed node can never return, so a wrong report does permanent harm.
 
-interface Status {
+/** What the member currently knows. A test changes it, and then calls `peerSet.refresh()`. */
+interface MemberStatus {
   membership: Membership
+  /** Whether the member has lost data, and is rebuilding it by replaying the log. */
   repairing: boolean
 }
 
-/** The test changes `status`, in which every membership counts as committed. `removed` collects the removed peers. */
-function createPeerSet(
-  self: NodeId,
-  status: Status,
-): { peerSet: PeerSet; removed: NodeId[]; isSelfRemoved: () => boolean } {
-  const removed: NodeId[] = []
-  let isSelfRemoved = false
+/** What the `PeerSet` has reported so far. */
+interface Reported {
+  readonly removedPeers: NodeId[]
+  isSelfRemoved: boolean
+}
+
+/** Starts a `PeerSet` for the member `self`. Everything around it is a stub. */
+function startPeerSet(self: NodeId, status: MemberStatus): { peerSet: PeerSet; reported: Reported } {
+  const reported: Reported = { removedPeers: [], isSelfRemoved: false }
   const ignore = (): void => undefined
+
   const member = {
+    // `farewell` is how long a removed peer stays connected. It does not matter here.
     options: { self, farewell: 1000 },
+    // Every membership is committed at once.
     get status() {
       return { ...status, committedMembership: status.membership }
     },
     ports: { links: { reconfigure: ignore, requireHandshake: ignore }, clock: { now: () => 0 } },
     timers: { on: ignore, ensure: ignore },
+    // There is no disk to wait for.
     effects: { onceDurable: (action: () => void) => action() },
   }
-  const knownDisks = { forgetMismatches: () => [], membersRemoved: (ids: NodeId[]) => removed.push(...ids) }
+  // In production, this object remembers the removed peers on disk.
+  const knownDisks = {
+    forgetMismatches: () => [],
+    membersRemoved: (ids: NodeId[]) => reported.removedPeers.push(...ids),
+  }
 
   const peerSet = new PeerSet(member as unknown as MemberCore, knownDisks as unknown as KnownDisks, {
     membershipChanged: ignore,
-    selfRemoved: () => (isSelfRemoved = true),
+    selfRemoved: () => (reported.isSelfRemoved = true),
   })
-  return { peerSet, removed, isSelfRemoved: () => isSelfRemoved }
+  const noSeedPeers = {}
+  peerSet.begin(noSeedPeers)
+  return { peerSet, reported }
 }
 
 test('a removed peer is recorded, and a member notices its own removal', () => {
   const status = { membership: simpleMembership(['a', 'b', 'c']), repairing: false }
-  const { peerSet, removed, isSelfRemoved } = createPeerSet('a', status)
-  peerSet.begin({})
+  const { peerSet, reported } = startPeerSet('a', status)
 
   status.membership = simpleMembership(['a', 'b'])
   peerSet.refresh()
-  expect(removed).toEqual(['c'])
-  expect(isSelfRemoved()).toBe(false)
+  expect(reported).toEqual({ removedPeers: ['c'], isSelfRemoved: false })
 
   status.membership = simpleMembership(['b'])
   peerSet.refresh()
-  expect(isSelfRemoved()).toBe(true)
+  expect(reported.isSelfRemoved).toBe(true)
 })
 
 test('a member that replays old memberships after losing its snapshot treats no member as removed', () => {
-  const newest = simpleMembership(['a', 'd', 'e'])
-  const status = { membership: newest, repairing: true }
-  const { peerSet, removed, isSelfRemoved } = createPeerSet('d', status)
-  peerSet.begin({})
+  const currentMembership = simpleMembership(['a', 'd', 'e'])
+  const status = { membership: currentMembership, repairing: true }
+  const { peerSet, reported } = startPeerSet('d', status)
 
-  // The repair replays a membership from before d and e were added.
+  // The replay passes through a membership from before d and e joined. They are missing from it, but were not removed.
   status.membership = simpleMembership(['a', 'b', 'c'])
   peerSet.refresh()
-  expect(removed).toEqual([])
-  expect(isSelfRemoved()).toBe(false)
+  expect(reported).toEqual({ removedPeers: [], isSelfRemoved: false })
 
-  status.membership = newest
+  // The replay reaches the current membership again, and then the repair ends.
+  status.membership = currentMembership
   peerSet.refresh()
-  // The repair ends.
   status.repairing = false
   peerSet.refresh()
 
-  // After the repair, a real removal is noticed.
+  // Now e is really removed, and that is reported.
   status.membership = simpleMembership(['a', 'd'])
   peerSet.refresh()
-  expect(removed).toEqual(['e'])
-  expect(isSelfRemoved()).toBe(false)
+  expect(reported).toEqual({ removedPeers: ['e'], isSelfRemoved: false })
 })

@@ -13,12 +13,24 @@ import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
 
+const noPeers: readonly NodeId[] = []
+
 /**
- * A live, read-only view of the replica's state, in the terms that all protocols share. `EngineStatus` documents each
- * property. A PBFT view is reported as a term, its primary as the leader, and a sequence number as an index.
+ * Reports a PBFT replica's state to the member that hosts it. The member works with any consensus protocol, so the
+ * report uses Raft's vocabulary: a view is a _term_, the primary is the _leader_, and a sequence number is an _index_.
+ * The getters always read the current state.
+ *
+ * Two special situations affect several properties:
+ *
+ * - A _repair_ (`state.repair`). The replica's disk has lost data, and the replica does not vote until it has recovered
+ *   from its peers.
+ * - A _handover_ (`state.former`). The voters have changed, but no quorum of the new voters is known to have the change
+ *   on disk yet. Until then, `state.former` holds the previous membership.
  */
 export class PbftStatus implements EngineStatus {
   private readonly pbft: Pick<PbftContext, 'state' | 'env' | 'options'>
+  /** The journal records which requests are decided, so the replica still knows that after a restart. */
+  readonly remembersDecided = true
 
   constructor(pbft: Pick<PbftContext, 'state' | 'env' | 'options'>) {
     this.pbft = pbft
@@ -28,95 +40,113 @@ export class PbftStatus implements EngineStatus {
     return this.pbft.state.view
   }
 
-  /** The primary of the current view, or undefined while this replica is waiting for a new view. */
+  /** The primary of the current view, or undefined if this replica knows of no working primary. */
   get leader(): NodeId | undefined {
     const { state, env } = this.pbft
-    if (state.changing !== undefined || state.replicas.length === 0) return undefined
+    const isChangingView = state.changing !== undefined
+    if (isChangingView || !this.knowsVoters) return undefined
 
+    // If this replica is the primary itself, it orders no requests during a repair.
     const primary = primaryOf(state, state.view)
-    // A primary that is being repaired orders nothing.
-    const isAbstaining = primary === env.self && state.repair !== undefined
-    return isAbstaining ? undefined : primary
+    return primary === env.self && this.repairing ? undefined : primary
   }
 
   get leading(): boolean {
     return this.leader === this.pbft.env.self
   }
 
+  /** The index up to which this replica has all decisions. */
   get decided(): Index {
     return decidedOf(this.pbft.state)
   }
 
-  readonly remembersDecided = true
-
   /**
-   * The log holds only decided requests. Those accepted beyond it are stored in each journal segment's first record.
+   * The last index in the log. It equals `decided`, because a request enters the log only once it is decided. Until
+   * then it is kept in `state.slots`, which the first record of each journal segment saves.
    */
   get lastIndex(): Index {
     return decidedOf(this.pbft.state)
   }
 
+  /** The highest index for which this replica has accepted a request, whether or not the request is decided. */
   get lastAccepted(): Index {
-    const voted = Object.entries(this.pbft.state.slots).filter(
-      ([, slot]) => (slot.accepted ?? slot.prepared) !== undefined,
-    )
-    return Math.max(this.lastIndex, ...voted.map(([sequence]) => Number(sequence)))
+    const acceptedIndexes = Object.entries(this.pbft.state.slots)
+      .filter(([, slot]) => slot.accepted !== undefined || slot.prepared !== undefined)
+      .map(([sequence]) => Number(sequence))
+    return Math.max(this.lastIndex, ...acceptedIndexes)
   }
 
-  /** The watermarks h and H (§4.3). */
+  /**
+   * Requests may be ordered only above `low`, the latest stable checkpoint, and up to `high`. §4.3 of the PBFT paper
+   * calls these the watermarks h and H.
+   */
   get window(): { readonly low: Index; readonly high: Index } {
     const low = this.pbft.state.stable.sequence
     return { low, high: low + this.pbft.options.window }
   }
 
+  /** The log has been discarded up to this index, because a snapshot covers that part. */
   get compacted(): Index {
     return this.pbft.state.compacted
-  }
-
-  /**
-   * The membership that the member should act on. During a repair, it may be the one found on the damaged disk. A
-   * removed member still reports the `former` one until the new voters have taken over, because they may need its data.
-   */
-  get membership(): Membership {
-    const { state, env } = this.pbft
-    const { former, membership } = state
-    const repair = repairAhead(state)
-    if (repair !== undefined) return repair.membership
-    return former !== undefined && !isMember(state, env.self) ? former : membership
-  }
-
-  get committedMembership(): Membership {
-    return this.membership
-  }
-
-  get removedPeers(): readonly NodeId[] {
-    const { state } = this.pbft
-    return state.former === undefined ? noPeers : membersOf(state.former).filter((id) => !isMember(state, id))
-  }
-
-  get handingOver(): boolean {
-    return this.pbft.state.former !== undefined
   }
 
   get snapshot(): SnapshotId | undefined {
     return this.pbft.state.snapshot?.id
   }
 
-  get repairWaitsFor(): string | undefined {
-    const { repair, bound } = this.pbft.state
-    if (repair === undefined) return undefined
-    if (bound === undefined) return 'a quorum of the other voters to decide a request from this member'
-    return `a stable checkpoint at index ${bound.through} or later`
+  /** The membership that the hosting member should act on, for example when it connects to peers. */
+  get membership(): Membership {
+    const { state, env } = this.pbft
+
+    // Early in a repair, `state.membership` is empty or outdated. The one that was found on the damaged disk is newer.
+    const foundOnDisk = repairAhead(state)
+    if (foundOnDisk !== undefined) return foundOnDisk.membership
+
+    // A removed replica acts as a member until the handover is complete, because the new voters may need its data.
+    if (state.former !== undefined && !isMember(state, env.self)) return state.former
+
+    return state.membership
+  }
+
+  /** In PBFT, a membership takes effect only after it is decided, so there is never an uncommitted one. */
+  get committedMembership(): Membership {
+    return this.membership
+  }
+
+  get handingOver(): boolean {
+    return this.pbft.state.former !== undefined
+  }
+
+  /** During a handover, the members that the change has removed. */
+  get removedPeers(): readonly NodeId[] {
+    const { state } = this.pbft
+    if (state.former === undefined) return noPeers
+    return membersOf(state.former).filter((id) => !isMember(state, id))
   }
 
   get repairing(): boolean {
     return this.pbft.state.repair !== undefined
   }
 
-  /** Whether the disk has lost even the names of the peers, so that there is nobody to repair from. */
+  /**
+   * Tells an operator what the repair is waiting for. The replica may have cast votes that it has now forgotten. It
+   * first gets a new request decided, which shows the highest index that such a vote can have. Then it waits until a
+   * stable checkpoint has passed that index, after which the forgotten votes no longer matter.
+   */
+  get repairWaitsFor(): string | undefined {
+    if (!this.repairing) return undefined
+
+    const forgottenVotesLimit = this.pbft.state.bound
+    if (forgottenVotesLimit === undefined) return 'a quorum of the other voters to decide a request from this member'
+    return `a stable checkpoint at index ${forgottenVotesLimit.through} or later`
+  }
+
+  /** True if the disk has lost even the list of voters, so that the replica has nobody to recover from. */
   get unrepairable(): boolean {
-    return this.repairing && this.pbft.state.replicas.length === 0
+    return this.repairing && !this.knowsVoters
+  }
+
+  private get knowsVoters(): boolean {
+    return this.pbft.state.replicas.length > 0
   }
 }
-
-const noPeers: readonly NodeId[] = []

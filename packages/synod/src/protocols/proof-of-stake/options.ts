@@ -2,53 +2,60 @@ import type { LedgerRules, ResponseLimits } from '../../chain/index.ts'
 import { anIntegerFrom, aNonNegativeNumber, aNumber, aPositiveNumber, checkValue } from '../../core/index.ts'
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
-/** The rules of a proof-of-stake chain. All nodes must use the same values, except for `absenceMax`. */
+/**
+ * The settings of a proof-of-stake chain.
+ *
+ * Time is divided into _slots_, and a fixed number of slots form an _epoch_. In each slot, one validator may produce a
+ * block. The validators vote on the blocks, and each vote is weighted by the validator's _stake_, which is the money
+ * that it has deposited. With enough votes, a block is _finalized_, and can no longer be reverted.
+ *
+ * All nodes must use the same values, except for `absenceMax` and the limits on the size of responses.
+ */
 export interface ProofOfStakeOptions extends LedgerRules, ResponseLimits {
-  /** The initial state of the chain. The default has no accounts. */
+  /** The state in which the chain begins. The default has no accounts and no validators. */
   readonly genesis: Genesis
-  /**
-   * The length of a slot, in which one validator may produce a block, in milliseconds. Most messages must arrive within
-   * a third of a slot. Default: 12,000.
-   */
+  /** The length of a slot, in milliseconds. Most messages must arrive within a third of this time. Default: 12,000. */
   readonly blockInterval: Milliseconds
   /** The number of slots in an epoch. Each validator votes once per epoch. Default: 32. */
   readonly slotsPerEpoch: number
   /**
-   * Proposer boost: the extra weight of a slot's first timely block until the slot ends, as a fraction of the stake
-   * that votes in one slot. Without it, an attacker with few votes can keep the others split between two heads.
+   * The proposer boost. Nodes follow the branch of the chain that has the most votes, so an attacker with a few
+   * well-timed votes could keep them split between two branches. To prevent that, the first block that arrives on time
+   * in a slot gets extra weight until the slot ends. The value is a fraction of the stake that votes in one slot.
    * Default: 0.4.
    */
   readonly boost: number
   /**
-   * Controls the inactivity leak, by which absent validators lose stake while nothing is finalized. A larger value
-   * makes the leak slower. Default: 2²⁴.
+   * Sets the speed of the inactivity leak. While no block is finalized, the validators that do not vote gradually lose
+   * their stake, until the remaining ones have enough weight to finalize again. A larger value makes the loss slower.
+   * Default: 2²⁴.
    */
   readonly leakQuotient: number
   /**
-   * The weak subjectivity period, in epochs. A node that was offline for longer needs a checkpoint from its operator
-   * (see `ProofOfStake.trust`). Former validators may have sold their keys, so signatures alone cannot identify the
-   * true history. Default: 256.
+   * For how many epochs a node may be offline and still catch up by itself (the weak subjectivity period). After a
+   * longer absence, signatures no longer prove which history is the true one, because former validators may have sold
+   * their keys. The operator must then name a finalized block with `ProofOfStake.trust`. Default: 256.
    */
   readonly absenceMax: number
-  /** The number of epochs for which votes are kept, to detect conflicting votes. Default: 256. */
+  /** For how many epochs a node keeps votes, to catch a validator that casts conflicting ones. Default: 256. */
   readonly evidenceAge: number
   /** Maximum number of payments in a block. Default: 1,000. */
   readonly paymentsMax: number
-  /** Maximum number of blocks kept while their parents are missing. Default: 100. */
+  /** Maximum number of blocks that a node keeps while it waits for their parent blocks. Default: 100. */
   readonly orphansMax: number
-  /** Maximum number of pending payments. Default: 10,000. */
+  /** Maximum number of payments that wait to be included in a block. Default: 10,000. */
   readonly poolMax: number
 }
 
-/** The initial state of the chain. */
+/** The state in which a chain begins. */
 export interface Genesis {
-  /** The start of the first slot, in seconds since the Unix epoch. */
+  /** When the first slot begins, in seconds since the Unix epoch. */
   readonly time: number
   /** The initial balance of each account. */
   readonly balances: Readonly<Record<NodeId, number>>
   /**
-   * Each validator's stake, as an integer. The total must not exceed `Number.MAX_SAFE_INTEGER`. A stake is lost if the
-   * validator breaks the rules. No validator can join later.
+   * The validators, each with its stake as an integer. No other validator can join later, and one that breaks the rules
+   * loses its stake. The stakes must not add up to more than `Number.MAX_SAFE_INTEGER`.
    */
   readonly stakes: Readonly<Record<NodeId, number>>
 }
@@ -56,6 +63,7 @@ export interface Genesis {
 /** Default options for `ProofOfStake`. */
 export const defaultProofOfStakeOptions: ProofOfStakeOptions = {
   genesis: { time: 1_700_000_000, balances: {}, stakes: {} },
+  // From `LedgerRules`: a block's producer earns `reward`, and can spend it after `maturity` further blocks.
   reward: 50,
   maturity: 100,
   blockInterval: 12_000,
@@ -69,20 +77,21 @@ export const defaultProofOfStakeOptions: ProofOfStakeOptions = {
   poolMax: 10_000,
 }
 
-/** Throws `TypeError` for options with which slots or leaders cannot be computed. */
+/** Throws a `TypeError` if the options make it impossible to compute the current slot, or to choose its producer. */
 export function checkProofOfStakeOptions({ genesis, blockInterval, slotsPerEpoch }: ProofOfStakeOptions): void {
   checkValue('ProofOfStake: `blockInterval`', blockInterval, aPositiveNumber)
   checkValue('ProofOfStake: `slotsPerEpoch`', slotsPerEpoch, anIntegerFrom(1))
   checkValue('ProofOfStake: `genesis.time`', genesis.time, aNumber)
 
-  let total = 0
+  let totalStake = 0
   for (const [validator, stake] of Object.entries(genesis.stakes)) {
     checkValue(`ProofOfStake: the stake of "${validator}" in \`genesis.stakes\``, stake, aNonNegativeNumber)
-    total += stake
+    totalStake += stake
   }
-  if (total > Number.MAX_SAFE_INTEGER) {
+
+  if (totalStake > Number.MAX_SAFE_INTEGER) {
     throw new TypeError(
-      `ProofOfStake: \`genesis.stakes\` must total at most ${Number.MAX_SAFE_INTEGER}, but the total is ${total}. ` +
+      `ProofOfStake: \`genesis.stakes\` must total at most ${Number.MAX_SAFE_INTEGER}, but the total is ${totalStake}. ` +
         'Count the stakes in a larger unit.',
     )
   }

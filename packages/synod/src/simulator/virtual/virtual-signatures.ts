@@ -1,18 +1,27 @@
 import { crc32, isSameBytes, type NodeId, type Signature, type Signs } from '../../core/index.ts'
 import { Copies } from '../copies.ts'
 
+const signatureBytes = 4
+
+/** The statements that one node has signed. Different statements can have the same checksum, so each has a list. */
+type StatementsByChecksum = Map<number, Uint8Array[]>
+
 /**
- * Unforgeable signatures for simulations, without keys and at the cost of a checksum. Signed statements are kept in a
- * table to which only the signer's port can write.
+ * Digital signatures for simulations. They need no keys, and cost only a checksum. All nodes of a simulation must share
+ * one instance.
  *
- * Use one instance per world. A Byzantine node has its own port, and can only repeat signatures that it has received.
+ * A signature is simply the checksum of the signed statement, which anyone can compute. It still cannot be forged,
+ * because this class remembers which statements each node has signed, and verification looks the statement up. A node
+ * can sign only in its own name, so even a Byzantine node can do no more than repeat what another node has signed.
  */
 export class VirtualSignatures {
-  /** The statements that each node has signed, by their checksum. */
-  private readonly signed = new Map<NodeId, Map<number, Uint8Array[]>>()
+  private readonly statementsBySigner = new Map<NodeId, StatementsByChecksum>()
+  /**
+   * Copies byte arrays cheaply. A statement is stored as a copy, so that later changes to the original do not count.
+   */
   private readonly copies = new Copies()
 
-  /** Returns the `sign` and `verify` functions for one node's environment. */
+  /** Returns the `sign` and `verify` functions for the node `self`. */
   port(self: NodeId): Signs {
     return {
       sign: (statement) => this.sign(self, statement),
@@ -20,34 +29,44 @@ export class VirtualSignatures {
     }
   }
 
-  /** Records that `signer` has signed the statement. The signature is just the statement's checksum, in four bytes. */
   private sign(signer: NodeId, statement: Uint8Array): Signature {
+    // `| 0` converts to a signed 32-bit integer, which is also what `decodeChecksum` returns.
     const checksum = crc32(statement) | 0
-    const byChecksum = this.signed.get(signer) ?? new Map<number, Uint8Array[]>()
-    this.signed.set(signer, byChecksum)
+    const byChecksum = this.statementsBySigner.get(signer) ?? new Map<number, Uint8Array[]>()
+    this.statementsBySigner.set(signer, byChecksum)
 
-    const statements = byChecksum.get(checksum) ?? []
-    if (!includes(statements, statement)) byChecksum.set(checksum, [...statements, this.copies.of(statement)])
-    return bytesOf(checksum)
+    const alreadySigned = byChecksum.get(checksum) ?? []
+    if (!includesStatement(alreadySigned, statement))
+      byChecksum.set(checksum, [...alreadySigned, this.copies.of(statement)])
+
+    return encodeChecksum(checksum)
   }
 
-  /** A statement is filed under its checksum, so finding it there also proves that the signature is that checksum. */
   private verify(signer: NodeId, statement: Uint8Array, signature: Signature): boolean {
-    if (signature.length !== 4) return false
+    if (signature.length !== signatureBytes) return false
 
-    let checksum = 0
-    for (let i = 0; i < 4; i++) checksum = (checksum << 8) | (signature[i] ?? 0)
-    return includes(this.signed.get(signer)?.get(checksum) ?? [], statement)
+    // There is no need to compute the statement's checksum. A wrong signature leads to a list without the statement.
+    const candidates = this.statementsBySigner.get(signer)?.get(decodeChecksum(signature)) ?? []
+    return includesStatement(candidates, statement)
   }
 }
 
-function includes(statements: readonly Uint8Array[], statement: Uint8Array): boolean {
-  return statements.some((other) => isSameBytes(other, statement))
+function includesStatement(statements: readonly Uint8Array[], wanted: Uint8Array): boolean {
+  return statements.some((statement) => isSameBytes(statement, wanted))
 }
 
-/** Returns the checksum's four bytes, the highest first. */
-function bytesOf(checksum: number): Signature {
-  const bytes = new Uint8Array(4)
-  for (let i = 0; i < 4; i++) bytes[i] = checksum >>> (24 - 8 * i)
-  return bytes
+/** Writes the checksum in big-endian order. A `Uint8Array` keeps only the lowest 8 bits of each value. */
+function encodeChecksum(checksum: number): Signature {
+  const signature = new Uint8Array(signatureBytes)
+  signature[0] = checksum >>> 24
+  signature[1] = checksum >>> 16
+  signature[2] = checksum >>> 8
+  signature[3] = checksum
+  return signature
+}
+
+function decodeChecksum(signature: Signature): number {
+  let checksum = 0
+  for (let i = 0; i < signatureBytes; i++) checksum = (checksum << 8) | (signature[i] ?? 0)
+  return checksum
 }

@@ -14,79 +14,125 @@ import { checkSchema } from './schema-check.ts'
 
 /** Options for `backupFromDatabase`. */
 export interface DatabaseBackupOptions {
-  /** The path of a SQLite file. It is only read, together with its WAL. */
+  /** The path of the SQLite file to import. The file and its write-ahead log are only read. */
   readonly database: string
-  /** The result of `sqlite` that the cluster will run. */
+  /** The state machine that the cluster will run, as returned by `sqlite()`. */
   readonly machine: { readonly migrations: readonly string[] }
   /**
-   * How many of the machine's migrations the file has had. The cluster runs the others when it starts. Default: the number
-   * of rows in `__drizzle_migrations`, or all migrations if there is no such table.
+   * How many of the machine's migrations have already been applied to the file. The cluster applies the rest when it
+   * starts. If the file was migrated with Drizzle ORM, the default is the number of rows in `__drizzle_migrations`.
+   * Otherwise the default is all migrations.
    */
   readonly applied?: number
 }
 
 /**
- * Converts an existing SQLite file to a backup, from which `restoreFromBackup` creates a cluster. It blocks the event loop.
- * Throws if the file is damaged, violates a foreign key, or does not have the schema that its migrations create.
+ * Converts an existing SQLite database to a Synod backup, and writes the backup to `file`. `restoreFromBackup` can then
+ * create a cluster from it. The conversion blocks the event loop.
+ *
+ * Throws if the database is damaged, violates a foreign key, or does not have the schema that its migrations create.
  */
 export async function backupFromDatabase(options: DatabaseBackupOptions, file: string): Promise<void> {
   const { database } = options
-  await writeBackup(file, async (scratch) => {
-    const copy = join(scratch, 'copy.sqlite')
-    try {
-      if (!existsSync(database)) throw new Error('the file does not exist')
-      if (existsSync(file) && realpathSync(file) === realpathSync(database))
-        throw new Error('the backup would replace it. Choose another path')
 
+  await writeBackup(file, async (scratchDirectory) => {
+    const copy = join(scratchDirectory, 'copy.sqlite')
+    try {
+      checkPaths(database, file)
+
+      // The import adds and drops tables, so it works on a copy.
       withDatabase(database, (db) => db.prepare('VACUUM INTO ?').run(copy), { readOnly: true })
-      const version = withDatabase(copy, (db) => adopt(db, options))
-      return new MachineSnapshot(headAt(version), compactedFile(copy))
+      const appliedCount = withDatabase(copy, (db) => convertCopy(db, options))
+      return new MachineSnapshot(snapshotHead(appliedCount), compactedFile(copy))
     } catch (cause) {
+      // The errors below only state the problem. This prefix says which file has it.
       throw new Error(`cannot import ${database}: ${messageOf(cause)}`, { cause })
     }
   })
 }
 
-/** Checks the copy, and adds Synod's tables. Returns its version, which is the number of migrations that it has had. */
-function adopt(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): number {
-  const { length } = machine.migrations
+function checkPaths(database: string, backup: string): void {
+  if (!existsSync(database)) throw new Error('the file does not exist')
+
+  const isSameFile = existsSync(backup) && realpathSync(backup) === realpathSync(database)
+  if (isSameFile) throw new Error('the backup would replace it. Choose another path')
+}
+
+/** Validates the copy, and adds Synod's own tables to it. Returns how many migrations have been applied to it. */
+function convertCopy(db: DatabaseSync, options: DatabaseBackupOptions): number {
   if (hasTable(db, 'synod_state')) throw new Error('it belongs to a member: use `backup` or `backupFromDirectory`')
 
-  const recorded = hasTable(db, '__drizzle_migrations')
-    ? valueOf(db, 'SELECT count(*) FROM __drizzle_migrations')
-    : undefined
-  const version = applied ?? Number(recorded ?? length)
-  if (!Number.isInteger(version) || version < 1 || version > length) {
-    const source = applied === undefined ? '__drizzle_migrations lists' : '`applied` specifies'
-    throw new RangeError(
-      `${source} ${version} migrations, but the machine has ${length}: set \`applied\` between 1 and ${length}`,
-    )
-  }
+  const appliedCount = countAppliedMigrations(db, options)
+  const appliedMigrations = options.machine.migrations.slice(0, appliedCount)
 
-  const migrations = machine.migrations.slice(0, version)
-  // Drizzle's list of migrations would be out of date after the next one.
+  // A scratch copy need not survive a crash, so it is not synced. Drizzle's table is dropped because Synod runs the
+  // migrations from now on, and the next one would leave that table out of date.
   db.exec('PRAGMA synchronous = OFF; DROP TABLE IF EXISTS __drizzle_migrations')
-  checkSchema(db, migrations)
+  checkSchema(db, appliedMigrations)
   checkData(db)
 
-  // The bookmark is Synod's own record in the database. It names the migrations that have run.
-  writeBookmark(db, { ...emptyBookmark, migrations: migrations.map(fingerprintOf) })
-  return version
+  // The bookmark is the row in which Synod records its progress, including which migrations have run.
+  writeBookmark(db, { ...emptyBookmark, migrations: appliedMigrations.map(fingerprintOf) })
+  return appliedCount
+}
+
+function countAppliedMigrations(db: DatabaseSync, { machine, applied }: DatabaseBackupOptions): number {
+  const total = machine.migrations.length
+  const listedByDrizzle = hasTable(db, '__drizzle_migrations')
+    ? firstValueOf(db, 'SELECT count(*) FROM __drizzle_migrations')
+    : undefined
+
+  const count = applied ?? Number(listedByDrizzle ?? total)
+  if (!Number.isInteger(count) || count < 1 || count > total) {
+    const source = applied === undefined ? '__drizzle_migrations lists' : '`applied` specifies'
+    throw new RangeError(
+      `${source} ${count} migrations, but the machine has ${total}: set \`applied\` between 1 and ${total}`,
+    )
+  }
+  return count
 }
 
 function checkData(db: DatabaseSync): void {
-  if (valueOf(db, 'PRAGMA encoding') !== 'UTF-8')
+  if (firstValueOf(db, 'PRAGMA encoding') !== 'UTF-8')
     throw new Error('its encoding is not UTF-8: convert it with `sqlite3 OLD .dump | sqlite3 NEW`')
 
-  const problem = valueOf(db, 'PRAGMA integrity_check(1)')
-  if (problem !== 'ok') throw new Error(`it fails the integrity check: ${String(problem)}`)
+  // The argument 1 stops the check at the first problem.
+  const integrity = firstValueOf(db, 'PRAGMA integrity_check(1)')
+  if (integrity !== 'ok') throw new Error(`it fails the integrity check: ${String(integrity)}`)
 
   checkForeignKeys(db)
+  checkRowids(db)
+}
+
+/** Once a table has the largest possible rowid, SQLite gives new rows random ones, and the members would diverge. */
+function checkRowids(db: DatabaseSync): void {
+  const largestRowid = '9223372036854775807'
 
   for (const { name, type, hasRowid } of tablesOf(db)) {
     if (type === 'virtual' || !hasRowid) continue
-    if (valueOf(db, `SELECT 1 FROM ${identifier(name)} WHERE _rowid_ = 9223372036854775807`) !== undefined)
+    if (firstValueOf(db, `SELECT 1 FROM ${identifier(name)} WHERE _rowid_ = ${largestRowid}`) !== undefined)
       throw new Error(`${name} has the largest 64-bit integer as a rowid, after which SQLite picks rowids at random`)
+  }
+}
+
+/** Returns the head of the backup's snapshot: the bookkeeping that Synod stores in front of the application's data. */
+function snapshotHead(appliedMigrations: number): Head {
+  return {
+    // No client has connected yet, and no command has requested a side effect or read the time.
+    lastSession: 0,
+    sessions: [],
+    lastEffect: 0,
+    effects: [],
+    clock: 0,
+    // A cluster that has applied no command assumes that its state is empty, so the import counts as command 1.
+    commands: 1,
+    // The members first compare checksums (digests) of their states after command 2.
+    digests: { next: 2, reports: [] },
+    // A SQLite machine's version is the number of its migrations.
+    version: appliedMigrations,
+    kind: 'sqlite',
+    // The cluster level selects which of Synod's formats and features are in use. The new cluster can raise it later.
+    level: 1,
   }
 }
 
@@ -94,16 +140,7 @@ function hasTable(db: DatabaseSync, name: string): boolean {
   return db.prepare('SELECT 1 FROM sqlite_master WHERE name = ?').get(name) !== undefined
 }
 
-/** Returns the first column of the first row. */
-function valueOf(db: DatabaseSync, sql: string): unknown {
+/** Runs a query, and returns the first column of its first row. Returns undefined if there are no rows. */
+function firstValueOf(db: DatabaseSync, sql: string): unknown {
   return Object.values(db.prepare(sql).get() ?? {})[0]
-}
-
-/**
- * Returns Synod's own state for the backup, with no sessions or effects. The import counts as one command, because a
- * cluster that has applied no command assumes that its state is empty.
- */
-function headAt(version: number): Head {
-  const empty = { lastSession: 0, sessions: [], lastEffect: 0, effects: [], clock: 0 }
-  return { ...empty, commands: 1, digests: { next: 2, reports: [] }, version, kind: 'sqlite', level: 1 }
 }

@@ -1,29 +1,45 @@
 import { expect, test } from 'vitest'
 import { logIn, shownIndexes } from './generic-log.ts'
 
-// The playground finds the log in the state of a user's own protocol by its shape. These are shapes that users write.
+// The playground can draw the log of a protocol that a user has written. It does not know that protocol's types, so
+// `logIn` searches a node's state for something that looks like a log. Each entry that it finds gets a term and a short
+// text to display.
 
-test.each([
-  // An array's first element is entry 1.
-  [[{ term: 2, command: 'x' }], 'x'],
-  // A first element of term 0 is a placeholder for index 0.
-  [[{ term: 0 }, { term: 2, command: null }], 'no-op'],
-  // An object's keys are the indexes, and a ballot counts as a term.
-  [{ 1: { ballot: 2, value: { id: 7, operation: { key: 'k', type: 'get' } } } }, 'get k'],
-])('entry 1 of %j is %s', (log, text) => {
-  expect(logIn({ log })?.entries.get(1)).toMatchObject({ term: 2, text })
+/** Returns the entry that `logIn` finds at index 1, in a state that has this log. */
+function firstEntryOf(log: unknown): unknown {
+  return logIn({ log })?.entries.get(1)
+}
+
+test('the first element of an array is entry 1', () => {
+  expect(firstEntryOf([{ term: 2, command: 'x' }])).toMatchObject({ term: 2, text: 'x' })
 })
 
-test.each([null, { log: 'text' }, { log: { level: 1 } }, { votes: [1] }])('%j has no log', (state) => {
-  expect(logIn(state)).toBeUndefined()
+test('a first element with term 0 is a placeholder for index 0, and a null command is a no-op', () => {
+  expect(firstEntryOf([{ term: 0 }, { term: 2, command: null }])).toMatchObject({ term: 2, text: 'no-op' })
 })
 
-test('long logs are shown at their first conflict and at their ends', () => {
-  const long = Array.from({ length: 100 }, () => ({ term: 1 }))
-  const conflictingFrom20 = Array.from({ length: 50 }, (_, i) => ({ term: i < 19 ? 1 : 2 }))
-  const logs = [long, conflictingFrom20].flatMap((log) => logIn({ log }) ?? [])
+test('the keys of an object are indexes, a ballot counts as a term, and a nested operation is summarized', () => {
+  const log = { 1: { ballot: 2, value: { id: 7, operation: { key: 'k', type: 'get' } } } }
 
-  // The conflict and the two ends take three columns. The fourth goes to the highest index next to one of them.
+  expect(firstEntryOf(log)).toMatchObject({ term: 2, text: 'get k' })
+})
+
+test.each([null, { log: 'text' }, { log: { level: 1 } }, { votes: [1] }])(
+  'no log is found in the state %j',
+  (state) => {
+    expect(logIn(state)).toBeUndefined()
+  },
+)
+
+test('if the logs are too long to draw, their first conflict and their ends are shown', () => {
+  const entriesOfTerm = (term: number, count: number) => Array.from({ length: count }, () => ({ term }))
+  // The two logs agree up to index 19, and conflict at index 20. They end at the indexes 100 and 50.
+  const longLog = entriesOfTerm(1, 100)
+  const conflictingLog = [...entriesOfTerm(1, 19), ...entriesOfTerm(2, 31)]
+  const foundLogs = [longLog, conflictingLog].flatMap((log) => logIn({ log }) ?? [])
+
+  // The indexes 20, 50 and 100 take three columns. The spare column goes to the highest of their neighbors, which is
+  // 99.
   const columns = 4
-  expect(shownIndexes(logs, columns)).toEqual([20, 50, 99, 100])
+  expect(shownIndexes(foundLogs, columns)).toEqual([20, 50, 99, 100])
 })

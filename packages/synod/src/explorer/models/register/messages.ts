@@ -1,6 +1,13 @@
+// The types that the model checker's register models share. A _register_ is a single value, which clients write with a
+// put and read with a get. The clients record their operations and the responses in a _history_, and the model checker
+// verifies that this history is linearizable.
+
 import type { Environment, NodeId } from '../../../core/index.ts'
 
-/** The messages between the clients and servers of the register models. `Internal` adds those between servers. */
+/**
+ * A client's request, a server's response, or a message between servers. Each model defines the last kind itself, as
+ * `Internal`. `request` is an ID that the client chooses, and that the server repeats in its response.
+ */
 export type RegisterMessage<Internal> =
   | { readonly type: 'put'; readonly request: number; readonly value: string }
   | { readonly type: 'get'; readonly request: number }
@@ -8,32 +15,37 @@ export type RegisterMessage<Internal> =
   | { readonly type: 'getOk'; readonly request: number; readonly value: string }
   | Internal
 
+/** Only the messages that a client sends or receives. */
 export type ClientMessage = RegisterMessage<never>
 
-/** A client's operation, as the history records it. */
+/** An operation in the history: `{ put: 'A' }` for a put, and `{}` for a get. */
 export interface Operation {
-  /** Undefined for a get. */
   readonly put?: string
 }
 
-/** The response to an operation, as the history records it. */
+/** A response in the history: `{ value: 'A' }` for a get, and `{}` for a put. */
 export interface Answer {
-  /** Undefined for a put. */
   readonly value?: string
 }
 
-/** Records a client's invocations and responses. */
+/** The methods with which a client writes to the history. */
 export interface Observes {
+  /** Records that the client has begun an operation. */
   invoked(operation: Operation): void
+  /** Records that the client has received a response. */
   answered(answer: Answer): void
 }
 
-export type RegisterEnvironment<Internal> = Environment<RegisterMessage<Internal>, never> & Observes
+/** The nodes of these models write no records to disk. */
+type NoRecords = never
 
-/** The content of a register before the first put. */
+/** What a node can do: send messages, like the node of any protocol, and write to the history. */
+export type RegisterEnvironment<Internal> = Environment<RegisterMessage<Internal>, NoRecords> & Observes
+
+/** The register's value before the first put. */
 export const nothing = '-'
 
-/** Returns the name of the node with this index: `a` for 0, `b` for 1, and so on. */
-export function nameOf(number: number): NodeId {
-  return String.fromCharCode('a'.charCodeAt(0) + number)
+/** Returns a node's name: `a` for index 0, `b` for index 1, and so on. */
+export function nameOf(index: number): NodeId {
+  return String.fromCharCode('a'.charCodeAt(0) + index)
 }

@@ -1,3 +1,9 @@
+// Up to f members of a PBFT cluster may be malicious, so its client (`VouchedClient`) trusts no single one. The client
+// sends each request, called a _question_, to all members. It believes a result only when f + 1 voters have signed
+// matching _answers_, because at least one of those voters must be honest.
+//
+// This file manages the client's connections, and discards answers with a bad signature. The caller counts the rest.
+
 import { Rejected, type Failure } from '../../../core/index.ts'
 import { isLoopback } from '../../../runtime/member-addresses.ts'
 import { parseAddress } from '../dial.ts'
@@ -7,206 +13,267 @@ import type { Overview } from './overview.ts'
 import { readAnswer, type Answer, type Question } from './statements.ts'
 import { witnessesOf, type Voters } from './tally.ts'
 
+/** The connection options of any client, such as the members' addresses, together with the members' keys. */
 export interface PanelOptions extends RouterOptions {
+  /** The voters that the application has configured: each one's name, by its public key. */
   readonly voters: Voters
 }
 
-/** Receives the one response to a question. */
+/** The callbacks for one question to one member. */
 export interface Asker {
-  /** Whether it still needs an answer. Otherwise the signature is not verified. */
+  /** Returns false if the answer is no longer needed. The panel then drops it, and saves verifying the signature. */
   isWaiting(): boolean
+  /** Called with an answer that a current voter has signed for this cluster. */
   answered(answer: Answer): void
-  /** Errors are not signed, so a failure proves nothing. */
+  /** Called with an error. Errors are not signed, so an error proves nothing about the request's outcome. */
   failed(failure: Failure): void
 }
 
-/** An address, and the attempts to use it. */
-interface Target {
+/** The state of the connection to one address. */
+interface Endpoint {
+  /** The connection, or undefined between attempts to connect. */
   link: Link | undefined
+  /** Whether the member has completed the handshake on `link`, which it does with a welcome message. */
   isWelcomed: boolean
-  /** Why the last connection or question has failed. */
+  /** Why the latest connection or question has failed. */
   problem: LinkEnd | undefined
-  failures: number
-  dialAt: number
+  /** How many connections have ended since the last valid answer. */
+  endedConnections: number
+  /** The earliest time for the next attempt to connect. */
+  nextDialAt: number
 }
 
-const silenceMs = 2000
-/** The pause before an address is dialed again doubles with each failure, between these limits. */
-const pauseMinMs = 25
-const pauseMaxMs = 2000
-/** A member that does not read must not make the client keep everything that it sends. */
-const unsentMax = 64 * 2 ** 20
+/** A connection is closed if its member stays silent for this long. */
+const baseSilenceMs = 2000
+/** After repeated silence, the limit grows to at most this multiple of `baseSilenceMs`. */
+const silenceFactorMax = 8
+
+/** The pause before reconnecting starts at the minimum, and doubles with each ended connection up to the maximum. */
+const reconnectPauseMinMs = 25
+const reconnectPauseMaxMs = 2000
 
 /**
- * The connections of a `VouchedClient`, the client that trusts no single PBFT member: one to every member. A _question_
- * asks a member for the outcomes of a batch of calls. The panel passes on only the answers that a current voter has
- * signed for this cluster. An _overview_ is the cluster's ID and its voters, on which enough members have agreed.
+ * The limit for a connection's send buffer. Without it, a member that stops reading could exhaust the client's memory.
  */
+const unsentBytesMax = 64 * 2 ** 20
+
+/** An error message quotes at most this many characters about each address. */
+const reasonLengthMax = 300
+
+/** A client's connections to all members of a PBFT cluster. */
 export class Panel {
+  /** The current voters. They begin as the configured ones, and `adopt` replaces them. */
   voters: Voters
-  /** Undefined until the first overview, unless it is given. */
+  /** The cluster's ID. If the application has not configured it, it is unknown until the first call of `adopt`. */
   private cluster: string | undefined
   private readonly options: PanelOptions
-  private readonly changed: () => void
-  private readonly targets = new Map<string, Target>()
-  /** Since when the client has had work, and so has needed connections. */
-  private neededSince: number | undefined
-  private hasReachedMember = false
+  private readonly onLinksChanged: () => void
+  private readonly endpoints = new Map<string, Endpoint>()
+  /** When the client began to need connections, or undefined while it is idle. */
+  private busySince: number | undefined
+  private hasEverConnected = false
 
-  /** `changed` is called when a connection has become usable, or has ended. */
-  constructor(options: PanelOptions, changed: () => void) {
+  /** `onLinksChanged` is called whenever a connection becomes usable or ends. */
+  constructor(options: PanelOptions, onLinksChanged: () => void) {
     this.options = options
-    this.changed = changed
+    this.onLinksChanged = onLinksChanged
     this.voters = options.voters
     this.cluster = options.cluster
-    for (const address of options.addresses) this.targets.set(address, newTarget())
+    for (const address of options.addresses) this.endpoints.set(address, newEndpoint())
   }
 
-  /** The connections that take questions. */
+  /** The connections that are ready for questions. */
   get links(): Link[] {
-    return [...this.targets.values()].flatMap(({ link, isWelcomed }) => (link !== undefined && isWelcomed ? link : []))
+    return [...this.endpoints.values()].flatMap(({ link, isWelcomed }) =>
+      link !== undefined && isWelcomed ? link : [],
+    )
   }
 
-  /**
-   * With `proposes`, the member also proposes the batch. Returns the ID with which the link can cancel the question.
-   */
-  ask(link: Link, question: Question, proposes: boolean, asker: Asker): number {
-    const target = this.targets.get(link.address)
-    const failed = (failure: Failure): void => {
-      const kind = failure.detail.code === 'denied' ? 'denied' : 'closed'
-      if (target?.link === link) target.problem = { kind, reason: failure.message }
-      asker.failed(failure)
-    }
+  /** Connects to each address that has no connection, once its pause is over. A busy client calls this periodically. */
+  connect(now: number): void {
+    this.busySince ??= now
+    for (const [address, endpoint] of this.endpoints)
+      if (endpoint.link === undefined && now >= endpoint.nextDialAt) this.dial(address, endpoint)
+  }
 
-    if (link.channel.unsent > unsentMax) link.close('it does not read its requests')
-    return link.request({ type: 'vouch', about: question.about, proposes }, question.text, {
-      failed,
-      text: (text) => {
-        if (!asker.isWaiting()) return
+  private dial(address: string, endpoint: Endpoint): void {
+    const { tls, client } = this.options
 
-        const answer = readAnswer(question, text, this.voters)
-        if (answer === undefined) return failed(unsigned())
-
-        const cluster = this.cluster ?? answer.cluster
-        if (answer.cluster !== cluster) return failed(ofOtherCluster(answer.cluster, cluster))
-
-        if (target !== undefined) Object.assign(target, { problem: undefined, failures: 0 })
-        asker.answered(answer)
+    endpoint.link = new Link({
+      address,
+      client,
+      tls: tls?.(),
+      silenceMs: toleratedSilenceMs(endpoint),
+      welcomed: () => {
+        endpoint.isWelcomed = true
+        this.hasEverConnected = true
+        this.onLinksChanged()
+      },
+      ended: (_link, end) => {
+        recordEndedConnection(endpoint, end)
+        this.onLinksChanged()
       },
     })
   }
 
-  /** Follows a membership for which enough members have vouched. The given addresses are always kept. */
+  /**
+   * Sends a question to one member, and returns an ID for `link.cancel`. If `proposes` is true, this member also
+   * submits the question's commands or queries to the cluster. Otherwise it only reports their outcomes.
+   */
+  ask(link: Link, question: Question, proposes: boolean, asker: Asker): number {
+    const endpoint = this.endpoints.get(link.address)
+
+    const onFailure = (failure: Failure): void => {
+      // A denial can make the client give up (see `finalFailure`). Any other error counts like a closed connection.
+      const kind = failure.detail.code === 'denied' ? 'denied' : 'closed'
+      if (endpoint?.link === link) endpoint.problem = { kind, reason: failure.message }
+      asker.failed(failure)
+    }
+
+    const onResponse = (text: string): void => {
+      if (!asker.isWaiting()) return
+
+      const answer = readAnswer(question, text, this.voters)
+      if (answer === undefined) return onFailure(badSignatureError())
+
+      // While the cluster's ID is still unknown, any ID is accepted.
+      const cluster = this.cluster ?? answer.cluster
+      if (answer.cluster !== cluster) return onFailure(wrongClusterError(answer.cluster, cluster))
+
+      if (endpoint !== undefined) {
+        endpoint.problem = undefined
+        endpoint.endedConnections = 0
+      }
+      asker.answered(answer)
+    }
+
+    // If this closes the link, the request below fails like any other request on a closed link.
+    if (link.channel.unsent > unsentBytesMax) link.close('it does not read its requests')
+    return link.request({ type: 'vouch', about: question.about, proposes }, question.text, {
+      failed: onFailure,
+      text: onResponse,
+    })
+  }
+
+  /**
+   * Switches to the cluster ID and the voters in an overview, on which f + 1 members must have agreed. The panel keeps
+   * all configured addresses, and adds the published addresses of voters that the configuration does not list.
+   */
   adopt({ cluster, voters }: Overview): void {
-    const added = voters.filter(({ key }) => !this.options.voters.has(key))
-    const learned = added.flatMap(({ address }) => (address !== undefined && this.mayDial(address) ? address : []))
-    const addresses = new Set([...this.options.addresses, ...learned])
+    const wantedAddresses = new Set(this.options.addresses)
+    for (const { key, address } of voters) {
+      const isConfigured = this.options.voters.has(key)
+      if (!isConfigured && address !== undefined && this.isUsableAddress(address)) wantedAddresses.add(address)
+    }
 
     this.cluster ??= cluster
     this.voters = new Map(voters.map(({ key, name }) => [key, name]))
-    for (const address of addresses) if (!this.targets.has(address)) this.targets.set(address, newTarget())
 
-    for (const [address, { link }] of this.targets) {
-      if (addresses.has(address)) continue
-      this.targets.delete(address)
+    for (const address of wantedAddresses) if (!this.endpoints.has(address)) this.endpoints.set(address, newEndpoint())
+
+    for (const [address, { link }] of this.endpoints) {
+      if (wantedAddresses.has(address)) continue
+      this.endpoints.delete(address)
       link?.close('it is no longer a member')
     }
   }
 
-  /** A member's loopback address means something else on another host. */
-  private mayDial(address: string): boolean {
+  /**
+   * A member may publish a loopback address, which on another host would lead to the wrong process. So such an address
+   * is used only if the application has configured a loopback address too.
+   */
+  private isUsableAddress(address: string): boolean {
     if (parseAddress(address) === undefined) return false
     return !isOnLoopback(address) || this.options.addresses.some(isOnLoopback)
   }
 
-  /** Called periodically while the client has work. */
-  connect(now: number): void {
-    this.neededSince ??= now
-    for (const [address, target] of this.targets)
-      if (target.link === undefined && now >= target.dialAt) this.dial(address, target)
-  }
-
-  private dial(address: string, target: Target): void {
-    const { tls, client } = this.options
-
-    target.link = new Link({
-      address,
-      client,
-      tls: tls?.(),
-      // A slow link or a busy member is eventually given enough time.
-      silenceMs: silenceMs * (target.problem?.kind === 'silent' ? Math.min(1 + target.failures, 8) : 1),
-      welcomed: () => {
-        target.isWelcomed = true
-        this.hasReachedMember = true
-        this.changed()
-      },
-      ended: (_, end) => {
-        const problem = target.isWelcomed ? explained(end) : end
-        const pause = Math.min(pauseMaxMs, pauseMinMs * 2 ** target.failures)
-        target.failures++
-        Object.assign(target, { link: undefined, isWelcomed: false, problem, dialAt: performance.now() + pause })
-        this.changed()
-      },
-    })
-  }
-
-  /** Returns why it is useless to wait for answers, if it is. The faulty members alone cannot cause such a failure. */
+  /**
+   * Returns an error if the client should stop waiting for answers, and otherwise undefined. The f faulty members alone
+   * cannot bring about either of the two conditions.
+   */
   finalFailure(now: number): Rejected | undefined {
-    const denials = [...this.targets.values()].filter(({ problem }) => problem?.kind === 'denied')
-    const others = this.targets.size - denials.length
-    // The witnesses are the f + 1 members whose matching answers prove an outcome.
-    if (others < witnessesOf(this.voters)) return this.failure('too few members accept this client', 'denied')
+    const denying = [...this.endpoints.values()].filter(({ problem }) => problem?.kind === 'denied')
+    const possibleAnswers = this.endpoints.size - denying.length
+    const neededAnswers = witnessesOf(this.voters)
+    if (possibleAnswers < neededAnswers) return this.failure('too few members accept this client', 'denied')
 
-    // A client that has never reached a member is probably misconfigured, so it gives up sooner.
-    const isHopeless = !this.hasReachedMember && now >= (this.neededSince ?? now) + this.options.firstContactMs
-    return isHopeless ? this.failure('cannot connect to any member', 'unreachable') : undefined
+    // A client that has never reached any member is probably misconfigured, so it gives up after `firstContactMs`.
+    if (this.hasEverConnected) return undefined
+    const firstContactDeadline = (this.busySince ?? now) + this.options.firstContactMs
+    return now >= firstContactDeadline ? this.failure('cannot connect to any member', 'unreachable') : undefined
   }
 
-  /** Returns an error with this message, and with what is known about each address that does not work. */
+  /** Creates an error whose message also says what is wrong with each address that does not work. */
   failure(message: string, code: 'denied' | 'unreachable' | 'no-leader'): Rejected {
-    const reasons = [...this.targets].flatMap(([address, { isWelcomed, problem, link }]) => {
-      const reason = problem?.reason ?? (isWelcomed ? link?.status.problem : 'no response yet')
-      return reason === undefined ? [] : `${address}: ${reason.slice(0, 300)}`
+    const details = [...this.endpoints].flatMap(([address, endpoint]) => {
+      const reason = problemText(endpoint)
+      return reason === undefined ? [] : `${address}: ${reason.slice(0, reasonLengthMax)}`
     })
-    return new Rejected(reasons.length === 0 ? message : `${message} (${reasons.join('; ')})`, { code })
+    return new Rejected(details.length === 0 ? message : `${message} (${details.join('; ')})`, { code })
   }
 
-  /** Stops connecting, which would keep the process alive. The next call tries every address again. */
+  /**
+   * Called when the client becomes idle. It abandons the attempts to connect, which would keep the process alive. It
+   * also forgets the problems and pauses, so that the client's next request tries every address at once.
+   */
   rest(): void {
-    this.neededSince = undefined
+    this.busySince = undefined
 
-    for (const target of this.targets.values()) {
-      if (!target.isWelcomed) target.link?.close('the connection is no longer needed')
-      Object.assign(target, { problem: undefined, dialAt: 0 })
+    for (const endpoint of this.endpoints.values()) {
+      if (!endpoint.isWelcomed) endpoint.link?.close('the connection is no longer needed')
+      endpoint.problem = undefined
+      endpoint.nextDialAt = 0
     }
   }
 
   close(): void {
-    for (const { link } of this.targets.values()) link?.close('the client was closed')
+    for (const { link } of this.endpoints.values()) link?.close('the client was closed')
   }
 }
 
-function newTarget(): Target {
-  return { link: undefined, isWelcomed: false, problem: undefined, failures: 0, dialAt: 0 }
+function newEndpoint(): Endpoint {
+  return { link: undefined, isWelcomed: false, problem: undefined, endedConnections: 0, nextDialAt: 0 }
+}
+
+/** A silent member may only be busy or far away. Each new attempt therefore waits longer, until the time suffices. */
+function toleratedSilenceMs({ problem, endedConnections }: Endpoint): number {
+  if (problem?.kind !== 'silent') return baseSilenceMs
+  return baseSilenceMs * Math.min(1 + endedConnections, silenceFactorMax)
+}
+
+function recordEndedConnection(endpoint: Endpoint, end: LinkEnd): void {
+  const pauseMs = Math.min(reconnectPauseMaxMs, reconnectPauseMinMs * 2 ** endpoint.endedConnections)
+
+  endpoint.problem = endpoint.isWelcomed ? withOldReleaseHint(end) : end
+  endpoint.link = undefined
+  endpoint.isWelcomed = false
+  endpoint.endedConnections++
+  endpoint.nextDialAt = performance.now() + pauseMs
+}
+
+/**
+ * A member whose release has no signed answers completes the handshake, and then denies the client at the first
+ * question. So a denial after the handshake gets a hint about that likely cause.
+ */
+function withOldReleaseHint(end: LinkEnd): LinkEnd {
+  if (end.kind !== 'denied') return end
+  return { kind: 'denied', reason: `its Synod release may be too old for a client with \`signing\`: ${end.reason}` }
+}
+
+/** Says what is wrong with an address. Returns undefined if the member is connected and reports no problem itself. */
+function problemText({ problem, isWelcomed, link }: Endpoint): string | undefined {
+  if (problem !== undefined) return problem.reason
+  return isWelcomed ? link?.status.problem : 'no response yet'
 }
 
 function isOnLoopback(address: string): boolean {
   return isLoopback(parseAddress(address)?.host ?? '')
 }
 
-/**
- * Adds a likely cause to a denial that follows a welcome. A release without signed answers welcomes this client, and
- * refuses the connection at its first question.
- */
-function explained(end: LinkEnd): LinkEnd {
-  if (end.kind !== 'denied') return end
-  return { kind: 'denied', reason: `its Synod release may be too old for a client with \`signing\`: ${end.reason}` }
-}
-
-function ofOtherCluster(found: string, expected: string): Rejected {
-  return new Rejected(`it belongs to cluster ${found}, not to ${expected}`, { code: 'denied' })
-}
-
-function unsigned(): Rejected {
+function badSignatureError(): Rejected {
   return new Rejected('its response has no valid signature of a member: check `signing.publicKeys`', { code: 'denied' })
+}
+
+function wrongClusterError(found: string, expected: string): Rejected {
+  return new Rejected(`it belongs to cluster ${found}, not to ${expected}`, { code: 'denied' })
 }
