@@ -13,7 +13,7 @@ import {
   readRangeResponse,
   readTxnResponse,
 } from 'synod/internal/wire'
-import type { PutRequest, RangeRequest, RangeResponse } from 'synod/internal/wire'
+import type { ProtoWriter, PutRequest, RangeRequest, RangeResponse } from 'synod/internal/wire'
 import { changeOf } from './watches/changes.ts'
 import type { Changes } from './watches/changes.ts'
 import { Cluster } from './cluster/cluster.ts'
@@ -32,7 +32,7 @@ import type { Claim } from './locks/locks.ts'
 import { Mirror } from './watches/mirror.ts'
 import type { MirrorSource } from './watches/mirror.ts'
 import { Namespace } from './namespace.ts'
-import { checkCall, checkConnect } from './option-checks.ts'
+import { checkCall as checkOptionsOf, checkConnect } from './option-checks.ts'
 import type {
   CallOptions,
   ConnectOptions,
@@ -49,16 +49,24 @@ import type {
 } from './options.ts'
 import { Registration } from './leases/registration.ts'
 import { deletedOf, deleteRequestOf, outcomeOf, putRequestOf, requestOf, storedOf } from './transaction.ts'
+// `Found` has the entries of a read, and `Written` adds the cluster's revision to any result, also to that of a read.
 import type { Deleted, Found, Operation, Outcome, Stored, Transaction, Written } from './transaction.ts'
 import { holdersAndVacancies } from './locks/turn.ts'
 
+/**
+ * Three fields of etcd's put request: return the previous entry, keep the current value, and keep the current lease.
+ */
 type PutFlags = Pick<PutRequest, 'prevKv' | 'ignoreValue' | 'ignoreLease'>
 
-/** In milliseconds. */
-const defaultTimeout = 10_000
-/** In seconds. */
-const defaultTtl = 10
+const defaultTimeoutMs = 10_000
+const defaultTtlSeconds = 10
 const defaultPageSize = 1000
+
+/** As the `timeout` argument of `Cluster.ask`, undefined selects the timeout that was given to `connect`. */
+const useClientTimeout = undefined
+
+/** The holder of a plain lock publishes no value, unlike the leader of an election. */
+const noValue = ''
 
 /**
  * Creates a client for a Synod or etcd cluster. No connection is opened until the first call.
@@ -69,7 +77,7 @@ const defaultPageSize = 1000
  */
 export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
   checkConnect(options)
-  const { timeout = defaultTimeout, tls, user, namespace = '' } = options
+  const { timeout = defaultTimeoutMs, tls, user, namespace = '' } = options
   if (typeof endpoints !== 'string' && !Array.isArray(endpoints))
     throw new TypeError(`endpoints must be a "host:port" string or an array of them, but got ${String(endpoints)}`)
 
@@ -78,9 +86,9 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   const parsed = addresses.map((address) => endpointOf(address, defaultScheme))
   if (parsed.length === 0) throw new TypeError('at least one endpoint is required')
 
-  const plain = tls === undefined ? undefined : parsed.find(({ secure }) => !secure)
-  if (plain !== undefined)
-    throw new TypeError(`${plain.url} is a plaintext endpoint, but the tls option is set: use https://`)
+  const plaintextEndpoint = tls === undefined ? undefined : parsed.find(({ secure }) => !secure)
+  if (plaintextEndpoint !== undefined)
+    throw new TypeError(`${plaintextEndpoint.url} is a plaintext endpoint, but the tls option is set: use https://`)
 
   return new Client(new Cluster({ endpoints: parsed, tls, user, timeout }), namespace)
 }
@@ -91,11 +99,23 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
  * If a member does not respond, reads fail over to another member. A write is retried only if it was certainly not
  * applied. A failed call rejects with `Rejected` if it had no effect. A write rejects with `Unknown` if it may have
  * been applied.
+ *
+ * Every write increments the cluster's _revision_, and a read can ask for the keys as of an earlier revision until that
+ * revision is _compacted_. If an operator _recovers_ the cluster from a backup or _replaces_ it with a new one, earlier
+ * revision numbers lose their meaning. The client detects that, and reports it where it matters.
  */
 export class Client implements AsyncDisposable {
+  /**
+   * Sends requests to the members. `cluster.ask` is for requests that are safe to repeat, and `cluster.change` is for
+   * writes. Both take a gRPC path, a function that encodes the request, and a function that decodes the response.
+   */
   private readonly cluster: Cluster
   private readonly leases: Leases
-  /** @internal */
+  /**
+   * Adds the prefix from the `namespace` option to the keys in requests, and removes it from the keys in responses.
+   *
+   * @internal
+   */
   readonly namespace: Namespace
   private readonly locks: Locks
 
@@ -108,30 +128,32 @@ export class Client implements AsyncDisposable {
 
   /** Reads one key. Returns undefined if the key does not exist. */
   async get(key: Bytes, options: Omit<GetOptions, 'limit'> = {}): Promise<Entry | undefined> {
-    checkCall('get', options)
-    const { entries } = await this.find(key, options)
+    checkOptionsOf('get', options)
+    const { entries } = await this.readEntries(key, options)
     return entries[0]
   }
 
   /**
-   * Reads a range of keys, sorted by key. All entries come from the same revision. A string selects only that key: to
-   * list the keys under `a/`, pass `{ prefix: 'a/' }`.
+   * Reads a range of keys, sorted by key. All entries come from the same revision. The result has the `entries`,
+   * the `count` of keys in the range, and the cluster's `revision`.
+   *
+   * If `keys` is a string, it selects only that one key. To list the keys under `a/`, pass `{ prefix: 'a/' }`.
    */
   async list(keys: Keys, options: GetOptions = {}): Promise<Found & Written> {
-    checkCall('list', options)
-    return this.find(keys, options)
+    checkOptionsOf('list', options)
+    return this.readEntries(keys, options)
   }
 
-  private async find(keys: Keys, options: GetOptions): Promise<Found & Written> {
-    const { kvs, count, header } = await this.read(this.rangeRequest(keys, options), options.signal)
+  private async readEntries(keys: Keys, options: GetOptions): Promise<Found & Written> {
+    const { kvs, count, header } = await this.sendRange(this.rangeRequest(keys, options), options.signal)
     return { entries: kvs.map((kv) => this.namespace.entry(kv)), count, revision: header.revision }
   }
 
   /** Counts the keys in a range, without transferring them. */
   async count(keys: Keys, options: Omit<GetOptions, 'limit' | 'keysOnly'> = {}): Promise<number> {
-    checkCall('count', options)
+    checkOptionsOf('count', options)
     const request = { ...this.rangeRequest(keys, options), countOnly: true }
-    const { count } = await this.read(request, options.signal)
+    const { count } = await this.sendRange(request, options.signal)
     return count
   }
 
@@ -142,60 +164,67 @@ export class Client implements AsyncDisposable {
    * Throws `Rejected` if that revision is compacted, or the cluster is replaced, before the last page is read.
    */
   async *pages(keys: Keys, options: PagesOptions = {}): AsyncGenerator<Found & Written, void, void> {
-    checkCall('pages', options)
+    checkOptionsOf('pages', options)
     const { size = defaultPageSize, signal } = options
     const request = this.rangeRequest(keys, { ...options, limit: size })
 
-    let page = await this.read(request, signal)
-    // A timeline is one history of the cluster. It ends if the cluster is recovered or replaced, and its revisions with
-    // it.
+    let page = await this.sendRange(request, signal)
+    // A _timeline_ is one unbroken sequence of revisions. Its `end` is set if the cluster is recovered or replaced.
     const timeline = this.cluster.timelines.current
     const { count } = page
-    // Revision 0 asks for the newest one. All further pages are read at the revision of the first.
+    // All pages are read at the revision that the caller has asked for, or else at that of the first response.
     const revision = request.revision > 0 ? request.revision : page.header.revision
+    const resultOf = ({ kvs }: RangeResponse): Found & Written => ({
+      entries: kvs.map((kv) => this.namespace.entry(kv)),
+      count,
+      revision,
+    })
 
-    for (;;) {
-      const last = page.more ? page.kvs.at(-1) : undefined
-      // The smallest key after the last one is that key followed by a zero byte.
-      const next = last && Buffer.concat([last.key, Uint8Array.of(0)])
-      yield { entries: page.kvs.map((kv) => this.namespace.entry(kv)), count, revision }
-      if (next === undefined) return
+    let next = startOfNextPage(page)
+    yield resultOf(page)
 
-      page = await this.read({ ...request, key: next, revision }, signal)
+    while (next !== undefined) {
+      page = await this.sendRange({ ...request, key: next, revision }, signal)
       if (timeline.end !== undefined)
         throw new Rejected(`${timeline.end.message}. Read the keys again`, Code.unavailable)
+
+      next = startOfNextPage(page)
+      yield resultOf(page)
     }
   }
 
   private rangeRequest(keys: Keys, options: GetOptions): RangeRequest {
     const { key, rangeEnd } = this.namespace.range(keys)
+    // In etcd's API, revision 0 means the newest revision, and limit 0 means no limit.
     const { revision = 0, limit = 0, serializable = false, keysOnly = false } = options
     return rangeOf(key, { rangeEnd, revision, limit, serializable, keysOnly })
   }
 
   /**
-   * Sends a range request. `cluster.ask` is for requests that are safe to repeat, and `cluster.change` for writes.
+   * Sends a range request, which is etcd's request for reading keys.
    *
-   * `timelines.checking` wraps the decoder of a response, to notice if the cluster was recovered or replaced. A
-   * serializable read may come from a lagging member, so it proves nothing, and is not checked.
+   * `timelines.checking` wraps a decoder, so that it also checks the response for signs that the cluster was recovered
+   * or replaced, such as a revision that went backward. A _serializable_ read is not checked: one member answers it
+   * from its own state, which may simply lag behind.
    */
-  private async read(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
-    const write = (out: Parameters<typeof writeRange>[0]): void => writeRange(out, request)
-    const read = request.serializable ? readRangeResponse : this.cluster.timelines.checking(readRangeResponse)
-    return this.cluster.ask('/etcdserverpb.KV/Range', write, read, undefined, signal)
+  private async sendRange(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
+    const encode = (out: ProtoWriter): void => writeRange(out, request)
+    const decode = request.serializable ? readRangeResponse : this.cluster.timelines.checking(readRangeResponse)
+    return this.cluster.ask('/etcdserverpb.KV/Range', encode, decode, useClientTimeout, signal)
   }
 
   /** Sets the value of a key. Rejects with `Rejected` if it was not applied, and with `Unknown` if it may have been. */
   async put(key: Bytes, value: Bytes, given: PutOptions = {}): Promise<Stored> {
+    // `given` may also have the undocumented `PutFlags`. Earlier releases sent those to the server, so we still do.
     const { flags, options } = splitEtcdFlags(given)
-    checkCall('put', options)
+    checkOptionsOf('put', options)
     const { signal } = given
 
     const request = { ...putRequestOf({ ...options, put: key, value }, this.namespace), ...flags }
-    const write = (out: Parameters<typeof writePut>[0]): void => writePut(out, request)
-    const read = this.cluster.timelines.checking(readPutResponse)
+    const encode = (out: ProtoWriter): void => writePut(out, request)
+    const decode = this.cluster.timelines.checking(readPutResponse)
 
-    const response = await this.cluster.change('/etcdserverpb.KV/Put', write, read, { signal })
+    const response = await this.cluster.change('/etcdserverpb.KV/Put', encode, decode, { signal })
     return storedOf(response, this.namespace)
   }
 
@@ -204,15 +233,14 @@ export class Client implements AsyncDisposable {
    * and with `Unknown` if it may have been.
    */
   async delete(keys: Keys, options: DeleteOptions = {}): Promise<Deleted & Written> {
-    checkCall('delete', options)
+    checkOptionsOf('delete', options)
     const { signal } = options
 
     const request = deleteRequestOf({ ...options, delete: keys }, this.namespace)
-    const write = (out: Parameters<typeof writeDeleteRange>[0]): void => writeDeleteRange(out, request)
-    const path = '/etcdserverpb.KV/DeleteRange'
-    const read = this.cluster.timelines.checking(readDeleteRangeResponse)
+    const encode = (out: ProtoWriter): void => writeDeleteRange(out, request)
+    const decode = this.cluster.timelines.checking(readDeleteRangeResponse)
 
-    const response = await this.cluster.change(path, write, read, { signal })
+    const response = await this.cluster.change('/etcdserverpb.KV/DeleteRange', encode, decode, { signal })
     return { ...deletedOf(response, this.namespace), revision: response.header.revision }
   }
 
@@ -224,17 +252,17 @@ export class Client implements AsyncDisposable {
     transaction: Transaction<Do, Else>,
     options: CallOptions = {},
   ): Promise<Outcome<Do, Else>> {
-    checkCall('transaction', options)
+    checkOptionsOf('transaction', options)
     const { signal } = options
 
     const request = requestOf(transaction, this.namespace)
-    const write = (out: Parameters<typeof writeTxn>[0]): void => writeTxn(out, request)
-    const path = '/etcdserverpb.KV/Txn'
-    const read = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
+    const encode = (out: ProtoWriter): void => writeTxn(out, request)
+    const decode = isSerializable(request) ? readTxnResponse : this.cluster.timelines.checking(readTxnResponse)
 
+    const path = '/etcdserverpb.KV/Txn'
     const response = isReadOnly(request)
-      ? await this.cluster.ask(path, write, read, undefined, signal)
-      : await this.cluster.change(path, write, read, { signal })
+      ? await this.cluster.ask(path, encode, decode, useClientTimeout, signal)
+      : await this.cluster.change(path, encode, decode, { signal })
     return outcomeOf(response, this.namespace) as Outcome<Do, Else>
   }
 
@@ -243,26 +271,30 @@ export class Client implements AsyncDisposable {
    * without missing a change.
    *
    * Throws `Compacted` if the changes that it needs have been compacted, or if the cluster was recovered or replaced.
-   * Throws `Rejected` if the cluster refuses the watch and, unless `retry` is set, if no member responds within the
-   * client's timeout.
+   * Throws `Rejected` if the cluster refuses the watch. Also throws `Rejected` if no member responds within the
+   * client's timeout, unless `retry` is set.
    */
   watch(keys: Keys, options: WatchOptions = {}): AsyncGenerator<Changes, void, void> {
+    // A plain generator cannot be ended while it waits for the next change. `interruptible` runs the callback as soon
+    // as the caller stops iterating, and the abort then ends that wait.
     const abandoned = new AbortController()
     return interruptible(this.watchUntil(abandoned.signal, keys, options), () => abandoned.abort())
   }
 
-  /** `abandoned` is aborted when the consumer leaves the iteration, which ends a wait for the next change. */
+  /** Implements `watch`, until the signal `abandoned` is aborted. */
   private async *watchUntil(
     abandoned: AbortSignal,
     keys: Keys,
     options: WatchOptions,
   ): AsyncGenerator<Changes, void, void> {
-    checkCall('watch', options)
+    checkOptionsOf('watch', options)
+    // A start revision of 0 means from now on. With `previous`, each change also has the key's entry before the change.
     const { from = 0, previous = false, retry = false } = options
-    const signal = AbortSignal.any([abandoned, orNever(options.signal)])
+    const signal = AbortSignal.any([abandoned, signalOrNever(options.signal)])
 
-    const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: previous }
-    for await (const { events, revision } of follow(this.cluster, followed, this.failoverTimeout(retry), signal)) {
+    const watchRequest = { ...this.namespace.range(keys), startRevision: from, prevKv: previous }
+    for await (const { events, revision } of follow(this.cluster, watchRequest, this.failoverTimeout(retry), signal)) {
+      // The cluster also reports revisions in which none of these keys changed.
       if (events.length === 0) continue
       yield { revision, changes: events.map((event) => changeOf(event, this.namespace)) }
     }
@@ -275,48 +307,54 @@ export class Client implements AsyncDisposable {
    * Rejects with `Rejected` if no member responds when the call starts, unless `retry` is set.
    */
   async mirror(keys: Keys, options: MirrorOptions = {}): Promise<Mirror> {
-    checkCall('mirror', options)
+    checkOptionsOf('mirror', options)
     const { onChange, retry = false, signal } = options
 
+    // The mirror reads all keys with `pages`, and then applies the changes from `watch`. If it cannot continue from
+    // there, for example because the timeline has ended, it reads the keys again.
     const source: MirrorSource = {
       timeline: () => this.cluster.timelines.current,
-      pages: (revision, stop) => this.pages(keys, { revision, signal: stop }),
-      watch: (from, timeline, stop) => this.mirroredChanges(keys, from, timeline, stop),
+      pages: (revision, stopSignal) => this.pages(keys, { revision, signal: stopSignal }),
+      watch: (from, timeline, stopSignal) => this.mirroredChanges(keys, from, timeline, stopSignal),
     }
 
     const mirror = new Mirror(source, onChange)
-    await mirror.start(retry, orNever(signal))
+    await mirror.start(retry, signalOrNever(signal))
     return mirror
   }
 
-  /** The watch behind a mirror. It outlasts any outage, and also yields revisions without changes. */
+  /**
+   * Yields the changes for a mirror, from the revision `from` on. Unlike `watch`, it waits through any outage, also
+   * yields revisions without changes, and simply ends when the mirror must read the keys again.
+   */
   private async *mirroredChanges(
     keys: Keys,
     from: number,
     timeline: Timeline,
     signal: AbortSignal,
   ): AsyncGenerator<Changes> {
-    const followed = { ...this.namespace.range(keys), startRevision: from, prevKv: false }
+    const watchRequest = { ...this.namespace.range(keys), startRevision: from, prevKv: false }
     const options = { timeline, failoverTimeout: Infinity, signal }
-    for await (const { events, revision } of followRead(this.cluster, followed, options))
+    for await (const { events, revision } of followRead(this.cluster, watchRequest, options))
       yield { revision, changes: events.map((event) => changeOf(event, this.namespace)) }
   }
 
   /**
-   * Writes a key that is deleted when this process dies, for example to announce a service. If its lease expires
-   * during an outage or the key is deleted, the client writes it again, until the registration is released. An
-   * existing key is overwritten, so give each process its own.
+   * Writes a key that is deleted when this process dies, for example to announce a service. The key is attached to a
+   * lease, which expires unless the client renews it within its time to live (TTL). If the lease expires during an
+   * outage, or someone deletes the key, the client writes the key again, until the registration is released. An
+   * existing key is overwritten, so give each process its own key.
    *
    * Rejects with `Rejected` if no member responds when the call starts, unless `retry` is set. The key may then still
    * appear, but expires after its TTL.
    */
   async register(key: Bytes, value: Bytes, options: RegisterOptions = {}): Promise<Registration> {
-    checkCall('register', options)
+    checkOptionsOf('register', options)
     const { ttl, retry = false, signal } = options
 
     const registered = { key: this.namespace.key(key), value: bytesOf(value), seconds: secondsOf(ttl) }
     const registration = new Registration(this.cluster, this.leases, registered)
-    await registration.start(retry, orNever(signal))
+    await registration.start(retry, signalOrNever(signal))
     return registration
   }
 
@@ -324,9 +362,9 @@ export class Client implements AsyncDisposable {
    * Creates a lease with a TTL of `ttl` seconds (10 by default, rounded up to an integer). The client renews the lease
    * in the background until the lease is released or the client is closed.
    */
-  async lease(ttl: number = defaultTtl, options: CallOptions = {}): Promise<Lease> {
+  async lease(ttl: number = defaultTtlSeconds, options: CallOptions = {}): Promise<Lease> {
     checkValue('client.lease: `ttl`', ttl, aPositiveNumber)
-    checkCall('lease', options)
+    checkOptionsOf('lease', options)
     return this.leases.grant(secondsOf(ttl), options.signal)
   }
 
@@ -334,48 +372,50 @@ export class Client implements AsyncDisposable {
    * Waits until this client holds the lock called `name`. The lock is compatible with those of etcd's clients and
    * `synod lock`.
    *
-   * Rejects with `Rejected` if no member responds when the call starts, unless `retry` is set. Once the client is in
-   * the queue, it keeps waiting even while the cluster is unavailable. To limit the wait, pass
+   * Rejects with `Rejected` if no member responds when the call starts, unless `retry` is set. Once the client has
+   * joined the lock's queue of waiters, it keeps waiting even while the cluster is unavailable. To limit the wait, pass
    * `signal: AbortSignal.timeout(ms)`.
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    checkCall('lock', options)
-    return this.locks.acquire(this.claim(name, '', options), options.retry ?? false)
+    checkOptionsOf('lock', options)
+    return this.locks.acquire(this.lockRequest(name, noValue, options), options.retry ?? false)
   }
 
   /**
    * Acquires the lock called `name` if it is free, or if it passes to this client within `wait` milliseconds.
    * Otherwise returns undefined, which always means that another client held the lock.
    *
-   * The first attempt is completed however short `wait` is, and rejects with `Rejected` if no member responds. To limit
-   * the whole call, pass `signal: AbortSignal.timeout(ms)`.
+   * Even if `wait` is 0, the call waits for the cluster's response to one attempt, and rejects with `Rejected` if no
+   * member responds. To limit the whole call, pass `signal: AbortSignal.timeout(ms)`.
    */
   async tryLock(name: string, options: TryLockOptions = {}): Promise<Lock | undefined> {
-    checkCall('tryLock', options)
-    return this.locks.tryAcquire(this.claim(name, '', options), options.wait ?? 0)
+    checkOptionsOf('tryLock', options)
+    return this.locks.tryAcquire(this.lockRequest(name, noValue, options), options.wait ?? 0)
   }
 
   /**
-   * Waits until this client wins the election called `name`. Until the returned lock is released or lost, `leaders`
-   * reports `value` as the current leader.
+   * Waits until this client wins the election called `name`. An election is a lock whose holder publishes a value, such
+   * as its address. Until the returned lock is released or lost, the method `leaders` reports `value` to all observers.
    */
   async campaign(name: string, value: Bytes, options: LockOptions = {}): Promise<Lock> {
-    checkCall('campaign', options)
-    return this.locks.acquire(this.claim(name, value, options), options.retry ?? false)
+    checkOptionsOf('campaign', options)
+    return this.locks.acquire(this.lockRequest(name, value, options), options.retry ?? false)
   }
 
   /**
-   * Campaigns in the election called `name`, and calls `work` each time this client becomes the leader. `work` must
-   * end when `lock.signal` is aborted, by returning or by throwing the abort error. The client then campaigns again,
-   * through any outage. Two calls of `work` never overlap in this process.
+   * Campaigns in the election called `name`, and calls `work` each time this client becomes the leader.
    *
-   * The client resigns, and the promise resolves, when `work` returns while still the leader or when `signal` is
-   * aborted. Any other error from `work` also resigns, and rejects the promise.
+   * If the client loses the leadership, `lock.signal` is aborted. `work` must then return, or throw the abort error.
+   * The client then campaigns again, and keeps trying through any outage. Two calls of `work` never overlap in this
+   * process.
+   *
+   * The client resigns for good in three cases. If `work` returns while the client is still the leader, or if
+   * `options.signal` is aborted, the promise resolves. If `work` throws any other error, the promise rejects with it.
    */
   async lead(name: string, value: Bytes, work: (lock: Lock) => unknown, options: LockOptions = {}): Promise<void> {
     checkValue('client.lead: `work`', work, aFunction)
-    checkCall('lead', options)
-    return this.locks.lead(this.claim(name, value, options), options.retry ?? false, work)
+    checkOptionsOf('lead', options)
+    return this.locks.lead(this.lockRequest(name, value, options), options.retry ?? false, work)
   }
 
   /**
@@ -387,22 +427,27 @@ export class Client implements AsyncDisposable {
   leaders(name: string, options: LeadersOptions & { readonly vacancies?: false }): AsyncGenerator<string, void, void>
   /** With `vacancies: true`, also yields undefined when there is no leader. */
   leaders(name: string, options: LeadersOptions): AsyncGenerator<string | undefined, void, void>
-  leaders(name: string, given: AbortSignal | LeadersOptions = {}): AsyncGenerator<string | undefined, void, void> {
+  leaders(
+    name: string,
+    signalOrOptions: AbortSignal | LeadersOptions = {},
+  ): AsyncGenerator<string | undefined, void, void> {
     const abandoned = new AbortController()
-    return interruptible(this.leadersUntil(abandoned.signal, name, given), () => abandoned.abort())
+    return interruptible(this.leadersUntil(abandoned.signal, name, signalOrOptions), () => abandoned.abort())
   }
 
-  /** `abandoned` is aborted when the consumer leaves the iteration. */
+  /** Implements `leaders`, until the signal `abandoned` is aborted because the caller has stopped iterating. */
   private async *leadersUntil(
     abandoned: AbortSignal,
     name: string,
-    given: AbortSignal | LeadersOptions,
+    signalOrOptions: AbortSignal | LeadersOptions,
   ): AsyncGenerator<string | undefined, void, void> {
-    const options: LeadersOptions = 'aborted' in given ? { signal: given } : given
-    checkCall('leaders', options)
+    const isSignal = 'aborted' in signalOrOptions
+    const options: LeadersOptions = isSignal ? { signal: signalOrOptions } : signalOrOptions
+    checkOptionsOf('leaders', options)
     const { vacancies = false, retry = false } = options
-    const signal = AbortSignal.any([abandoned, orNever(options.signal)])
+    const signal = AbortSignal.any([abandoned, signalOrNever(options.signal)])
 
+    // Yields each holder of the election's lock, and undefined whenever nobody holds it.
     const holders = holdersAndVacancies(this.cluster, this.namespace.name(name), this.failoverTimeout(retry), signal)
     for await (const holder of holders) {
       if (holder !== undefined) yield new TextDecoder().decode(holder.value)
@@ -410,12 +455,17 @@ export class Client implements AsyncDisposable {
     }
   }
 
-  /** Describes a request for a lock or for leadership. A plain lock has an empty value. */
-  private claim(name: string, value: Bytes, { ttl, signal }: LockOptions): Claim {
-    return { name: this.namespace.name(name), value: bytesOf(value), seconds: secondsOf(ttl), stop: orNever(signal) }
+  /** Describes a request for a lock or for leadership. */
+  private lockRequest(name: string, value: Bytes, { ttl, signal }: LockOptions): Claim {
+    return {
+      name: this.namespace.name(name),
+      value: bytesOf(value),
+      seconds: secondsOf(ttl),
+      stop: signalOrNever(signal),
+    }
   }
 
-  /** How long failover to another member may take, in milliseconds. */
+  /** How long failover to another member may take, in milliseconds. The `retry` option removes the limit. */
   private failoverTimeout(retry: boolean): number {
     return retry ? Infinity : this.cluster.options.timeout
   }
@@ -434,20 +484,26 @@ export class Client implements AsyncDisposable {
   }
 }
 
-/**
- * Separates three fields of etcd's put request from the options. `PutOptions` never had them, but earlier releases of
- * this client passed them through, so they must keep working.
- */
+/** Returns the first key of the page after this one, or undefined if this is the last page. */
+function startOfNextPage(page: RangeResponse): Uint8Array | undefined {
+  const last = page.more ? page.kvs.at(-1) : undefined
+  if (last === undefined) return undefined
+  // The smallest key after the last one is that key followed by a zero byte.
+  return Buffer.concat([last.key, Uint8Array.of(0)])
+}
+
+/** Separates etcd's flags from the documented options. `previous` is the documented name of `prevKv`. */
 function splitEtcdFlags(given: PutOptions & Partial<PutFlags>): { flags: PutFlags; options: PutOptions } {
   const { prevKv = given.previous ?? false, ignoreValue = false, ignoreLease = false, ...options } = given
   return { flags: { prevKv, ignoreValue, ignoreLease }, options }
 }
 
-function secondsOf(ttl: number = defaultTtl): number {
+/** etcd's API takes a TTL in whole seconds. */
+function secondsOf(ttl: number = defaultTtlSeconds): number {
   return Math.ceil(ttl)
 }
 
 /** Returns the signal, or one that is never aborted. */
-function orNever(signal: AbortSignal | undefined): AbortSignal {
+function signalOrNever(signal: AbortSignal | undefined): AbortSignal {
   return signal ?? new AbortController().signal
 }

@@ -1,44 +1,55 @@
 import { createPrivateKey, createPublicKey, createSecretKey, X509Certificate } from 'node:crypto'
-import type { KeyObject } from 'node:crypto'
+import type { AsymmetricKeyDetails, KeyObject } from 'node:crypto'
 import { UsageError } from '../base/exit.ts'
 import { readStartupFile } from '../base/input.ts'
 
+// Reads the keys with which a cluster member signs and verifies its clients' JSON Web Tokens (JWT). The operator
+// configures them as in etcd:
+//
+//   --auth-token jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE
+//
+// The signing method is a family followed by the size of its hash in bits. The families are HS (a shared secret), RS
+// and PS (RSA with two kinds of padding), and ES (elliptic curves). The method EdDSA has no size.
+
 interface JwtKeys {
   readonly verifyKey: KeyObject
+  /** Undefined if this member only verifies tokens. */
   readonly signKey: KeyObject | undefined
 }
 
-/** Anyone who has one token can guess a shorter secret offline (RFC 7518, §3.2). */
+/** If a secret is shorter than this, anyone who has a token could find the secret by brute force (RFC 7518, §3.2). */
 const secretBytesMin = 32
-/** RFC 7518, §3.3. */
+/** Required by RFC 7518, §3.3. */
 const rsaBitsMin = 2048
-/** The elliptic curve that each ES method needs. */
-const curves: Readonly<Record<string, string>> = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' }
-/** The standard names of the curves, by the names that OpenSSL reports. */
-const opensslCurves: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' }
+const curvesByMethod: Readonly<Record<string, string>> = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' }
+/** Node.js reports a key's curve under OpenSSL's name, which differs from the standard one. */
+const curvesByOpensslName: Readonly<Record<string, string>> = {
+  prime256v1: 'P-256',
+  secp384r1: 'P-384',
+  secp521r1: 'P-521',
+}
 
-const makeSecret = 'create a secret with: openssl rand -base64 64'
+const secretAdvice = 'create a secret with: openssl rand -base64 64'
 
 /**
- * Reads the keys for the signing method of `--auth-token jwt`. The HS methods use one shared secret, and the others a
- * key pair. Throws a `UsageError` if others could forge tokens with the keys, or if the member would refuse its own
- * tokens.
+ * Reads the files given as `pub-key` and `priv-key`. Throws a `UsageError` if the keys do not fit the signing method or
+ * each other, or if they are so weak that others could forge tokens.
  */
 export function readJwtKeys(method: string, publicFile: string | undefined, privateFile: string | undefined): JwtKeys {
   if (method.startsWith('HS')) {
     if (privateFile === undefined)
-      throw new UsageError(`${method} needs a shared secret in priv-key, and does not use pub-key: ${makeSecret}`)
+      throw new UsageError(`${method} needs a shared secret in priv-key, and does not use pub-key: ${secretAdvice}`)
     const secret = readSecret(privateFile)
     return { verifyKey: secret, signKey: secret }
   }
 
   const signKey = privateFile === undefined ? undefined : readKey(method, 'priv-key', privateFile)
-  const derived = signKey === undefined ? undefined : createPublicKey(signKey)
-  const verifyKey = publicFile === undefined ? derived : readKey(method, 'pub-key', publicFile)
+  const publicHalfOfSignKey = signKey === undefined ? undefined : createPublicKey(signKey)
+  const verifyKey = publicFile === undefined ? publicHalfOfSignKey : readKey(method, 'pub-key', publicFile)
 
   if (verifyKey === undefined)
     throw new UsageError('jwt needs priv-key, or pub-key if this member only verifies tokens')
-  if (derived?.equals(verifyKey) === false) {
+  if (publicHalfOfSignKey !== undefined && !publicHalfOfSignKey.equals(verifyKey)) {
     throw new UsageError(
       `pub-key ${publicFile} is not the public key of priv-key ${privateFile}, so no token would be accepted: ` +
         'use the matching file, or leave pub-key out',
@@ -48,27 +59,38 @@ export function readJwtKeys(method: string, publicFile: string | undefined, priv
   return { verifyKey, signKey }
 }
 
+/** Reads the shared secret of an HS method. The file's bytes are the secret. */
 function readSecret(file: string): KeyObject {
   const bytes = readKeyFile('priv-key', file)
-  const refuse = (fault: string): never => {
-    throw new UsageError(`priv-key ${file} ${fault}, so anyone could forge tokens: ${makeSecret}`)
+  const refuse = (problem: string): never => {
+    throw new UsageError(`priv-key ${file} ${problem}, so anyone could forge tokens: ${secretAdvice}`)
   }
 
-  const isBlank = bytes.every((byte) => byte <= 0x20)
-  if (isBlank) refuse('is empty')
-  if (isPublic(bytes)) refuse('is a public key or a certificate')
+  const asciiSpace = 0x20
+  const hasOnlySpacesAndControlCharacters = bytes.every((byte) => byte <= asciiSpace)
+  if (hasOnlySpacesAndControlCharacters) refuse('is empty')
+  if (isPublicKeyOrCertificate(bytes)) refuse('is a public key or a certificate')
   if (bytes.length < secretBytesMin) refuse(`has only ${bytes.length} of the required ${secretBytesMin} bytes`)
   return createSecretKey(bytes)
 }
 
-/**
- * Whether the file is a public key or a certificate, in PEM, OpenSSH, JWK or DER. A file that also has a private key is
- * still a secret. In a JWK, "kty" marks any key, and "d" or "k" holds its private part.
- */
-function isPublic(bytes: Buffer): boolean {
+/** "-----BEGIN PRIVATE KEY-----" and its variants. */
+const pemPrivateKey = /PRIVATE KEY-----/
+const pemPublicKeyOrCertificate = /BEGIN [A-Z\d ]*(?:PUBLIC KEY|CERTIFICATE)/
+/** For example, "ssh-ed25519 AAAA...". */
+const opensshPublicKey = /^(?:ssh|ecdsa-sha2)-\S+ AAAA/
+/** Every JSON Web Key (JWK) has the field "kty". */
+const anyJwk = /"kty"\s*:/
+/** The fields "d" and "k" hold the secret part of a JWK. */
+const secretJwk = /"[dk]"\s*:/
+
+/** Whether a file holds only public key material. Such a file is no use as a secret, because others may have it. */
+function isPublicKeyOrCertificate(bytes: Buffer): boolean {
   const text = bytes.toString('latin1')
-  if (/PRIVATE KEY-----|"[dk]"\s*:/.test(text)) return false
-  if (/BEGIN [A-Z\d ]*(?:PUBLIC KEY|CERTIFICATE)|^(?:ssh|ecdsa-sha2)-\S+ AAAA|"kty"\s*:/.test(text)) return true
+  if (pemPrivateKey.test(text) || secretJwk.test(text)) return false
+  if (pemPublicKeyOrCertificate.test(text) || opensshPublicKey.test(text) || anyJwk.test(text)) return true
+
+  // The binary DER format has no marker to search for, so try to parse the file.
   return (
     canParse(() => createPublicKey({ key: bytes, format: 'der', type: 'spki' })) ||
     canParse(() => new X509Certificate(bytes))
@@ -84,6 +106,7 @@ function canParse(parse: () => unknown): boolean {
   }
 }
 
+/** Reads one half of a key pair, and checks that it fits the signing method. */
 function readKey(method: string, option: 'pub-key' | 'priv-key', file: string): KeyObject {
   const bytes = readKeyFile(option, file)
   let key: KeyObject
@@ -94,30 +117,44 @@ function readKey(method: string, option: 'pub-key' | 'priv-key', file: string): 
     throw new UsageError(`${option} ${file} is not ${wanted} in PEM format`, { cause: error })
   }
 
-  const needed = unmetNeed(method, key)
-  if (needed !== undefined) throw new UsageError(`${method} needs ${needed}, but ${option} ${file} is ${describe(key)}`)
+  const requirement = unmetRequirement(method, key)
+  if (requirement !== undefined)
+    throw new UsageError(`${method} needs ${requirement}, but ${option} ${file} is ${describe(key)}`)
   return key
 }
 
-/** Describes the key that the method needs; undefined if this key fits. */
-function unmetNeed(method: string, key: KeyObject): string | undefined {
+/** Returns undefined if the key fits the method. Otherwise, describes the kind of key that the method needs. */
+function unmetRequirement(method: string, key: KeyObject): string | undefined {
   const { asymmetricKeyType: type, asymmetricKeyDetails: details = {} } = key
   if (method === 'EdDSA') return type === 'ed25519' ? undefined : 'an Ed25519 key'
-  if (method.startsWith('ES'))
-    return curveOf(key) === curves[method] ? undefined : `an EC key on curve ${curves[method]}`
+  if (method.startsWith('ES')) {
+    const requiredCurve = curvesByMethod[method]
+    return curveOf(key) === requiredCurve ? undefined : `an EC key on curve ${requiredCurve}`
+  }
 
-  // An RSA-PSS key may be restricted to one hash and a minimum salt length. JWT's salt is as long as the hash.
-  const hashBits = Number(method.slice('RS'.length))
-  const { hashAlgorithm = `sha${hashBits}`, mgf1HashAlgorithm = hashAlgorithm, saltLength = 0 } = details
-  const fitsPss =
-    hashAlgorithm === `sha${hashBits}` && mgf1HashAlgorithm === hashAlgorithm && saltLength <= hashBits / 8
-  const isRsa = type === 'rsa' || (type === 'rsa-pss' && method.startsWith('PS') && fitsPss)
-  return isRsa && (details.modulusLength ?? 0) >= rsaBitsMin ? undefined : `an RSA key of at least ${rsaBitsMin} bits`
+  // The remaining families are RS and PS. Both accept a plain RSA key, and PS also accepts a key made for PSS padding.
+  const isUsableRsa = type === 'rsa' || (type === 'rsa-pss' && method.startsWith('PS') && pssKeyAllows(method, details))
+  const isLongEnough = (details.modulusLength ?? 0) >= rsaBitsMin
+  return isUsableRsa && isLongEnough ? undefined : `an RSA key of at least ${rsaBitsMin} bits`
 }
 
+/**
+ * An RSA-PSS key may restrict how it is used: it may name the hash for the message, the hash for the padding (MGF1),
+ * and a minimum salt length. Returns whether the key allows what the method does. PS256, for example, uses SHA-256 for
+ * both hashes, and a salt that is as long as the hash.
+ */
+function pssKeyAllows(method: string, restrictions: AsymmetricKeyDetails): boolean {
+  const hashBits = Number(method.slice('PS'.length))
+  const hash = `sha${hashBits}`
+  // The defaults make a missing restriction pass.
+  const { hashAlgorithm = hash, mgf1HashAlgorithm = hash, saltLength: saltBytesMin = 0 } = restrictions
+  return hashAlgorithm === hash && mgf1HashAlgorithm === hash && saltBytesMin <= hashBits / 8
+}
+
+/** Returns the standard name of the key's elliptic curve, or undefined if it is not an EC key. */
 function curveOf({ asymmetricKeyDetails }: KeyObject): string | undefined {
   const name = asymmetricKeyDetails?.namedCurve
-  return name === undefined ? undefined : (opensslCurves[name] ?? name)
+  return name === undefined ? undefined : (curvesByOpensslName[name] ?? name)
 }
 
 function describe(key: KeyObject): string {
@@ -128,5 +165,7 @@ function describe(key: KeyObject): string {
 }
 
 function readKeyFile(option: string, file: string): Buffer {
-  return readStartupFile(file, `${option} ${file}`, { bytes: 1_000_000 })
+  const nameInErrors = `${option} ${file}`
+  const sizeLimit = { bytes: 1_000_000 }
+  return readStartupFile(file, nameInErrors, sizeLimit)
 }

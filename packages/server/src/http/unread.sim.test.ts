@@ -8,70 +8,95 @@ import { inSimulatedTime } from '../../test/fixtures/simulated-time.ts'
 import { httpLimitHits } from '../../test/fixtures/started-node.ts'
 import { until } from '../../test/fixtures/until.ts'
 
-// Goal: unread responses stay within the memory budget and never crash the member. Method: simulated connections that
-// request megabytes and read nothing, and small limits. The arguments of `OneNode` are the member's flags, the HTTP
-// limits, and the limits of the memory budget.
+// A client may request large responses over HTTP, and never read them. The server must not buffer those responses
+// without limit, or it would run out of memory. W10 is the number of this mistake in verify/pitfalls.md.
+//
+// The tests run one server (`OneNode`) on a simulated network and clock. `httpLimitHits(node)` returns how often the
+// server has hit each of its limits, and omits the limits that it has not hit.
+
+type NodeArguments = ConstructorParameters<typeof OneNode>
+
+/** `memoryBudget` limits the memory for the responses of all connections together. */
+async function startNode(limits: { http?: NodeArguments[1]; memoryBudget?: NodeArguments[2] } = {}): Promise<OneNode> {
+  const defaultFlags = {}
+  return new OneNode(defaultFlags, limits.http, limits.memoryBudget).start()
+}
+
+/** The body of a request for the keys from "a" up to but excluding "d". etcd's JSON API takes keys in base64. */
+const readAllKeys = JSON.stringify({ key: btoa('a'), range_end: btoa('d') })
 
 /**
- * Stores a megabyte under each of "a", "b" and "c". Each connection asks for all three `times` times, and reads
- * nothing.
+ * Stores a megabyte under each of the keys "a", "b" and "c". Then opens connections that each request all three keys
+ * many times, without waiting for a response in between (HTTP pipelining), and that never read.
  */
 async function requestWithoutReading(
   node: OneNode,
-  { connections, times }: { connections: number; times: number },
+  { connections, requestsEach }: { connections: number; requestsEach: number },
 ): Promise<Socket[]> {
   const value = Buffer.alloc(1_000_000, 'v').toString('base64')
-  for (const key of ['YQ==', 'Yg==', 'Yw==']) {
-    await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key, value }))
+  for (const key of ['a', 'b', 'c']) {
+    await askHttp(node.port, 'POST', '/v3/kv/put', JSON.stringify({ key: btoa(key), value }))
   }
 
-  const body = '{"key":"YQ==","range_end":"ZA=="}'
-  const head = `POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: ${body.length}\r\n\r\n`
+  const head = `POST /v3/kv/range HTTP/1.1\r\nhost: x\r\ncontent-length: ${readAllKeys.length}\r\n\r\n`
   return Array.from({ length: connections }, () => {
     const socket = connect(node.port, '127.0.0.1')
-    socket.on('error', () => undefined).pause()
-    socket.write(`${head}${body}`.repeat(times))
+    // The server may close this connection, which is not an error here.
+    socket.on('error', () => undefined)
+    socket.pause()
+    socket.write(`${head}${readAllKeys}`.repeat(requestsEach))
     return socket
   })
 }
 
 test('pitfall W10: unread responses take bounded memory, and are dropped when a reading client needs it', () =>
   inSimulatedTime(async () => {
-    const node = await new OneNode({}, {}, { totalBytesMax: 5_000_000, stallTimeoutMs: 1200 }).start()
+    // A response that nobody reads is dropped within `stallTimeoutMs`, if another request is waiting for its memory.
+    const totalBytesMax = 5_000_000
+    const node = await startNode({ memoryBudget: { totalBytesMax, stallTimeoutMs: 1200 } })
 
-    const sockets = await requestWithoutReading(node, { connections: 3, times: 50 })
-    await until(() => 'http_answers_bytes' in httpLimitHits(node))
-    // At most the budget and one more response.
-    expect(node.budget.usedBytes).toBeLessThan(8_100_000)
+    const sockets = await requestWithoutReading(node, { connections: 3, requestsEach: 50 })
+    const hasHitMemoryBudget = (): boolean => 'http_answers_bytes' in httpLimitHits(node)
+    await until(hasHitMemoryBudget)
+    // A response may start while usage is below the budget, so one response of three values may exceed the budget.
+    const oneResponseBytes = 3_100_000
+    expect(node.budget.usedBytes).toBeLessThan(totalBytesMax + oneResponseBytes)
 
-    const answer = await askHttp(node.port, 'POST', '/v3/kv/range', '{"key":"YQ==","range_end":"ZA=="}')
-    expect(JSON.parse(answer.text).kvs).toHaveLength(3)
+    // The budget is full, so this client is served only if an unread response is dropped.
+    const response = await askHttp(node.port, 'POST', '/v3/kv/range', readAllKeys)
+    expect(JSON.parse(response.text).kvs).toHaveLength(3)
 
+    // Closing the connections frees all memory.
     for (const socket of sockets) socket.destroy()
     await until(() => node.budget.usedBytes === 0)
   }))
 
+/** The number of range requests that the server has answered successfully, according to its own counters. */
+function answeredRangeRequests(node: OneNode): number {
+  const rangeCounters = node.web.gateway.called.find(({ path }) => path.endsWith('Range'))
+  const grpcStatusOk = 0
+  return rangeCounters?.handled[grpcStatusOk] ?? 0
+}
+
 test('pitfall W10: pipelined requests are answered one at a time', () =>
   inSimulatedTime(async () => {
-    const node = await new OneNode().start()
-    const [socket] = await requestWithoutReading(node, { connections: 1, times: 50 })
-    // The responses are counted by gRPC status code.
-    const ok = 0
-    const answered = (): number => node.web.gateway.called.find(({ path }) => path.endsWith('Range'))?.handled[ok] ?? 0
+    const node = await startNode()
+    const [socket] = await requestWithoutReading(node, { connections: 1, requestsEach: 50 })
 
     await sleep(1000)
 
-    expect(answered()).toBeGreaterThan(0)
-    // Each response has four megabytes, which is more than a socket buffers.
-    expect(answered()).toBeLessThan(10)
+    // The server takes the next request only when the socket has accepted the previous response. The socket's buffers
+    // are full after a few responses, so the server stops far short of 50, and without hitting any limit.
+    expect(answeredRangeRequests(node)).toBeGreaterThan(0)
+    expect(answeredRangeRequests(node)).toBeLessThan(10)
     expect(httpLimitHits(node)).toEqual({})
     socket?.destroy()
   }))
 
 test('pitfall W10: a client that reads none of its response times out', () =>
   inSimulatedTime(async () => {
-    const node = await new OneNode({}, { stallTimeoutMs: 300 }).start()
-    const [socket] = await requestWithoutReading(node, { connections: 1, times: 10 })
+    const node = await startNode({ http: { stallTimeoutMs: 300 } })
+    const [socket] = await requestWithoutReading(node, { connections: 1, requestsEach: 10 })
 
     await sleep(1000)
 

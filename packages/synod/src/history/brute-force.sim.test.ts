@@ -30,19 +30,56 @@ import type {
   StoreResult,
   SubsetOperation,
 } from './index.ts'
-import { at, run } from './models/store-run.ts'
+import { at as stateAtRevision, run as runStoreRequest } from './models/store-run.ts'
 import type { StoreState } from './models/store-run.ts'
 
-// Goal: the search, the incremental checker and the explanations agree with the definition of linearizability. Method:
-// generate small histories in which some results are random, and check them by trying every order of every subset of
-// the optional calls. Many events share a timestamp. An operation takes effect at its invocation, at its response, or
-// long after its client timed out.
-// `SEEDS=50000 npx vitest run brute-force` runs more seeds.
+// Tests Synod's linearizability checkers against a brute-force search that follows the definition directly.
+//
+// A _history_ records the calls that clients made, with the time at which each was invoked and returned. A _model_,
+// such as a register or a queue, says which results are correct. A history is _linearizable_ if its calls can be put in
+// one order that the model accepts, and in which a call that returned before another was invoked comes first. A call's
+// outcome is `ok` (it took effect), `rejected` (it did not), or `unknown` (it may take effect at any time, or never).
+//
+// The tests generate small random histories, some with wrong results. `SEEDS=50000 npx vitest run brute-force` runs
+// more.
 
-/** A call, and whether it must take effect. It can do so only between its invocation and its response. */
+const seeds = Number(process.env['SEEDS'] ?? 700)
+
+// Random choices. `choose(random, n)` returns an integer from 0 to n - 1.
+
+const oneIn = (random: RandomState, n: number): boolean => choose(random, n) === 0
+const flip = (random: RandomState): boolean => oneIn(random, 2)
+
+function pick<const Item>(random: RandomState, items: readonly Item[]): Item {
+  return items[choose(random, items.length)] as Item
+}
+
+// The brute-force search
+
+type Verdict = 'linearizable' | 'not-linearizable'
+
+/** A call for the search to place. If it is not required, the search may also leave it out. */
 interface Candidate<Operation, Result> {
   readonly call: Call<Operation, Result>
   readonly isRequired: boolean
+}
+
+/** A call with its index in the list of calls, which is in order of invocation. */
+interface IndexedCall {
+  readonly call: Call
+  readonly index: number
+}
+
+/** Whether `a` returned before `b` was invoked. If those two times are equal, that is known only within one client. */
+function precedes(a: IndexedCall, b: IndexedCall): boolean {
+  if (a.index === b.index) return false
+  if (a.call.returned < b.call.invoked) return true
+  return a.call.returned === b.call.invoked && a.call.client === b.call.client && a.index < b.index
+}
+
+/** Represents a set of calls as a number, in which bit i stands for the call with index i. */
+function bitSetOf(calls: readonly IndexedCall[]): number {
+  return calls.reduce((bits, { index }) => bits | (1 << index), 0)
 }
 
 /** Whether the required calls, with any subset of the others, have an order that respects real time and the model. */
@@ -50,153 +87,165 @@ function isLinearizable<Operation, Result, State>(
   candidates: readonly Candidate<Operation, Result>[],
   model: Model<Operation, Result, State>,
 ): boolean {
-  const all = candidates.map((_, i) => i)
-  // Sets of calls are bit sets. For each call: the required calls that precede it, and all calls that follow it.
-  const predecessors = all.map((i) =>
-    bits(all.filter((k) => candidates[k]?.isRequired === true && precedes(candidates, k, i))),
-  )
-  const successors = all.map((i) => bits(all.filter((k) => precedes(candidates, i, k))))
-  const needed = bits(all.filter((i) => candidates[i]?.isRequired === true))
+  const all = candidates.map((candidate, index) => ({ ...candidate, index }))
+  const required = all.filter(({ isRequired }) => isRequired)
+  const requiredBits = bitSetOf(required)
+  const constraints = all.map((current) => ({
+    call: current.call,
+    ownBit: bitSetOf([current]),
+    requiredPredecessors: bitSetOf(required.filter((other) => precedes(other, current))),
+    successors: bitSetOf(all.filter((other) => precedes(current, other))),
+  }))
+  // The positions of the search that have already been found to lead nowhere.
   const deadEnds = new Set<string>()
 
-  // Whether the order that has placed these calls and reached this state can be completed.
-  const extend = (placed: number, state: State): boolean => {
-    if ((placed & needed) === needed) return true
+  // Whether an order that begins with the calls in the bit set `placed`, and has reached `state`, can be completed.
+  const canComplete = (placed: number, state: State): boolean => {
+    if ((placed & requiredBits) === requiredBits) return true
 
-    const here = `${placed} ${JSON.stringify(state)}`
-    if (deadEnds.has(here)) return false
+    const position = `${placed} ${JSON.stringify(state)}`
+    if (deadEnds.has(position)) return false
 
-    const canExtend = candidates.some(({ call }, i) => {
-      const isPlaced = ((placed >>> i) & 1) === 1
-      const lacksPredecessor = ((predecessors[i] ?? 0) & ~placed) !== 0
-      const isOvertaken = ((successors[i] ?? 0) & placed) !== 0
-      if (isPlaced || lacksPredecessor || isOvertaken) return false
+    // Try each call as the next one.
+    const hasCompletion = constraints.some(({ call, ownBit, requiredPredecessors, successors }) => {
+      const isPlaced = (placed & ownBit) !== 0
+      const lacksPredecessor = (placed & requiredPredecessors) !== requiredPredecessors
+      const hasPlacedSuccessor = (placed & successors) !== 0
+      if (isPlaced || lacksPredecessor || hasPlacedSuccessor) return false
 
-      const after = model.step(state, call.operation, call.result)
-      return after !== undefined && extend(placed | (1 << i), after)
+      // `step` returns undefined if the call's result is impossible in this state.
+      const nextState = model.step(state, call.operation, call.result)
+      return nextState !== undefined && canComplete(placed | ownBit, nextState)
     })
-    if (!canExtend) deadEnds.add(here)
-    return canExtend
+    if (!hasCompletion) deadEnds.add(position)
+    return hasCompletion
   }
 
-  return extend(0, model.initial)
-}
-
-/** Returns the bit set of these positions. */
-function bits(places: readonly number[]): number {
-  return places.reduce((sum, place) => sum | (1 << place), 0)
+  return canComplete(0, model.initial)
 }
 
 /**
- * Whether call `i` precedes call `k` in real time. Events with the same timestamp are ordered only within one client.
+ * Returns the calls that were not rejected, in groups that can be checked independently. A key-value model, for
+ * example, has one such _partition_ for each key.
  */
-function precedes(candidates: readonly Candidate<unknown, unknown>[], i: number, k: number): boolean {
-  const a = candidates[i]?.call
-  const b = candidates[k]?.call
-  if (a === undefined || b === undefined || i === k) return false
-  return a.returned < b.invoked || (a.client === b.client && a.returned === b.invoked && i < k)
+function partitionsOf<Operation, Result, State>(
+  { events }: Pick<History<Operation, Result>, 'events'>,
+  model: Model<Operation, Result, State>,
+): Call<Operation, Result>[][] {
+  // A history may also hold observations, such as a watch's events. `model.observe` turns each into a call.
+  const calls = callsOf({ model: model.name, events }, model.observe?.bind(model))
+  const notRejected = calls.filter(({ outcome }) => outcome !== 'rejected')
+  return [...partition(notRejected, model).values()]
 }
 
-/** Generates operations for a model, with correct and random results. */
+function verdictByBruteForce<Operation, Result, State>(
+  history: Pick<History<Operation, Result>, 'events'>,
+  model: Model<Operation, Result, State>,
+): Verdict {
+  const isEachPartitionLinearizable = partitionsOf(history, model).every((calls) => {
+    const candidates = calls.map((call) => ({ call, isRequired: call.outcome === 'ok' }))
+    return isLinearizable(candidates, model)
+  })
+  return isEachPartitionLinearizable ? 'linearizable' : 'not-linearizable'
+}
+
+// Random histories
+
+/** Generates operations and results for one model. */
 interface Workload<Operation, Result, State> {
   readonly model: Model<Operation, Result, State>
-  readonly operation: (random: RandomState) => Operation
-  /** A correct result in this state, and a random one that may be wrong. */
-  readonly answer: (state: State, operation: Operation, random: RandomState) => Result
-  readonly guess: (operation: Operation, random: RandomState) => Result
-  /** The changes that an observer sees between two states. */
-  readonly changes?: (before: State, after: State) => { revision: number; changes: readonly Change[] } | undefined
+  readonly randomOperation: (random: RandomState) => Operation
+  readonly correctResult: (state: State, operation: Operation, random: RandomState) => Result
+  /** A result of the right type, which may be wrong. */
+  readonly randomResult: (operation: Operation, random: RandomState) => Result
+  /** What a watch would report when the state goes from `before` to `after`, if anything. */
+  readonly observation?: (before: State, after: State) => { revision: number; changes: readonly Change[] } | undefined
 }
 
-/** Simulates clients of a correct system, but replaces some of their results with guesses. */
+/**
+ * Simulates clients of a correct system, but replaces some of their results with random ones. An operation takes effect
+ * at its invocation, at its response, or long after its client has timed out.
+ */
 function randomHistory<Operation, Result, State>(
   random: RandomState,
-  { model, operation: draw, answer, guess, changes }: Workload<Operation, Result, State>,
+  { model, randomOperation, correctResult, randomResult, observation }: Workload<Operation, Result, State>,
 ): History<Operation, Result> {
+  const eventCount = 6 + choose(random, 8)
+  const clientCount = 2 + choose(random, 3)
+  // The time between two events is below this limit. It is often 0, so many events share a timestamp.
+  const timeStepLimit = 1 + choose(random, 3)
+  const timeoutsPerTenCalls = pick(random, [0, 1, 4, 7])
+  const callsPerRandomResult = pick(random, [2, 4, 8])
+
   const recorder = new Recorder<Operation, Result>(model.name)
-  // An operation in flight has a result once it has taken effect.
+  // Each client's operation in flight. `result` is set if the operation has already taken effect.
   const inFlight = new Map<string, { operation: Operation; result?: Result }>()
-  // Operations whose client has timed out, and which may still take effect.
-  const late: Operation[] = []
-  const events = 6 + choose(random, 8)
-  const clients = 2 + choose(random, 3)
-  const timeStep = 1 + choose(random, 3)
-  // Of ten operations, this many time out. Of `resultsPerGuess` results, one is a guess.
-  const timeoutsInTen = [0, 1, 4, 7][choose(random, 4)] ?? 0
-  const resultsPerGuess = [2, 4, 8][choose(random, 3)] ?? 2
-  let { initial: state } = model
+  // Operations whose client has timed out before they took effect.
+  const timedOut: Operation[] = []
+  let state = model.initial
   let time = 0
 
   const execute = (operation: Operation): Result => {
-    const result = answer(state, operation, random)
-    const after = model.step(state, operation, result) ?? state
-    const seen = choose(random, 3) === 0 ? changes?.(state, after) : undefined
-    if (seen !== undefined) recorder.observed(time, seen.revision, seen.changes)
-    state = after
+    const result = correctResult(state, operation, random)
+    const nextState = model.step(state, operation, result) ?? state
+    const observed = oneIn(random, 3) ? observation?.(state, nextState) : undefined
+    if (observed !== undefined) recorder.observed(time, observed.revision, observed.changes)
+    state = nextState
     return result
   }
 
-  for (let i = 0; i < events; i++) {
-    time += choose(random, timeStep)
-    if (late.length > 0 && choose(random, 3) === 0)
-      for (const operation of late.splice(choose(random, late.length), 1)) execute(operation)
+  const beginCall = (client: string): void => {
+    const operation = randomOperation(random)
+    recorder.invoke(client, time, operation)
+    const takesEffectNow = flip(random)
+    inFlight.set(client, takesEffectNow ? { operation, result: execute(operation) } : { operation })
+  }
 
-    // A random client starts an operation, or gets the outcome of the one that it has in flight.
-    const client = `c${choose(random, clients)}`
-    const waiting = inFlight.get(client)
-    if (waiting === undefined) {
-      const operation = draw(random)
-      recorder.invoke(client, time, operation)
-      inFlight.set(client, choose(random, 2) === 0 ? { operation, result: execute(operation) } : { operation })
-      continue
-    }
-
+  const endCall = (client: string, { operation, result }: { operation: Operation; result?: Result }): void => {
     inFlight.delete(client)
-    const { operation, result } = waiting
-    const fate = choose(random, 10)
-    if (fate < timeoutsInTen) {
+    // The lowest rolls are timeouts, the highest roll is a rejection, and the others succeed.
+    const roll = choose(random, 10)
+    if (roll < timeoutsPerTenCalls) {
       recorder.unknown(client, time, 'timeout')
-      if (result === undefined) late.push(operation)
-    } else if (fate === 9 && (result === undefined || choose(random, 3) === 0)) {
-      // One in ten is rejected. Sometimes it has taken effect nevertheless, which the checkers must notice.
+      if (result === undefined) timedOut.push(operation)
+    } else if (roll === 9 && (result === undefined || oneIn(random, 3))) {
+      // Sometimes a call is rejected although it has taken effect. That is a bug, which the checkers must notice.
       recorder.rejected(client, time, 'no leader')
     } else {
-      const truth = result === undefined ? execute(operation) : result
-      recorder.ok(client, time, choose(random, resultsPerGuess) === 0 ? guess(operation, random) : truth)
+      const trueResult = result === undefined ? execute(operation) : result
+      recorder.ok(client, time, oneIn(random, callsPerRandomResult) ? randomResult(operation, random) : trueResult)
     }
+  }
+
+  for (let i = 0; i < eventCount; i++) {
+    time += choose(random, timeStepLimit)
+    // Sometimes one of the operations that timed out takes effect now.
+    if (timedOut.length > 0 && oneIn(random, 3)) {
+      const [lateOperation] = timedOut.splice(choose(random, timedOut.length), 1)
+      if (lateOperation !== undefined) execute(lateOperation)
+    }
+
+    const client = `c${choose(random, clientCount)}`
+    const call = inFlight.get(client)
+    if (call === undefined) beginCall(client)
+    else endCall(client, call)
   }
   return recorder.history()
 }
 
-/** Returns the calls that were not rejected, by partition. */
-function partsOf<Operation, Result, State>(
-  { events }: Pick<History<Operation, Result>, 'events'>,
-  model: Model<Operation, Result, State>,
-): Call<Operation, Result>[][] {
-  const calls = callsOf({ model: model.name, events }, model.observe?.bind(model))
-  const happened = calls.filter(({ outcome }) => outcome !== 'rejected')
-  return [...partition(happened, model).values()]
-}
+// Comparing the checkers with the brute-force search
 
-/** The verdict according to the definition of linearizability. */
-function verdictByDefinition<Operation, Result, State>(
-  history: Pick<History<Operation, Result>, 'events'>,
-  model: Model<Operation, Result, State>,
-): 'linearizable' | 'not-linearizable' {
-  const isEachPartLinearizable = partsOf(history, model).every((calls) => {
-    const candidates = calls.map((call) => ({ call, isRequired: call.outcome === 'ok' }))
-    return isLinearizable(candidates, model)
-  })
-  return isEachPartLinearizable ? 'linearizable' : 'not-linearizable'
-}
-
-/** Compares both checkers with the definition, with and without limits. */
-function expectVerdicts<Operation, Result, State>(
+/**
+ * Expects both checkers to reach the verdict of the brute-force search, and returns that verdict. `check` takes a whole
+ * history, and `IncrementalChecker` takes one event at a time. With a tight limit on its resources, a checker may give
+ * up and say `unknown`, but it must never be wrong.
+ */
+function expectCorrectVerdicts<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
   random: RandomState,
-): 'linearizable' | 'not-linearizable' {
-  const expected = verdictByDefinition(history, model)
+): Verdict {
+  const expected = verdictByBruteForce(history, model)
   expect(check(history, model).outcome, 'by the search').toBe(expected)
 
   const withStepLimit = check(history, model, { steps: 1 + choose(random, 20) })
@@ -205,91 +254,111 @@ function expectVerdicts<Operation, Result, State>(
   expect([expected, 'unknown'], 'with a memory limit').toContain(withMemoryLimit.outcome)
 
   const checker = new IncrementalChecker(model)
-  const checksEachEvent = choose(random, 8) === 0
+  // For some histories, also compare the verdict after each event with that for the history so far.
+  const comparesEachPrefix = oneIn(random, 8)
   for (const [i, event] of history.events.entries()) {
     const verdict = checker.feed(event)
-    if (!checksEachEvent) continue
-    expect(verdict, `after event ${i + 1}`).toBe(verdictByDefinition({ events: history.events.slice(0, i + 1) }, model))
+    if (comparesEachPrefix) {
+      const prefix = { events: history.events.slice(0, i + 1) }
+      expect(verdict, `after event ${i + 1}`).toBe(verdictByBruteForce(prefix, model))
+    }
   }
   expect(checker.verdict, 'incrementally').toBe(expected)
 
-  const bounded = new IncrementalChecker(model, 1 + choose(random, 6))
-  for (const event of history.events) bounded.feed(event)
-  expect([expected, 'unknown'], 'with few configurations').toContain(bounded.verdict)
+  // The incremental checker tracks each state that the system may be in, which it calls a configuration.
+  const configurationsMax = 1 + choose(random, 6)
+  const limitedChecker = new IncrementalChecker(model, configurationsMax)
+  for (const event of history.events) limitedChecker.feed(event)
+  expect([expected, 'unknown'], 'with few configurations').toContain(limitedChecker.verdict)
   return expected
 }
 
-/** Checks that the proof and the window are not linearizable, whatever happened to the other calls. */
-function expectProofs<Operation, Result, State>(
+/**
+ * Checks how Synod explains a history that is not linearizable. The explanation has three parts:
+ *
+ * - `blocked`: the call at whose response the history stops being linearizable.
+ * - `proof`: a few calls that cannot all have taken effect, whatever happened to the other calls.
+ * - `window`: a shorter list of calls around `blocked`, which cannot all have taken effect after the earlier calls.
+ */
+function expectValidExplanation<Operation, Result, State>(
   history: History<Operation, Result>,
   model: Model<Operation, Result, State>,
 ): void {
   const verdict = check(history, model)
   if (verdict.outcome !== 'not-linearizable') throw new Error(verdict.outcome)
 
+  // `calls` is the partition that is not linearizable.
   const { blocked, calls } = verdict
-  // Whether the calls are not linearizable, even if only the selected ones have to take effect.
-  const isRefuted = (all: readonly Call<Operation, Result>[], isRequired: (call: Call) => boolean): boolean => {
+  expect(partitionsOf(history, model)).toContainEqual(calls)
+
+  // Whether no valid order exists, even if only the calls that `isRequired` selects have to take effect.
+  const isImpossible = (all: readonly Call<Operation, Result>[], isRequired: (call: Call) => boolean): boolean => {
     const candidates = all.map((call) => ({ call, isRequired: call.outcome === 'ok' && isRequired(call) }))
     return !isLinearizable(candidates, model)
   }
-  const isAmong = (some: readonly Call[], call: Call): boolean => some.some((other) => isSame(other, call))
-
-  expect(partsOf(history, model)).toContainEqual(calls)
 
   const { window, proof } = explain(verdict, model)
-  expect(proof.every((call) => isAmong(calls, call))).toBe(true)
-  const proves = isRefuted(calls, (call) => isAmong(proof, call))
-  expect(proves, 'the proof').toBe(true)
+  expect(proof.every((call) => includesCall(calls, call))).toBe(true)
+  const isProofImpossible = isImpossible(calls, (call) => includesCall(proof, call))
+  expect(isProofImpossible, 'the proof').toBe(true)
 
-  // The window and the blocked call use all responses as evidence about calls with an unknown outcome.
-  const known = model.prepare?.(calls) ?? calls
-  // The history stops being linearizable exactly at the blocked call's response.
-  const isRefutedAtBlocked = isRefuted(known, ({ returned }) => returned <= blocked.returned)
-  const isRefutedEarlier = isRefuted(known, ({ returned }) => returned < blocked.returned)
-  expect(isRefutedAtBlocked).toBe(true)
-  expect(isRefutedEarlier).toBe(false)
-  expect(isAmong(window, blocked)).toBe(true)
+  // Some models can infer from the other responses what became of a call with an unknown outcome. `model.prepare` does
+  // that, and `blocked` and `window` are based on its result.
+  const preparedCalls = model.prepare?.(calls) ?? calls
 
-  // The window begins after the last moment at which no call was in flight.
-  const quiescentTimes = known
-    .flatMap(({ invoked, returned }) => [invoked, returned])
-    .filter((time) => window.every(({ invoked }) => invoked > time))
-    .filter((time) => !known.some((call) => isOpen(call, time) && call.returned <= blocked.returned))
-  const quiescence = Math.max(-1, ...quiescentTimes)
-  const isImpossible = isRefuted(known, (call) => call.returned <= quiescence || isAmong(window, call))
-  expect(isImpossible, 'the window, after the earlier calls').toBe(true)
+  const isImpossibleAtBlocked = isImpossible(preparedCalls, ({ returned }) => returned <= blocked.returned)
+  const isImpossibleEarlier = isImpossible(preparedCalls, ({ returned }) => returned < blocked.returned)
+  expect(isImpossibleAtBlocked).toBe(true)
+  expect(isImpossibleEarlier).toBe(false)
+  expect(includesCall(window, blocked)).toBe(true)
+
+  const quietTime = lastQuietTimeBefore(window, preparedCalls, blocked)
+  const isWindowImpossible = isImpossible(
+    preparedCalls,
+    (call) => call.returned <= quietTime || includesCall(window, call),
+  )
+  expect(isWindowImpossible, 'the window, after the earlier calls').toBe(true)
 }
 
-/** Whether the call is in flight at this time, and completes later. */
-function isOpen({ invoked, returned, outcome }: Call, time: number): boolean {
-  return outcome === 'ok' && invoked <= time && returned > time
+/**
+ * Returns the last time before the window at which no call was in flight, or -1 if there is none. Only successful calls
+ * that return no later than `blocked` count as in flight.
+ */
+function lastQuietTimeBefore(window: readonly Call[], calls: readonly Call[], blocked: Call): number {
+  const countedCalls = calls.filter(({ outcome, returned }) => outcome === 'ok' && returned <= blocked.returned)
+  const isBeforeWindow = (time: number): boolean => window.every(({ invoked }) => time < invoked)
+  const isQuiet = (time: number): boolean =>
+    !countedCalls.some(({ invoked, returned }) => invoked <= time && time < returned)
+
+  const eventTimes = calls.flatMap(({ invoked, returned }) => [invoked, returned])
+  return Math.max(-1, ...eventTimes.filter(isBeforeWindow).filter(isQuiet))
 }
 
-function isSame(a: Call, b: Call): boolean {
-  return (
-    a.client === b.client &&
-    a.invoked === b.invoked &&
-    a.returned === b.returned &&
-    JSON.stringify([a.operation, a.result]) === JSON.stringify([b.operation, b.result])
+/** Like `includes`, but compares calls by their contents. */
+function includesCall(calls: readonly Call[], wanted: Call): boolean {
+  return calls.some(
+    (call) =>
+      call.client === wanted.client &&
+      call.invoked === wanted.invoked &&
+      call.returned === wanted.returned &&
+      JSON.stringify([call.operation, call.result]) === JSON.stringify([wanted.operation, wanted.result]),
   )
 }
 
-const seeds = Number(process.env['SEEDS'] ?? 700)
-
-function testAgainstDefinition<Operation, Result, State>(
+/** Declares the test for one workload. */
+function testAgainstBruteForce<Operation, Result, State>(
   name: string,
   workload: Workload<Operation, Result, State>,
 ): void {
   test(`verdicts and explanations for ${name} match the definition`, { timeout: 60_000 + 50 * seeds }, () => {
-    const seen = { linearizable: 0, 'not-linearizable': 0 }
+    const verdictCounts = { linearizable: 0, 'not-linearizable': 0 }
     for (let seed = 1; seed <= seeds; seed++) {
       const random = seeded(seed)
       const history = randomHistory(random, workload)
       try {
-        const verdict = expectVerdicts(history, workload.model, random)
-        seen[verdict]++
-        if (verdict === 'not-linearizable') expectProofs(history, workload.model)
+        const verdict = expectCorrectVerdicts(history, workload.model, random)
+        verdictCounts[verdict]++
+        if (verdict === 'not-linearizable') expectValidExplanation(history, workload.model)
       } catch (error) {
         const lines = history.events.map((event) => JSON.stringify(event))
         throw new Error(`seed ${seed}:\n${lines.join('\n')}`, { cause: error })
@@ -297,13 +366,13 @@ function testAgainstDefinition<Operation, Result, State>(
     }
 
     // Both verdicts must be common, or the test would prove little.
-    expect(Math.min(...Object.values(seen))).toBeGreaterThan(seeds / 8)
+    expect(Math.min(...Object.values(verdictCounts))).toBeGreaterThan(seeds / 8)
   })
 }
 
-const flip = (random: RandomState): boolean => choose(random, 2) === 0
+// The workloads. An operation that has nothing to return has the result null.
 
-/** Returns the model's own function for computing results. */
+/** Returns `model.answer`, the model's own function for computing the correct result. Not every model has one. */
 function answerOf<Operation, Result, State>(
   model: Model<Operation, Result, State>,
 ): (state: State, operation: Operation) => Result {
@@ -312,145 +381,156 @@ function answerOf<Operation, Result, State>(
   return answer
 }
 
-testAgainstDefinition('a register with compare-and-set', {
+testAgainstBruteForce('a register with compare-and-set', {
   model: register(0),
-  operation: (random): RegisterOperation => {
-    const kind = choose(random, 3)
-    if (kind === 0) return { type: 'read' }
-    if (kind === 1) return { type: 'write', value: choose(random, 2) }
-    return { type: 'cas', from: choose(random, 3), to: choose(random, 3) }
+  randomOperation: (random): RegisterOperation => {
+    const type = pick(random, ['read', 'write', 'cas'])
+    if (type === 'read') return { type }
+    if (type === 'write') return { type, value: choose(random, 2) }
+    return { type, from: choose(random, 3), to: choose(random, 3) }
   },
-  answer: answerOf(register(0)),
-  guess: ({ type }, random) => {
+  correctResult: answerOf(register(0)),
+  randomResult: ({ type }, random) => {
     if (type === 'read') return choose(random, 3)
     return type === 'write' ? null : flip(random)
   },
 })
 
-testAgainstDefinition('a key-value store', {
+testAgainstBruteForce('a key-value store', {
   model: keyValue(),
-  operation: (random): KeyValueOperation => {
-    const key = choose(random, 4) === 0 ? 'j' : 'k'
-    const kind = choose(random, 3)
-    if (kind === 0) return { type: 'get', key }
-    return { type: kind === 1 ? 'put' : 'append', key, value: flip(random) ? 'x' : 'y' }
+  randomOperation: (random): KeyValueOperation => {
+    const key = oneIn(random, 4) ? 'j' : 'k'
+    const type = pick(random, ['get', 'put', 'append'])
+    if (type === 'get') return { type, key }
+    return { type, key, value: flip(random) ? 'x' : 'y' }
   },
-  answer: answerOf(keyValue()),
-  guess: ({ type }, random) => (type === 'get' ? (['', 'x', 'y', 'xy', 'xx'][choose(random, 5)] ?? '') : null),
+  correctResult: answerOf(keyValue()),
+  randomResult: ({ type }, random) => (type === 'get' ? pick<string>(random, ['', 'x', 'y', 'xy', 'xx']) : null),
 })
 
-testAgainstDefinition('a set', {
+testAgainstBruteForce('a set', {
   model: set(),
-  operation: (random): SetOperation => {
-    const kind = choose(random, 3)
-    return kind === 0 ? { type: 'read' } : { type: kind === 1 ? 'add' : 'remove', value: choose(random, 3) }
+  randomOperation: (random): SetOperation => {
+    const type = pick(random, ['read', 'add', 'remove'])
+    return type === 'read' ? { type } : { type, value: choose(random, 3) }
   },
-  answer: (state, { type }) => (type === 'read' ? state : null),
-  guess: ({ type }, random) => (type === 'read' ? [0, 1, 2].filter(() => flip(random)) : null),
+  correctResult: (state, { type }) => (type === 'read' ? state : null),
+  randomResult: ({ type }, random) => (type === 'read' ? [0, 1, 2].filter(() => flip(random)) : null),
 })
 
-testAgainstDefinition('a queue', {
+testAgainstBruteForce('a queue', {
   model: queue(),
-  operation: (random): QueueOperation =>
+  randomOperation: (random): QueueOperation =>
     flip(random) ? { type: 'enqueue', value: choose(random, 3) } : { type: 'dequeue' },
-  answer: answerOf(queue()),
-  guess: ({ type }, random) => (type === 'enqueue' ? null : ([null, 0, 1, 2][choose(random, 4)] ?? null)),
+  correctResult: answerOf(queue()),
+  randomResult: ({ type }, random) => (type === 'enqueue' ? null : pick<number | null>(random, [null, 0, 1, 2])),
 })
 
-testAgainstDefinition('a lock', {
+testAgainstBruteForce('a lock', {
   model: lock(),
-  operation: (random): LockOperation => ({
+  randomOperation: (random): LockOperation => ({
     type: flip(random) ? 'acquire' : 'release',
     holder: flip(random) ? 'a' : 'b',
   }),
-  answer: answerOf(lock()),
-  guess: (_, random) => flip(random),
+  correctResult: answerOf(lock()),
+  randomResult: (_, random) => flip(random),
 })
 
-testAgainstDefinition('a nondeterministic register', {
+// This register stores an arbitrary subset of each list that is written to it. So the model's state is a list of all
+// the contents that the register may have, and a correct read may return any of them.
+testAgainstBruteForce('a nondeterministic register', {
   model: nondeterministicRegister(),
-  operation: (random): SubsetOperation => {
-    const kind = choose(random, 3)
-    if (kind === 0) return { type: 'put-any', value: [0, 1].filter(() => flip(random)) }
-    return { type: kind === 1 ? 'get-any' : 'get-all' }
+  randomOperation: (random): SubsetOperation => {
+    const type = pick(random, ['put-any', 'get-any', 'get-all'])
+    return type === 'put-any' ? { type, value: [0, 1].filter(() => flip(random)) } : { type }
   },
-  answer: (states, { type }, random) => (type === 'put-any' ? null : (states[choose(random, states.length)] ?? [])),
-  guess: ({ type }, random) => (type === 'put-any' ? null : [0, 1].filter(() => flip(random))),
+  correctResult: (possibleContents, { type }, random) => (type === 'put-any' ? null : pick(random, possibleContents)),
+  randomResult: ({ type }, random) => (type === 'put-any' ? null : [0, 1].filter(() => flip(random))),
 })
 
-/** Draws a request. `isInside` means that it is part of a transaction, so it cannot be another one. */
-function storeRequest(random: RandomState, isInside = false): StoreRequest {
-  const key = choose(random, 3) === 0 ? 'b' : 'a'
-  switch (choose(random, isInside ? 3 : 4)) {
-    case 0: {
-      const range = choose(random, 4) === 0 ? { end: '\0' } : {}
-      const past = choose(random, isInside ? 2 : 3) === 0 ? { revision: [1, 2, 3, 9][choose(random, 4)] ?? 1 } : {}
-      const staleness = !isInside && choose(random, 4) === 0 ? { serializable: true } : {}
-      return { type: 'get', key, ...range, ...past, ...staleness }
+// The last two workloads use a model of etcd's store. Each write creates a new revision. A read may ask for an earlier
+// revision, unless a `compact` operation has discarded that revision.
+
+/** A revision that these short histories practically never reach, so that reading it fails. */
+const futureRevision = 9
+
+function randomStoreRequest(random: RandomState, { isInTransaction } = { isInTransaction: false }): StoreRequest {
+  const key = oneIn(random, 3) ? 'b' : 'a'
+  const type = isInTransaction ? pick(random, ['get', 'put', 'delete']) : pick(random, ['get', 'put', 'delete', 'txn'])
+  switch (type) {
+    case 'get': {
+      // The end '\0' selects all keys from `key` on. A serializable read may return a stale state.
+      const range = oneIn(random, 4) ? { end: '\0' } : {}
+      const revision = oneIn(random, isInTransaction ? 2 : 3)
+        ? { revision: pick(random, [1, 2, 3, futureRevision]) }
+        : {}
+      const staleness = !isInTransaction && oneIn(random, 4) ? { serializable: true } : {}
+      return { type, key, ...range, ...revision, ...staleness }
     }
-    case 1:
-      return { type: 'put', key, value: flip(random) ? 'x' : 'y' }
-    case 2:
-      return { type: 'delete', key }
-    default: {
-      const success = [storeRequest(random, true)]
-      const failure = flip(random) ? [storeRequest(random, true)] : []
-      return {
-        type: 'txn',
-        compare: [{ key, target: 'version', is: '=', operand: choose(random, 2) }],
-        success,
-        failure,
-      }
+    case 'put':
+      return { type, key, value: flip(random) ? 'x' : 'y' }
+    case 'delete':
+      return { type, key }
+    case 'txn': {
+      // A transaction runs `success` if the comparison holds, and `failure` otherwise.
+      const success = [randomStoreRequest(random, { isInTransaction: true })]
+      const failure = flip(random) ? [randomStoreRequest(random, { isInTransaction: true })] : []
+      return { type, compare: [{ key, target: 'version', is: '=', operand: choose(random, 2) }], success, failure }
     }
   }
 }
 
-function storeOperation(random: RandomState): StoreOperation {
-  return choose(random, 4) === 0 ? { type: 'compact', revision: 1 + choose(random, 3) } : storeRequest(random)
+function randomStoreOperation(random: RandomState): StoreOperation {
+  return oneIn(random, 4) ? { type: 'compact', revision: 1 + choose(random, 3) } : randomStoreRequest(random)
 }
 
-function storeAnswer(state: StoreState, operation: StoreOperation, random: RandomState): StoreResult {
+function correctStoreResult(state: StoreState, operation: StoreOperation, random: RandomState): StoreResult {
   if (operation.type === 'compact') {
     if (operation.revision > state.revision) return { type: 'error', error: 'future-revision' }
     if (operation.revision <= state.compacted) return { type: 'error', error: 'compacted' }
     return { type: 'compact', revision: state.revision }
   }
 
+  // Half of the serializable reads see the previous revision, if there is one.
   const isStale = operation.type === 'get' && operation.serializable === true && flip(random)
-  const source = (isStale ? at(state, state.revision - 1) : undefined) ?? state
-  const { after, response } = run(source, operation as StoreRequest)
+  const visibleState = isStale ? (stateAtRevision(state, state.revision - 1) ?? state) : state
+  const { after, response } = runStoreRequest(visibleState, operation as StoreRequest)
   return response.type === 'error' ? response : { ...response, revision: after.revision }
 }
 
 const storeModel = store()
 
-const storeWorkload: Workload<StoreOperation, StoreResult, StoreState> = {
-  model: storeModel,
-  operation: storeOperation,
-  answer: storeAnswer,
-  // Returns a result from a different history, or an error, which has no revision.
-  guess: (operation, random) => {
-    const mayBeRefused = operation.type === 'compact' || operation.type === 'txn'
-    if (mayBeRefused && flip(random)) return { type: 'error', error: flip(random) ? 'compacted' : 'future-revision' }
+/** Returns a random error, or the result that the operation would have in a store with another, random past. */
+function randomStoreResult(operation: StoreOperation, random: RandomState): StoreResult {
+  const mayFail = operation.type === 'compact' || operation.type === 'txn'
+  if (mayFail && flip(random)) return { type: 'error', error: flip(random) ? 'compacted' : 'future-revision' }
 
-    let state = storeModel.initial
-    for (let i = choose(random, 4); i > 0; i--)
-      state = storeModel.step(state, storeOperation(random), undefined) ?? state
-    return storeAnswer(state, operation, random)
-  },
-  changes: (before, after) => (after.revision === before.revision ? undefined : after),
+  const anyResult = undefined
+  let otherState = storeModel.initial
+  for (let stepsLeft = choose(random, 4); stepsLeft > 0; stepsLeft--)
+    otherState = storeModel.step(otherState, randomStoreOperation(random), anyResult) ?? otherState
+  return correctStoreResult(otherState, operation, random)
 }
 
-testAgainstDefinition('a store with compactions', storeWorkload)
+const storeWorkload: Workload<StoreOperation, StoreResult, StoreState> = {
+  model: storeModel,
+  randomOperation: randomStoreOperation,
+  correctResult: correctStoreResult,
+  randomResult: randomStoreResult,
+  observation: (before, { revision, changes }) => (revision === before.revision ? undefined : { revision, changes }),
+}
 
-testAgainstDefinition('a store with frequent errors', {
+testAgainstBruteForce('a store with compactions', storeWorkload)
+
+// Here the reads often ask for a revision that has been compacted, or that does not exist yet.
+testAgainstBruteForce('a store with frequent errors', {
   ...storeWorkload,
-  operation: (random): StoreOperation => {
-    const kind = choose(random, 4)
-    if (kind === 0) return { type: 'compact', revision: 2 + choose(random, 2) }
-    if (kind === 1) return { type: 'put', key: 'a', value: 'x' }
-    if (kind === 2) return { type: 'get', key: 'a', revision: 1 }
+  randomOperation: (random): StoreOperation => {
+    const type = pick(random, ['compact', 'put', 'get', 'txn'])
+    if (type === 'compact') return { type, revision: 2 + choose(random, 2) }
+    if (type === 'put') return { type, key: 'a', value: 'x' }
+    if (type === 'get') return { type, key: 'a', revision: 1 }
     const compare = [{ key: 'a', target: 'version', is: '=', operand: 1 + choose(random, 2) }] as const
-    return { type: 'txn', compare, success: [{ type: 'get', key: 'a', revision: 9 }], failure: [] }
+    return { type, compare, success: [{ type: 'get', key: 'a', revision: futureRevision }], failure: [] }
   },
 })

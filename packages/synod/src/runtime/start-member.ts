@@ -10,66 +10,70 @@ import type { PeerTls } from './transport/authentication.ts'
 import type { PeerTraffic } from './transport/traffic.ts'
 import { Transport } from './transport/transport.ts'
 
-/** A member that has been created, and is still reading its directory. */
+// Runs one cluster member in a Node.js process. The member's own code does no I/O. It uses _ports_, which are
+// interfaces to the clock, the disk and the network (not TCP ports). This file creates the real ports and connects the
+// member to them. A member _halts_ when it stops for good, for example after a disk error or its removal from the
+// cluster.
+
+/** A member that has been created, and is still reading its data directory. */
 export interface OpeningMember {
-  /** The member, as the receiver of calls from the clock, the disk and the transport. */
+  /** The member's event handlers, which are called when a timer fires or a message arrives. */
   readonly host: Host
-  /** Resolves once the directory has been read. */
+  /** The IDs of the member, its cluster and its disk. Resolves once the data directory has been read. */
   readonly identity: Promise<Identity>
 }
 
-/** What a member needs from its process. */
 export interface StartMemberOptions {
-  /** The member's own directory; created if it does not exist. */
+  /** The member's data directory. It is created if it does not exist. */
   readonly directory: string
-  /** Where its peers reach it. Port 0 selects a free one. */
+  /** The address at which the member listens for its peers. Port 0 selects a free port, and `secure` enables TLS. */
   readonly listen: { readonly host: string; readonly port: number; readonly secure?: boolean }
-  /** Further addresses to listen on, with TLS if `listen` has it. */
+  /** Further addresses to listen on. They use TLS if `listen` does. */
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
-  /** Peer URLs by the names of members, as the operator has set them: used if the addresses in the membership fail. */
+  /** The peer URLs that the operator has configured. They are tried if the URLs that the cluster has recorded fail. */
   readonly given?: AddressBook
-  /** Needed if this member listens, or reaches a peer, with TLS. */
+  /** Required if this member listens with TLS, or connects to a peer with TLS. */
   readonly tls?: PeerTls | undefined
   readonly log: Logger
   /**
-   * Creates the member and starts its recovery. The transport listens and connects only once `identity` resolves, after
-   * the disk was read, because an earlier response could contradict the disk. The member configures its peers itself,
-   * through its links.
+   * Creates the member, which then starts to read its data directory. `enter(call)` runs a function on the member's
+   * behalf: if that function throws, the member halts, and the process does not crash.
    */
   open(ports: Ports, enter: RunningMember['enter']): OpeningMember | Promise<OpeningMember>
   /**
-   * Called at most once, after the start, if the member halts. Nothing more is sent, but `close` must still be called.
+   * Called at most once, if the member halts after `startMember` has returned. The member sends nothing more, but you
+   * must still close it.
    */
   onHalt(reason: Halt): void
-  /** Called once no more calls reach the member, before the directory is unlocked. Also after a failed start. */
+  /**
+   * Frees the caller's resources. Called when the member is closed or fails to start, before the directory is unlocked.
+   */
   release?(): void
-  /** Called for every frame of a peer. */
+  /** Called for every message that arrives from a peer. */
   onHeard?(from: NodeId): void
-  /** While this returns false, no sync runs on the main thread, so a sync that hangs does not freeze the process. */
+  /** Return false to keep disk syncs off the main thread, where a sync that hangs would freeze the process. */
   readonly mayBlock?: () => boolean
+  /** Overrides the default limits for the connections to peers. */
   readonly limits?: Partial<TransportLimits>
-  /** Whether `peers` omits those that are no longer among the member's contacts. Default: false. */
+  /** Whether to discard the traffic statistics of a peer once it has left the cluster. Default: false. */
   readonly forgetsFormerPeers?: boolean
   /**
-   * Returns why a peer that runs Synod's first release (0.1.0, build 78bc5fe) must be refused now, or undefined to
-   * accept it. That release lacks features that the cluster may have begun to use.
+   * Called when a peer runs Synod's first release (0.1.0, build 78bc5fe), which lacks features that the cluster may
+   * have begun to use. Returns the reason for refusing that peer, or undefined to accept it.
    */
   refuseFirstRelease?(): string | undefined
 }
 
-/** A member that runs. */
 export interface RunningMember {
-  /** Where its peers reach it. */
+  /** The TCP port on which the member listens for its peers. */
   readonly port: number
+  /** Statistics about the member's disk operations. */
   readonly disk: DiskCounters
-  /** The traffic with each peer. See `forgetsFormerPeers`. */
+  /** Statistics about the traffic with each peer. */
   readonly peers: ReadonlyMap<NodeId, PeerTraffic>
-  /**
-   * Calls into the member from outside its ports, such as with a client's request. An error that the call throws halts
-   * the member.
-   */
+  /** Runs a call into the member, such as a client's request. If the call throws, the member halts. */
   enter(call: () => void): void
-  /** Stops all calls into the member, sends what is queued, waits for the disk and releases the directory. */
+  /** Stops all calls into the member, sends the queued messages, waits for the disk and unlocks the directory. */
   close(): Promise<void>
 }
 
@@ -84,7 +88,10 @@ export class HaltedAtStart extends Error {
   }
 }
 
-/** Locks the directory, opens the member and connects it to its peers. Throws `StartFailed` or `HaltedAtStart`. */
+/**
+ * Locks the data directory, opens the member and connects it to its peers. Throws `HaltedAtStart` if the member halts
+ * meanwhile, and `StartFailed` if, for example, the directory or the address is in use.
+ */
 export async function startMember(options: StartMemberOptions): Promise<RunningMember> {
   const directory = await dataDirectories.lock(options.directory, options.log)
   try {
@@ -95,35 +102,42 @@ export async function startMember(options: StartMemberOptions): Promise<RunningM
   }
 }
 
-/** Creates the clock, the disk and the transport, which all call into the member through one `GuardedHost`. */
 async function startLocked(options: StartMemberOptions, directory: DataDirectory): Promise<RunningMember> {
   const { log } = options
-  let started = false
-  // Rejects if the member halts before it has started. It never resolves.
-  const halted = withResolvers<never>()
+  let phase: 'starting' | 'running' = 'starting'
+  // This promise never resolves. It is rejected if the member halts while it is starting.
+  const haltAtStart = withResolvers<never>()
 
-  // The callback for a halt uses `transport` and `clock`, which are created below, because they need the guard.
-  const guard = new GuardedHost((reason) => {
+  // The objects below depend on each other in a cycle, so some callbacks mention objects that are created further down.
+  // None of the callbacks runs before all the objects exist.
+  const handleHalt = (reason: Halt): void => {
     transport.destroy()
     clock.close()
 
-    // A member that was removed has ended as intended: that is no error.
+    // Halting after a removal from the cluster is intended, so it is not logged as an error.
     if (reason.code === 'removed') log.info(`halted: ${reason.message}`)
     else log.error(`halted (${reason.code}): ${reason.message}`, { cause: reason.cause })
-    if (started) options.onHalt(reason)
-    else halted.reject(new HaltedAtStart(reason))
-  }, options.onHeard?.bind(options))
+
+    if (phase === 'running') options.onHalt(reason)
+    else haltAtStart.reject(new HaltedAtStart(reason))
+  }
+
+  // Every call into the member goes through the guard. It turns an exception into a halt, and drops all later calls.
+  const guard = new GuardedHost(handleHalt, options.onHeard?.bind(options))
   const enter = (call: () => void): void => guard.enter(call)
 
-  const clock = new NodeClock(() => guard.alarm())
+  const onTimerFired = (): void => guard.alarm()
+  const clock = new NodeClock(onTimerFired)
   const disk = directory.openDisk(enter, options.mayBlock)
-  // Before each write to the journal, send the queued messages, so that the peers write to theirs at the same time.
-  const metered = new MeteredDisk(disk, () => transport.flush())
+  // Sending the queued messages first lets the peers write their logs while this member writes its own.
+  const beforeLogWrite = (): void => transport.flush()
+  const meteredDisk = new MeteredDisk(disk, beforeLogWrite)
   const ports: NodePorts = new NodePorts({
     host: guard,
     clock,
-    disk: metered,
+    disk: meteredDisk,
     log,
+    // The network port. Each method only forwards to the transport, which manages the connections to the peers.
     links: {
       send: (to, channel, parts, isPayloadConstant) => transport.send(to, channel, parts, isPayloadConstant),
       version: (to, channel) => transport.version(to, channel),
@@ -136,8 +150,14 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
     },
   })
 
-  const refuseFirstRelease = (): string | undefined => options.refuseFirstRelease?.()
-  const transport = new Transport({ ...options, refuseFirstRelease, host: guard, random: () => ports.random() })
+  // The transport takes its network settings, such as `listen` and `tls`, from `options`.
+  const transport = new Transport({
+    ...options,
+    // The wrapper keeps `options` as the method's `this`.
+    refuseFirstRelease: () => options.refuseFirstRelease?.(),
+    host: guard,
+    random: () => ports.random(),
+  })
 
   const close = async (): Promise<void> => {
     guard.close()
@@ -149,14 +169,16 @@ async function startLocked(options: StartMemberOptions, directory: DataDirectory
   }
 
   try {
-    // A halted member gets no more callbacks, so a step that waits for one would never finish.
+    // If the member halts, the step in progress may never finish, so each step is raced against the halt.
     const open = async (): Promise<OpeningMember> => options.open(ports, enter)
-    const { host, identity } = await Promise.race([halted.promise, open()])
+    const { host, identity } = await Promise.race([haltAtStart.promise, open()])
     guard.bind(host)
-    const self = await Promise.race([halted.promise, identity])
-    const port = await Promise.race([halted.promise, transport.start(self)])
-    started = true
-    return { port, disk: metered, peers: transport.traffic.peers, enter, close }
+
+    // Talk to peers only after the directory has been read. An earlier response could contradict what is on the disk.
+    const self = await Promise.race([haltAtStart.promise, identity])
+    const port = await Promise.race([haltAtStart.promise, transport.start(self)])
+    phase = 'running'
+    return { port, disk: meteredDisk, peers: transport.traffic.peers, enter, close }
   } catch (error) {
     await close()
     throw error

@@ -1,68 +1,89 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 
-/** The kinds of events in the trace of a simulated run. `kindTexts` below describes each. */
+// Two simulated runs with the same seed must do exactly the same things. To check that, each run hashes its events
+// into a `Trace`. If the hashes of two such runs differ, `firstDifference` finds the event at which the runs diverged.
+
+/** The kinds of events in a trace. Every event happens at one simulated node. */
 export const traced = {
+  /** The node's process starts, or handles a handshake with another node. */
   start: 1,
+  /** The node's process ends. */
   end: 2,
+  /** A message arrives from another node. */
   frame: 3,
+  /** A timer fires. */
   alarm: 4,
+  /** The disk completes an operation. */
   disk: 5,
+  /** A client sends a request. */
   operation: 6,
+  /** A client gets a response. */
   answer: 7,
+  /** Bytes are written to the disk. */
   write: 8,
+  /** A connection to another node closes. */
   closed: 9,
 } as const
 
-/** One event of a run, and the hash of everything up to it. */
+/** One recorded event. */
 export interface TraceStep {
+  /** One of the values in `traced`. */
   readonly kind: number
   readonly at: Milliseconds
-  /** The node's position in the world, from 0. */
+  /** The node's index in the list of simulated nodes. */
   readonly node: number
-  /** The checksum of a message, a disk write or a response, or the incarnation number of a process. */
+  /** A number that distinguishes events of the same kind, such as the checksum of the message that arrived. */
   readonly detail: number
+  /** The low 32 bits of the trace's hash, which covers this event and all earlier ones. */
   readonly hash: number
 }
 
+/** The multiplier of the FNV-1a hash. */
+const fnvPrime = 0x01000193
+/** The multiplier of MurmurHash2. */
+const murmurMultiplier = 0x5bd1e995
+
 /**
- * A running hash of a run. It covers every event with its time and node, and everything that nodes send, write to disk
- * or return to clients. A difference inside a node shows in the first output that depends on it.
+ * A running hash of all events in a run. The state inside the nodes is not hashed, so a difference in that state is
+ * noticed only once it affects an event, such as a message or a disk write.
  */
 export class Trace {
   /** The number of events so far. */
   count = 0
-  /** The two halves of the 64-bit hash. */
+  /** The two halves of the 64-bit hash. The initial values are just fixed seeds. */
   private low = 0x811c9dc5
   private high = 0x2f0b4c47
-  /** `time` and `words` share a buffer, which turns a time into two 32-bit words. */
-  private readonly time = new Float64Array(1)
-  private readonly words: Uint32Array
-  /** Every event, for `firstDifference`. Undefined unless `keepSteps` was set. */
+  /** The time of the event that is being hashed. It is a 64-bit float, but the hash takes 32 bits at a time. */
+  private readonly timeAsFloat = new Float64Array(1)
+  /** The same eight bytes as `timeAsFloat`, viewed as two 32-bit words. */
+  private readonly timeAsWords: Uint32Array
+  /** Every event so far, as input for `firstDifference`. Undefined unless the constructor was told to keep them. */
   readonly steps: TraceStep[] | undefined
 
   constructor(keepSteps = false) {
-    this.words = new Uint32Array(this.time.buffer)
+    this.timeAsWords = new Uint32Array(this.timeAsFloat.buffer)
     this.steps = keepSteps ? [] : undefined
   }
 
-  /** Adds an event to the hash. `subject` is the node's position, and `TraceStep` describes the other values. */
+  /** Adds an event that happens at the time `now`, at the node whose index is `subject`. */
   event(kind: number, now: number, subject: number, detail: number): void {
-    this.time[0] = now
+    this.timeAsFloat[0] = now
+    // The kind fits in the lowest byte, so it shares one word with the node's index.
     this.mix(kind ^ (subject << 8))
-    this.mix(this.words[0] ?? 0)
-    this.mix(this.words[1] ?? 0)
+    this.mix(this.timeAsWords[0] ?? 0)
+    this.mix(this.timeAsWords[1] ?? 0)
     this.mix(detail)
 
     this.count++
     this.steps?.push({ kind, at: now, node: subject, detail, hash: this.low >>> 0 })
   }
 
-  /** Mixes one word into both halves, with the multipliers of FNV-1a and MurmurHash2. */
+  /** Mixes a 32-bit word into both halves of the hash. The shifts let a half's upper bits affect its lower bits. */
   private mix(word: number): void {
-    let low = Math.imul(this.low ^ word, 0x01000193)
+    let low = Math.imul(this.low ^ word, fnvPrime)
     low ^= low >>> 13
     this.low = low
-    this.high = Math.imul(this.high ^ low, 0x5bd1e995) ^ (this.high >>> 15)
+    this.high = Math.imul(this.high ^ low, murmurMultiplier) ^ (this.high >>> 15)
   }
 
   /** The hash, as 16 hexadecimal digits. */
@@ -72,11 +93,11 @@ export class Trace {
 }
 
 /**
- * Describes the first event in which two traces differ, or returns undefined if they are equal. Pass the plan's
- * `nodes`.
+ * Describes the first event in which the traces `a` and `b` differ, or returns undefined if they are equal. `nodes`
+ * lists the IDs of the simulated nodes in order, so that the description can name the node.
  *
- * Use it to find nondeterminism. The difference shows in the first message, timer or disk operation that is affected,
- * so the faulty handler ran on the named node, or on the sender of that message.
+ * Use it to find nondeterministic code. That code ran on the named node or, if the event is the arrival of a message,
+ * possibly on the message's sender.
  */
 export function firstDifference(
   a: readonly TraceStep[],
@@ -84,19 +105,21 @@ export function firstDifference(
   nodes: readonly NodeId[],
 ): string | undefined {
   const length = Math.max(a.length, b.length)
-  for (let event = 0; event < length; event++) {
-    const first = a[event]
-    const second = b[event]
-    if (first !== undefined && second !== undefined && first.hash === second.hash) continue
+  for (let index = 0; index < length; index++) {
+    const stepOfA = a[index]
+    const stepOfB = b[index]
+    if (stepOfA !== undefined && stepOfB !== undefined && stepOfA.hash === stepOfB.hash) continue
 
-    const firstText = stepText(first, nodes)
-    const secondText = stepText(second, nodes)
-    const hint = firstText === secondText ? ', with different contents' : ''
-    return `event ${event + 1} differs: in the first run ${firstText}, in the second ${secondText}${hint}`
+    const textOfA = stepText(stepOfA, nodes)
+    const textOfB = stepText(stepOfB, nodes)
+    // The texts omit `detail`, so they are equal if the steps differ only in that field.
+    const hint = textOfA === textOfB ? ', with different contents' : ''
+    return `event ${index + 1} differs: in the first run ${textOfA}, in the second ${textOfB}${hint}`
   }
   return undefined
 }
 
+/** How the description of each kind of event begins. The node's name follows: "a timer fires at" + " b". */
 const kindTexts: Readonly<Record<number, string>> = {
   [traced.start]: 'a process starts or handles a handshake at',
   [traced.end]: 'a process ends at',
@@ -109,6 +132,7 @@ const kindTexts: Readonly<Record<number, string>> = {
   [traced.closed]: 'a connection closes at',
 }
 
+/** Describes one event. `step` is undefined if its run has already ended. */
 function stepText(step: TraceStep | undefined, nodes: readonly NodeId[]): string {
   if (step === undefined) return 'nothing more happens'
 

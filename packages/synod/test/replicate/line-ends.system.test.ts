@@ -1,35 +1,42 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { despiteSpawns, freePorts } from '../../../../verify/free-ports.ts'
+import { despiteSpawns as retryIfPortInUse, freePorts } from '../../../../verify/free-ports.ts'
 import { replicate } from '../../src/replicate/index.ts'
 import { sqlite } from '../../src/sqlite/index.ts'
-import { folder } from '../fixtures/sqlite-store.ts'
+import { folder as temporaryFolder } from '../fixtures/sqlite-store.ts'
 
-// Goal: a cluster whose migration ran with CRLF, as under earlier releases, can grow. Method: members in this process.
+// The same SQL migration may have CRLF line ends in one checkout of the code, and LF in another. If a string literal
+// spans two lines, the two variants store different data. A cluster that was created with one variant must still accept
+// code with the other, and all its members must keep the data that was stored originally.
 
-const withLf = `CREATE TABLE mails (body);\nINSERT INTO mails VALUES ('Hello,\nAda')`
-const withCrlf = withLf.replaceAll('\n', '\r\n')
+const migrationWithLf = `CREATE TABLE mails (body);\nINSERT INTO mails VALUES ('Hello,\nAda')`
+const migrationWithCrlf = migrationWithLf.replaceAll('\n', '\r\n')
 
 test('a new member gets the text that its cluster has stored, although its own migration has other line ends', async () => {
-  const root = folder()
-  const port = await freePorts(2)
-  const addresses = { a: `127.0.0.1:${port}`, b: `127.0.0.1:${port + 1}` }
+  const root = temporaryFolder()
+  const firstPort = await freePorts(2)
+  const addresses = { a: `127.0.0.1:${firstPort}`, b: `127.0.0.1:${firstPort + 1}` }
+
+  // Starts a member in this process. The member a founds the cluster alone, and b joins it.
   const start = async (node: 'a' | 'b', migration: string) => {
+    // The state machine ignores its command, and returns the stored mail. So `propose(null)` reads that mail.
     const machine = sqlite({ migrations: [migration], apply: (db) => db.prepare('SELECT body FROM mails').get() })
     const cluster = node === 'a' ? { members: { a: addresses.a } } : { members: addresses, join: true }
-    const member = await despiteSpawns(async () => replicate({ node, data: join(root, node), machine, ...cluster }))
+    const member = await retryIfPortInUse(async () => replicate({ node, data: join(root, node), machine, ...cluster }))
     onTestFinished(async () => member.close())
     return member
   }
 
-  const earlier = await start('a', withCrlf)
-  await earlier.propose(null)
-  await earlier.close()
+  // Create the cluster with CRLF. The command completes only after the migration has run.
+  const originalA = await start('a', migrationWithCrlf)
+  await originalA.propose(null)
+  await originalA.close()
 
-  const upgraded = await start('a', withLf)
-  await upgraded.propose(null)
-  await upgraded.addMember('b', addresses.b)
-  const added = await start('b', withLf)
+  // Restart a with LF, wait until it serves commands, and add b, also with LF.
+  const restartedA = await start('a', migrationWithLf)
+  await restartedA.propose(null)
+  await restartedA.addMember('b', addresses.b)
+  const b = await start('b', migrationWithLf)
 
-  expect(await added.propose(null)).toEqual({ body: 'Hello,\r\nAda' })
+  expect(await b.propose(null)).toEqual({ body: 'Hello,\r\nAda' })
 })

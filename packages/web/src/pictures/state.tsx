@@ -5,65 +5,96 @@ import { lastLookAt, lookAt } from '../recording/recording.ts'
 import { Ring } from '../view/ring.tsx'
 import type { PictureProps } from './picture.ts'
 
-interface TableProps extends PictureProps {
-  /** Each member's latest visible state, even if it is down. */
-  readonly looks: readonly (StateLook | undefined)[]
+/** What the tables show about one cluster member. */
+interface MemberView {
+  readonly id: string
+  readonly isDown: boolean
+  /** The member's state, as text. For a member that is down, this is its last state. Undefined if it has never run. */
+  readonly state: StateLook | undefined
 }
 
-// Log entries are as wide as the longest text, within these limits. All three are in pixels.
-const entryWidthMin = 48
-const entryWidthMax = 110
-const letterWidth = 8
-/** The style sheet has this many colors, which the terms use in turn. */
-const hues = 6
-
-/** For protocols without a lens, such as a user's own: the members' logs if they have any, and their other fields. */
+/**
+ * Draws the playground's generic picture, for a protocol that has no picture of its own, such as one that a user wrote.
+ * It shows the members in a ring, a table of their logs if they have any, and a table of their other state fields.
+ */
 export function Picture(props: PictureProps): JSX.Element {
-  const { record, at } = props
-  const looks: TableProps['looks'] = record.members.map((id) => lastLookAt(record, id, at))
+  const { record: recordedRun, at: time, width, isPhone } = props
+  const members = recordedRun.members.map((id): MemberView => ({
+    id,
+    isDown: lookAt(recordedRun, id, time) === undefined,
+    state: lastLookAt(recordedRun, id, time),
+  }))
+  const hasLogs = members.some(({ state }) => state?.log !== undefined)
+
+  // On a phone, the tables go below the ring, which must leave this many pixels for them. Otherwise they go beside it.
+  const tablesHeightOnPhone = 360
+  const tablesWidth = isPhone === true ? width : (width * 2) / 3
+
   return (
     <div class="beside-ring state-picture">
-      <Ring {...props} below={360} />
+      <Ring {...props} below={tablesHeightOnPhone} />
       <div class="state-tables">
-        {looks.some((look) => look?.log !== undefined) && <Logs {...props} looks={looks} />}
-        <Fields {...props} looks={looks} />
+        {hasLogs && <LogsTable members={members} width={tablesWidth} />}
+        <FieldsTable members={members} />
       </div>
     </div>
   )
 }
 
-function Logs({ record, at, width, isPhone, looks }: TableProps): JSX.Element {
-  const logs = looks.flatMap((look) => look?.log ?? [])
+// Widths in the table of logs, in pixels.
+const nameColumnWidth = 40
+const entryWidthMin = 48
+const entryWidthMax = 110
+const letterWidth = 8
+
+const logColumnsMin = 3
+
+/** A table with one row for each member, and one column for each log index that fits into `width`. */
+function LogsTable({
+  members,
+  width,
+}: {
+  readonly members: readonly MemberView[]
+  readonly width: number
+}): JSX.Element {
+  const logs = members.flatMap(({ state }) => state?.log ?? [])
   const entries = logs.flatMap((log) => [...log.entries.values()])
   const hasTerms = entries.some(({ term }) => term !== undefined)
+  const hasCommitIndex = logs.some(({ committed }) => committed !== undefined)
 
-  // The table has the whole width on a phone, and otherwise two thirds. 40 pixels are left for the members' names.
-  const space = (isPhone === true ? width : (width * 2) / 3) - 40
-  const longestText = entries.reduce((most, { text }) => Math.max(most, text.length), 0)
+  // A cell should fit the longest text, and two more characters for the term and a space.
+  const longestText = entries.reduce((longest, { text }) => Math.max(longest, text.length), 0)
   const entryWidth = Math.min(entryWidthMax, Math.max(entryWidthMin, (longestText + 2) * letterWidth))
-  const indexes = shownIndexes(logs, Math.max(3, Math.floor(space / entryWidth)))
+  const columnCount = Math.max(logColumnsMin, Math.floor((width - nameColumnWidth) / entryWidth))
+  // If the logs are too long, this picks the indexes near the end of each log and near the first conflict between them.
+  const indexes = shownIndexes(logs, columnCount)
+
+  const headings = indexes.map((index, column) => {
+    const previousIndex = indexes[column - 1] ?? 0
+    const followsGap = index > previousIndex + 1
+    return followsGap ? `… ${index}` : index
+  })
 
   return (
     <table class="own-logs">
       <caption>
         {hasTerms && 'The small number is the term.'}
-
-        {logs.some(({ committed }) => committed !== undefined) && ' Filled entries are committed.'}
+        {hasCommitIndex && ' Filled entries are committed.'}
       </caption>
       <thead>
         <tr>
           <th scope="col">Log</th>
-          {indexes.map((index, i) => (
-            <th scope="col">{index > (indexes[i - 1] ?? 0) + 1 ? `… ${index}` : index}</th>
+          {headings.map((heading) => (
+            <th scope="col">{heading}</th>
           ))}
         </tr>
       </thead>
       <tbody>
-        {record.members.map((id, row) => (
-          <tr data-down={lookAt(record, id, at) === undefined}>
+        {members.map(({ id, isDown, state }) => (
+          <tr data-down={isDown}>
             <th scope="row">{id}</th>
             {indexes.map((index) => (
-              <Entry log={looks[row]?.log} index={index} />
+              <EntryCell log={state?.log} index={index} />
             ))}
           </tr>
         ))}
@@ -72,28 +103,29 @@ function Logs({ record, at, width, isPhone, looks }: TableProps): JSX.Element {
   )
 }
 
-function Entry({ log, index }: { readonly log: FoundLog | undefined; readonly index: number }): JSX.Element {
+/** The style sheet defines the colors `--hue-1` to `--hue-6`. */
+const hueCount = 6
+
+/** The cell for one log entry, colored by the entry's term. It is empty if the log has no entry at `index`. */
+function EntryCell({ log, index }: { readonly log: FoundLog | undefined; readonly index: number }): JSX.Element {
   const entry = log?.entries.get(index)
   if (entry === undefined) return <td />
 
   const { term, text, detail } = entry
-  // Term 1 gets hue 1, and so on in a cycle. An entry without a term counts as term 1.
-  const hue = (((term ?? 1) + hues - 1) % hues) + 1
+  // Terms 1 to 6 get the hues 1 to 6, term 7 gets hue 1 again, and so on. Term 0 gets hue 6, and no term gets hue 1.
+  const hue = (((term ?? 1) + hueCount - 1) % hueCount) + 1
   const style = { '--hue': `var(--hue-${hue}, var(--soft))` }
+  const commitIndex = log?.committed ?? 0
   return (
-    <td data-committed={index <= (log?.committed ?? 0)} style={style} title={detail}>
+    <td data-committed={index <= commitIndex} style={style} title={detail}>
       <small>{term}</small> {text}
     </td>
   )
 }
 
-function Fields({ record, at, looks }: TableProps): JSX.Element {
-  // A log has its own table, and then the ring shows the roles, so neither is repeated here.
-  const names = looks.flatMap((look) =>
-    Object.keys(look?.fields ?? {}).filter(
-      (name) => look?.log === undefined || ![look.log.field, 'role'].includes(name),
-    ),
-  )
+/** A table with one column for each member, and one row for each field of the members' states. */
+function FieldsTable({ members }: { readonly members: readonly MemberView[] }): JSX.Element {
+  const fieldNames = new Set(members.flatMap(({ state }) => fieldNamesToList(state)))
 
   return (
     <div class="own-fields" tabIndex={0} role="group" aria-label="State">
@@ -101,17 +133,17 @@ function Fields({ record, at, looks }: TableProps): JSX.Element {
         <thead>
           <tr>
             <th scope="col">State</th>
-            {record.members.map((id) => (
-              <th scope="col">{lookAt(record, id, at) === undefined ? `${id} (down)` : id}</th>
+            {members.map(({ id, isDown }) => (
+              <th scope="col">{isDown ? `${id} (down)` : id}</th>
             ))}
           </tr>
         </thead>
         <tbody>
-          {[...new Set(names)].map((name) => (
+          {[...fieldNames].map((name) => (
             <tr>
               <th scope="row">{name}</th>
-              {looks.map((look) => {
-                const text = String(look?.fields?.[name] ?? '')
+              {members.map(({ state }) => {
+                const text = String(state?.fields?.[name] ?? '')
                 return (
                   <td title={text}>
                     <span>{text}</span>
@@ -124,4 +156,16 @@ function Fields({ record, at, looks }: TableProps): JSX.Element {
       </table>
     </div>
   )
+}
+
+/**
+ * Returns the names of the fields that are not shown elsewhere in the picture. If a state has a log, the log has its
+ * own table, and the ring shows the member's role, such as leader.
+ */
+function fieldNamesToList(state: StateLook | undefined): string[] {
+  const names = Object.keys(state?.fields ?? {})
+  if (state?.log === undefined) return names
+
+  const logFieldName = state.log.field
+  return names.filter((name) => name !== logFieldName && name !== 'role')
 }

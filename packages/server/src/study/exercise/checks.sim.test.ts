@@ -2,105 +2,134 @@ import { existsSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { paxosVariants } from '../../../test/fixtures/exercises/paxos-variants.ts'
 import { classicMistakes, raftVariants } from '../../../test/fixtures/exercises/raft-variants.ts'
-import { firstFailure, solutionOf, type Variants } from '../../../test/fixtures/exercises/variants.ts'
+import { firstFailure, solutionOf } from '../../../test/fixtures/exercises/variants.ts'
 import { checkRun } from '../play/check-run.ts'
 import { checksOf, type Check } from './checks.ts'
 import type { Failure } from './exercise.ts'
 import { paxos } from './paxos/stages.ts'
 import { raft } from './raft/stages.ts'
 
-// Goal: the checks of `synod exercise` pass every correct solution, demand nothing of a later stage, and explain each
-// mistake. Method: edit the text of one correct solution into other styles, unfinished solutions and wrong ones.
+// `synod exercise` lets a student implement Raft or Paxos in numbered stages, and checks the student's solution. Each
+// stage has two kinds of checks: _scripts_, which play a fixed scenario, and _random runs_ in the simulator.
 //
-// `solutionOf(name, ...edits)` applies edits, each of which maps old text to new. `checks(n)` lists all checks with n
-// random runs in each stage, so `checks(0)` runs only the scripts. A mistake is a tuple: the check that must find it, a
-// pattern for its report, and its edits.
+// These tests check the checks. They must pass every correct solution, demand nothing from a later stage, and explain
+// each mistake. To get many solutions, the tests edit the source text of one correct solution for each protocol:
+// `solutionOf(protocol, ...edits)` compiles that solution after applying edits of the form
+// `{ 'old text': 'new text' }`. `firstFailure(checks, solution)` runs the checks in order, and returns undefined if all
+// pass.
 
+/** The text that the student is shown for a failure. */
 function reportOf(failure: Failure | undefined): string {
   return [failure?.happened, failure?.advice, failure?.consequence].join('\n')
 }
 
-/** Plants a mistake in a solution, and checks which check fails first, and what it reports. */
-async function expectFound(name: string, checks: Check[], [check, report, edits]: Variants['mistakes'][string]) {
-  const failure = await firstFailure(checks, solutionOf(name, edits))
-  expect(failure?.check.name).toBe(check)
-  expect(reportOf(failure)).toMatch(report)
-}
-
 describe.each([
-  { name: 'raft', checks: (seeds: number) => checksOf(raft, seeds), ...raftVariants },
-  { name: 'paxos', checks: (seeds: number) => checksOf(paxos, seeds), ...paxosVariants },
-])('$name', ({ name, checks, styles, undo, mistakes }) => {
+  {
+    protocol: 'raft',
+    checksWithRandomRuns: (runsPerStage: number) => checksOf(raft, runsPerStage),
+    variants: raftVariants,
+  },
+  {
+    protocol: 'paxos',
+    checksWithRandomRuns: (runsPerStage: number) => checksOf(paxos, runsPerStage),
+    variants: paxosVariants,
+  },
+])('$protocol', ({ protocol, checksWithRandomRuns, variants }) => {
+  const scriptsOnly = (): Check[] => checksWithRandomRuns(0)
+
   test('a correct solution passes the scripts, and a random run of the last stage', async () => {
-    expect(await firstFailure([...checks(0), ...checks(1).slice(-1)], solutionOf(name))).toBeUndefined()
+    const lastRandomRun = checksWithRandomRuns(1).slice(-1)
+    expect(await firstFailure([...scriptsOnly(), ...lastRandomRun], solutionOf(protocol))).toBeUndefined()
   })
 
   test('every stage links to lessons that exist', () => {
-    const lessons = checks(0).flatMap(({ stage }) => stage.lessons)
+    const lessons = scriptsOnly().flatMap(({ stage }) => stage.lessons)
     const folder = new URL('../../../../web/scenarios/', import.meta.url)
-    expect(lessons.filter((lesson) => !existsSync(new URL(`${lesson}.json`, folder)))).toEqual([])
+    const missingLessons = lessons.filter((lesson) => !existsSync(new URL(`${lesson}.json`, folder)))
+    expect(missingLessons).toEqual([])
   })
 
-  for (const [style, edits] of Object.entries(styles)) {
-    test(`a solution passes exactly the stages that it has done: ${style}`, async () => {
-      // `undo` removes the work of the stages after `done`, so the next stage must be the first that fails.
-      for (let done = 1; done <= undo.length; done++) {
-        const failure = await firstFailure(checks(2), solutionOf(name, edits, ...undo.slice(done - 1)))
-        expect(failure?.check.stage.number, failure?.happened).toBe(done + 1)
+  // A _style_ is a set of edits that writes the solution differently, but still correctly.
+  for (const [style, styleEdits] of Object.entries(variants.styles)) {
+    test(`a solution passes the stages that it has finished, and fails the next: ${style}`, async () => {
+      // `variants.undo` has one set of edits for each stage from the second on, which removes that stage's code.
+      const stageCount = variants.undo.length + 1
+      for (let finishedStages = 1; finishedStages < stageCount; finishedStages++) {
+        const removeLaterStages = variants.undo.slice(finishedStages - 1)
+        const unfinished = solutionOf(protocol, styleEdits, ...removeLaterStages)
+        const failure = await firstFailure(checksWithRandomRuns(2), unfinished)
+        expect(failure?.check.stage.number, failure?.happened).toBe(finishedStages + 1)
       }
 
-      expect(await firstFailure(checks(5), solutionOf(name, edits))).toBeUndefined()
+      expect(await firstFailure(checksWithRandomRuns(5), solutionOf(protocol, styleEdits))).toBeUndefined()
     })
   }
 
-  for (const [title, mistake] of Object.entries(mistakes))
-    test(`the first failing script explains a solution that ${title}`, () => expectFound(name, checks(0), mistake))
+  // A mistake has a description, such as "counts a duplicate vote".
+  for (const [mistake, [expectedCheck, expectedReport, mistakeEdits]] of Object.entries(variants.mistakes)) {
+    test(`the first failing script explains a solution that ${mistake}`, async () => {
+      const failure = await firstFailure(scriptsOnly(), solutionOf(protocol, mistakeEdits))
+
+      expect(failure?.check.name).toBe(expectedCheck)
+      expect(reportOf(failure)).toMatch(expectedReport)
+    })
+  }
 })
 
-/** Selects one check of the Raft exercise. */
-function only(check: string, seeds = 0): Check[] {
-  return checksOf(raft, seeds).filter(({ name }) => name === check)
+/** Selects the Raft exercise's check with this name. */
+function raftCheck(checkName: string, { randomRuns = 0 } = {}): Check[] {
+  return checksOf(raft, randomRuns).filter(({ name }) => name === checkName)
 }
 
-test.each(Object.entries(classicMistakes))('a script explains a Raft that %s', async (_, [check, report, edits]) => {
-  const failure = await firstFailure(only(check), solutionOf('raft', edits))
+// Each of the well-known mistakes in Raft has a script, which must find the mistake however the solution is written.
+for (const [mistake, [checkName, expectedReport, mistakeEdits]] of Object.entries(classicMistakes)) {
+  test(`a script explains a Raft that ${mistake}`, async () => {
+    const failure = await firstFailure(raftCheck(checkName), solutionOf('raft', mistakeEdits))
 
-  expect(reportOf(failure)).toMatch(report)
-})
+    expect(reportOf(failure)).toMatch(expectedReport)
+  })
 
-for (const [title, [check, , edits]] of Object.entries(classicMistakes)) {
-  test(`a Raft of any style fails if it ${title}`, async () => {
-    for (const [style, base] of Object.entries(raftVariants.styles)) {
-      const failure = await firstFailure(only(check), solutionOf('raft', base, edits))
-      expect(failure?.advice, style).toMatch(/^The rule|Figure 2, Followers/)
+  test(`a Raft of any style fails if it ${mistake}`, async () => {
+    // The advice quotes the broken rule, or refers to the rules for followers in Figure 2 of the Raft paper.
+    const citesThePaper = /^The rule|Figure 2, Followers/
+    for (const [style, styleEdits] of Object.entries(raftVariants.styles)) {
+      const failure = await firstFailure(raftCheck(checkName), solutionOf('raft', styleEdits, mistakeEdits))
+      expect(failure?.advice, style).toMatch(citesThePaper)
     }
   })
 }
 
 describe('random runs', () => {
-  for (const [title, code, report] of [
-    ['a broken rule', 'state.commitIndex = state.log.length', /are known to have/],
-    ['a log that stops', 'return', /After the faults ended.*no progress/],
-    ['an exception', 'state.missing.field', /receive threw TypeError/],
-    ['an endless loop', 'for (;;);', /receive never returns/],
-  ] as const) {
+  const bugs = [
+    { title: 'a broken rule', code: 'state.commitIndex = state.log.length', expected: /are known to have/ },
+    { title: 'a log that stops', code: 'return', expected: /After the faults ended.*no progress/ },
+    { title: 'an exception', code: 'state.missing.field', expected: /receive threw TypeError/ },
+    { title: 'an endless loop', code: 'for (;;);', expected: /receive never returns/ },
+  ]
+
+  for (const { title, code, expected } of bugs) {
     test(`report ${title}, with a valid replay file`, async () => {
-      // The code goes into the leader's handling of replies, and runs once the log has a few entries.
-      const solution = solutionOf('raft', { 'const known': `if (state.log.length > 3) { ${code} }; const known` })
+      // This text begins a line in the leader's handler for AppendEntries replies. The buggy code is inserted before
+      // it, and runs once the log has a few entries.
+      const anchor = 'const known'
+      const solution = solutionOf('raft', { [anchor]: `if (state.log.length > 3) { ${code} }; ${anchor}` })
 
-      const failure = await firstFailure(only('random-network', 10), solution)
+      const failure = await firstFailure(raftCheck('random-network', { randomRuns: 10 }), solution)
 
-      expect(failure?.happened).toMatch(report)
+      expect(failure?.happened).toMatch(expected)
+      // The failure shows the state of each node, and a cluster has at least three.
       expect(failure?.states.length).toBeGreaterThanOrEqual(3)
-      // This throws if the replay file is invalid.
+      // A replay file lets the student repeat the run. `checkRun` throws if the file's text is invalid.
       checkRun('replay.json', failure?.replay ?? '')
     })
   }
 
-  test('blame committing if the leader stops at an entry of an earlier term', async () => {
+  test('point to the commit rule if the leader never commits past an entry of an earlier term', async () => {
+    // A leader may commit up to `index` if the entry there is from its own term. The edit tests the first uncommitted
+    // entry instead, so an entry from an earlier term blocks all further commits.
     const solution = solutionOf('raft', { 'if (this.termAt(index) ===': 'if (this.termAt(state.commitIndex + 1) ===' })
 
-    const failure = await firstFailure(only('random-network', 30), solution)
+    const failure = await firstFailure(raftCheck('random-network', { randomRuns: 30 }), solution)
 
     expect(failure?.advice).toMatch(/has not committed.*earlier term/)
   })

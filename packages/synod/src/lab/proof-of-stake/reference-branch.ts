@@ -1,37 +1,50 @@
-// A second statement of proof of stake's rules for one branch, written for clarity instead of speed. It shares no code
-// with the protocol, so a comparison finds a mistake in either.
+// A reference implementation of the proof-of-stake rules (Ethereum's Casper FFG) for one branch of a blockchain. It is
+// written for clarity instead of speed, and shares no code with the protocol, so comparing the two finds bugs in
+// either.
 //
-// Each epoch has a checkpoint block, and a vote links a justified source checkpoint to a later target. A link with two
-// thirds of the stake justifies its target. It also finalizes its source, unless it skips an unjustified epoch.
+// Time is divided into _slots_, each with at most one block, and a fixed number of slots make an _epoch_. An epoch's
+// _checkpoint_ is the block in its first slot or, if that slot is empty, the latest block before it. A `Checkpoint`
+// holds the epoch's number and that block's ID (`root`).
+//
+// Validators vote for a _link_ from a source checkpoint to a later target checkpoint. If the source is _justified_, and
+// validators with two thirds of the stake vote for the link, then the target becomes justified too. If the target is
+// the next checkpoint after the source, the source becomes _finalized_, and can never be reverted. The genesis block is
+// justified and finalized from the start.
 
 import type { BlockId, Checkpoint } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Block, Branch, ProofOfStakeOptions, Vote } from '../../protocols/proof-of-stake/index.ts'
 
-/** The state of a branch. Epochs identify its checkpoints. */
+/** The state of a branch after its newest block. Checkpoints are referred to by the numbers of their epochs. */
 export interface ReferenceBranch {
+  /** The current epoch. */
   readonly epoch: number
   /** The branch's newest block. */
   readonly last: BlockId
+  /** The remaining stake of each validator. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /** The checkpoint block of each epoch, from the finalized one on. */
+  /** The checkpoint block of each epoch in `justified`, and of the current and the previous epoch. */
   readonly roots: Readonly<Record<number, BlockId>>
-  /** The justified epochs, from the finalized one on. */
+  /** The justified epochs, without those before the finalized one. */
   readonly justified: readonly number[]
+  /** The latest finalized epoch. */
   readonly finalized: number
-  /** The votes for this epoch and the previous one. */
+  /** The votes whose target is the current epoch or the previous one. */
   readonly votes: readonly Vote[]
 }
 
+/** The branch that has only the genesis block. */
 export function referenceGenesis(genesis: BlockId, options: ProofOfStakeOptions): ReferenceBranch {
   const { stakes } = options.genesis
   return { epoch: 0, last: genesis, stakes, roots: { 0: genesis }, justified: [0], finalized: 0, votes: [] }
 }
 
+/** The checkpoint of an epoch. Its root is empty if the branch does not keep that epoch in `roots`. */
 export function checkpointOf({ roots }: ReferenceBranch, epoch: number): Checkpoint {
   return { epoch, root: roots[epoch] ?? '' }
 }
 
+/** The latest justified checkpoint. */
 export function justifiedOf(branch: ReferenceBranch): Checkpoint {
   return checkpointOf(branch, Math.max(...branch.justified))
 }
@@ -41,23 +54,26 @@ export function textOf({ epoch, root }: Checkpoint): string {
 }
 
 /**
- * The slashing conditions: one validator has cast two different votes for an epoch, or one vote surrounds the other.
+ * Whether two votes prove that a validator has cheated, for which it is _slashed_: it loses all its stake. A validator
+ * must not cast two different votes for the same target epoch, nor a vote whose link surrounds that of another vote.
  */
 export function contradict(one: Omit<Vote, 'signature'>, other: Omit<Vote, 'signature'>): boolean {
   if (one.validator !== other.validator) return false
 
   if (one.target.epoch === other.target.epoch) {
+    // Besides its link, a vote names the newest block that the validator has seen (`head`).
     const hasSameSource = textOf(one.source) === textOf(other.source)
     return !hasSameSource || one.target.root !== other.target.root || one.head !== other.head
   }
-
-  // A vote surrounds another if its source is earlier and its target is later, so the differences have opposite signs.
-  const sourceDifference = one.source.epoch - other.source.epoch
-  const targetDifference = one.target.epoch - other.target.epoch
-  return sourceDifference * targetDifference < 0
+  return surrounds(one, other) || surrounds(other, one)
 }
 
-/** The branch at the start of this epoch, if no further block is added. */
+/** For example, a link from epoch 1 to epoch 4 surrounds a link from epoch 2 to epoch 3. */
+function surrounds(outer: Omit<Vote, 'signature'>, inner: Omit<Vote, 'signature'>): boolean {
+  return outer.source.epoch < inner.source.epoch && outer.target.epoch > inner.target.epoch
+}
+
+/** Advances the branch to the given epoch, without adding blocks. */
 export function referenceIn(epoch: number, branch: ReferenceBranch, options: ProofOfStakeOptions): ReferenceBranch {
   let result = branch
   while (result.epoch < epoch) result = endEpoch(result, options)
@@ -66,40 +82,66 @@ export function referenceIn(epoch: number, branch: ReferenceBranch, options: Pro
 
 /** Counts the votes, penalizes absent validators, and begins the next epoch. */
 function endEpoch(branch: ReferenceBranch, { leakQuotient }: ProofOfStakeOptions): ReferenceBranch {
-  const { epoch, votes } = branch
+  const { epoch } = branch
+  const { justified, finalized } = countVotes(branch)
+  const stakes = stakesAfterInactivityLeak(branch, finalized, leakQuotient)
+
+  // The newest block is the next epoch's checkpoint, unless a block arrives later for that epoch's first slot.
+  const roots = { [epoch]: checkpointOf(branch, epoch).root, [epoch + 1]: branch.last }
+  for (const justifiedEpoch of justified) roots[justifiedEpoch] = checkpointOf(branch, justifiedEpoch).root
+
+  const votes = branch.votes.filter(({ target }) => target.epoch === epoch)
+  return { epoch: epoch + 1, last: branch.last, stakes, roots, justified, finalized, votes }
+}
+
+/** Returns the justified epochs and the finalized epoch that follow from the branch's votes. */
+function countVotes(branch: ReferenceBranch): Pick<ReferenceBranch, 'justified' | 'finalized'> {
   const stakeOf = (ids: readonly NodeId[]): number => ids.reduce((sum, id) => sum + (branch.stakes[id] ?? 0), 0)
-  const votersOf = (chosen: readonly Vote[]): NodeId[] => chosen.map(({ validator }) => validator)
-  const total = stakeOf(Object.keys(branch.stakes))
+  const totalStake = stakeOf(Object.keys(branch.stakes))
 
   const justified = new Set(branch.justified)
   let { finalized } = branch
-  for (const target of [epoch - 1, epoch]) {
+  for (const target of [branch.epoch - 1, branch.epoch]) {
     for (const source of branch.justified) {
-      const link = votes.filter((vote) => vote.source.epoch === source && vote.target.epoch === target)
-      if (total === 0 || 3 * stakeOf(votersOf(link)) < 2 * total) continue
+      const votesForLink = branch.votes.filter((vote) => vote.source.epoch === source && vote.target.epoch === target)
+      const stakeForLink = stakeOf(votesForLink.map(({ validator }) => validator))
+      if (totalStake === 0 || 3 * stakeForLink < 2 * totalStake) continue
 
       justified.add(target)
-      const isUnbroken = target === source + 1 || (target === source + 2 && justified.has(source + 1))
-      if (isUnbroken) finalized = Math.max(finalized, source)
+      // A link also finalizes its source if it skips a single epoch, and that epoch is justified.
+      const finalizesSource = target === source + 1 || (target === source + 2 && justified.has(source + 1))
+      if (finalizesSource) finalized = Math.max(finalized, source)
     }
   }
-
-  // The inactivity leak begins after four epochs without finality.
-  const active = votersOf(votes.filter(({ target }) => target.epoch === epoch - 1))
-  const penalty = Math.max(0, epoch - finalized - 4) / leakQuotient
-  const stakes = { ...branch.stakes }
-  for (const [id, stake] of Object.entries(stakes))
-    if (!active.includes(id)) stakes[id] = Math.max(0, Math.ceil(stake * (1 - penalty)))
-
-  const roots = { [epoch]: checkpointOf(branch, epoch).root, [epoch + 1]: branch.last }
-  const kept = [...justified].filter((keptEpoch) => keptEpoch >= finalized)
-  for (const keptEpoch of kept) roots[keptEpoch] = checkpointOf(branch, keptEpoch).root
-
-  const current = votes.filter(({ target }) => target.epoch === epoch)
-  return { epoch: epoch + 1, last: branch.last, stakes, roots, justified: kept, finalized, votes: current }
+  return { justified: [...justified].filter((epoch) => epoch >= finalized), finalized }
 }
 
-/** The branch after a block, or the rule that the block breaks. Signatures are not checked. */
+const epochsBeforeLeak = 4
+
+/**
+ * If nothing has been finalized for more than `epochsBeforeLeak` epochs, the validators that did not vote for the
+ * previous epoch lose a growing fraction of their stake. The active ones thus eventually hold two thirds again. The
+ * larger `leakQuotient` is, the slower the loss.
+ */
+function stakesAfterInactivityLeak(
+  branch: ReferenceBranch,
+  finalized: number,
+  leakQuotient: number,
+): ReferenceBranch['stakes'] {
+  const { epoch, votes } = branch
+  const activeValidators = votes.filter(({ target }) => target.epoch === epoch - 1).map(({ validator }) => validator)
+  const lostFraction = Math.max(0, epoch - finalized - epochsBeforeLeak) / leakQuotient
+
+  const stakes = { ...branch.stakes }
+  for (const [id, stake] of Object.entries(stakes))
+    if (!activeValidators.includes(id)) stakes[id] = Math.max(0, Math.ceil(stake * (1 - lostFraction)))
+  return stakes
+}
+
+/**
+ * Adds a block to a branch. Returns the new branch or, if the block is invalid, a string that says why. Signatures are
+ * not checked.
+ */
 export function referenceAfter(
   parent: ReferenceBranch,
   block: Block,
@@ -113,15 +155,18 @@ export function referenceAfter(
   const hasNoStake = (id: NodeId): boolean => (stakes[id] ?? 0) === 0
   if (hasNoStake(block.producer)) return 'its producer has no stake'
 
-  // `proofs` are pairs of conflicting votes, and `equivocations` are pairs of blocks for one slot.
-  if (!block.proofs.every(([one, other]) => contradict(one, other))) return 'its evidence shows no offense'
-  if (block.equivocations.some(({ blocks }) => blocks[0].id === blocks[1].id)) return 'its evidence shows one block'
-  const slashed = [...block.proofs.map(([one]) => one.validator), ...block.equivocations.map((one) => one.producer)]
+  // A block may carry two kinds of evidence for slashing: pairs of votes that contradict each other, and pairs of
+  // different blocks that one validator has produced for the same slot.
+  const { proofs: votePairs, equivocations: blockPairs } = block
+  if (!votePairs.every(([one, other]) => contradict(one, other))) return 'its evidence shows no offense'
+  if (blockPairs.some(({ blocks }) => blocks[0].id === blocks[1].id)) return 'its evidence shows one block'
+  const slashed = [...votePairs.map(([vote]) => vote.validator), ...blockPairs.map(({ producer }) => producer)]
   for (const id of slashed) {
     if (hasNoStake(id)) return `it slashes ${id}, which has no stake`
     stakes[id] = 0
   }
 
+  // A block's votes must link checkpoints of this branch, and target the current epoch or the previous one.
   const votes = [...before.votes]
   for (const vote of block.votes) {
     const { validator, source, target } = vote
@@ -138,20 +183,24 @@ export function referenceAfter(
   return { ...before, last: block.id, stakes, roots, votes }
 }
 
-/** Describes how the protocol's branch differs from the reference, if it does. */
+/** Describes the first difference between the protocol's state of a branch and the reference. Undefined if none. */
 export function differenceOf(branch: Branch, reference: ReferenceBranch): string | undefined {
-  const pairs = {
-    stakes: [branch.stakes, reference.stakes],
-    checkpoint: [branch.checkpoints[1], checkpointOf(reference, reference.epoch)],
-    'justified checkpoint': [branch.justified.at(-1), justifiedOf(reference)],
-    'finalized checkpoint': [branch.finalized, checkpointOf(reference, reference.finalized)],
-  }
+  // The protocol keeps the checkpoints of the previous and the current epoch, in that order.
+  const [, currentCheckpoint] = branch.checkpoints
+  const comparisons = [
+    { name: 'stakes', actual: branch.stakes, expected: reference.stakes },
+    { name: 'checkpoint', actual: currentCheckpoint, expected: checkpointOf(reference, reference.epoch) },
+    { name: 'justified checkpoint', actual: branch.justified.at(-1), expected: justifiedOf(reference) },
+    { name: 'finalized checkpoint', actual: branch.finalized, expected: checkpointOf(reference, reference.finalized) },
+  ]
 
-  // Listing the keys makes the comparison independent of their order.
-  const keys = ['epoch', 'root', ...Object.keys(branch.stakes)]
-  for (const [name, pair] of Object.entries(pairs)) {
-    const [actual, expected] = pair.map((value) => JSON.stringify(value, keys))
-    if (actual !== expected) return `has the ${name} ${actual} instead of ${expected}`
+  // The values are compared as JSON. Given a list of keys, `JSON.stringify` writes them in that order, so equal objects
+  // give equal texts. This list covers both checkpoints and stakes.
+  const keyOrder = ['epoch', 'root', ...Object.keys(branch.stakes)]
+  for (const { name, actual, expected } of comparisons) {
+    const actualText = JSON.stringify(actual, keyOrder)
+    const expectedText = JSON.stringify(expected, keyOrder)
+    if (actualText !== expectedText) return `has the ${name} ${actualText} instead of ${expectedText}`
   }
   return undefined
 }

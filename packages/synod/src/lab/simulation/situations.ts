@@ -1,29 +1,39 @@
 import type { NodeId } from '../../core/index.ts'
 import type { Situation } from '../../simulator/index.ts'
 
-// A situation is a coverage goal: a state that a campaign of runs should reach at least once.
+// Helpers that define coverage goals for the simulator. A coverage goal, or `Situation`, is something that should
+// happen in at least one of many random runs, such as "a leader steps down". If it never happens, the runs test too
+// little.
+//
+// The simulator calls a goal's `watch` once at the start of each run. `watch` returns a predicate, which the simulator
+// calls after every event, with the node that handled the event and with all nodes. The goal is reached when the
+// predicate returns true.
 
-/** A coverage goal that tests the current state. `node` is the one that has just handled an event. */
+/** A goal that is reached when `holds` is true after some event. */
 export function whenever<Node>(name: string, holds: (node: Node, nodes: readonly Node[]) => boolean): Situation<Node> {
   return { name, watch: () => holds }
 }
 
 /**
- * A coverage goal that tests how an event changes a node. `select` picks the value that is compared before and after.
+ * A goal that is reached when an event changes a node in a certain way. `select` picks a value from the node, and
+ * `happened` compares that value before and after the event. For example:
+ *
+ *     onChange('a term increases', (node) => node.term, (before, after) => after > before)
  */
-export function onChange<Node extends { readonly id: NodeId }, Seen>(
+export function onChange<Node extends { readonly id: NodeId }, Value>(
   name: string,
-  select: (node: Node) => Seen,
-  happened: (before: Seen, after: Seen, node: Node) => boolean,
+  select: (node: Node) => Value,
+  happened: (before: Value, after: Value, node: Node) => boolean,
 ): Situation<Node> {
   return {
     name,
     watch: () => {
-      const seen = new Map<NodeId, Seen>()
+      const previousValues = new Map<NodeId, Value>()
       return (node) => {
-        const before = seen.get(node.id)
+        const before = previousValues.get(node.id)
         const after = select(node)
-        seen.set(node.id, after)
+        previousValues.set(node.id, after)
+        // At a node's first event, there is no earlier value to compare with.
         return before !== undefined && happened(before, after, node)
       }
     },

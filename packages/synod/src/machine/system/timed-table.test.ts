@@ -5,93 +5,129 @@ import { PageIndex } from './page-index.ts'
 import { hashOf } from './pages.ts'
 import { TimedTable, type TimedRow } from './timed-table.ts'
 
-// `TimedTable` holds timers and idempotency keys as lines of text in pages, ordered by time. A row's `unchecked` is a
-// second value, which the table's checksum (`sum`) omits.
+// A `TimedTable` stores a state machine's timers and idempotency keys. Each row has a unique name, a time and a value,
+// and the rows are ordered by time. The table keeps a checksum of its rows (`sum`), with which replicas compare their
+// states. A row also has a second value, `unchecked`, which the checksum leaves out.
+//
+// Internally, the rows are lines of text, grouped into numbered _pages_. A table is saved and loaded page by page.
 
-/** Returns a table that tracks its changed pages for `takeUnsaved`. The seed affects only its index of names. */
-function newTable(indexSeed = 0): TimedTable {
-  const isSaved = true
-  return new TimedTable(isSaved, indexSeed)
+/** `hashSeed` seeds the hash index that finds a row by its name. It must not affect any result. */
+function newTable(hashSeed = 0): TimedTable {
+  const tracksChangedPages = true
+  return new TimedTable(tracksChangedPages, hashSeed)
+}
+
+/** The text of each saved page, by page number. The text is undefined if the page was deleted. */
+type SavedPages = Map<number, string | undefined>
+
+/** Adds the pages that have changed since the last save to `savedPages`, and loads a new table from all saved pages. */
+function saveAndReload(table: TimedTable, savedPages: SavedPages, hashSeed: number): TimedTable {
+  for (const [page, text] of table.pages.takeUnsaved()) savedPages.set(page, text)
+
+  const loaded = newTable(hashSeed)
+  for (const [page, text] of savedPages) if (text !== undefined) loaded.load(String(page), text)
+  return loaded
 }
 
 test('a table behaves like a sorted list, also when it is reloaded from its saved pages', () => {
-  const dice = seeded(1)
-  const saved = new Map<number, string | undefined>()
+  // `choose(random, n)` returns an integer from 0 to n - 1.
+  const random = seeded(1)
+  const actions = ['deleteFirst', 'delete', 'put', 'put', 'put'] as const
+  const savedPages: SavedPages = new Map()
   let table = newTable()
-  let rows: TimedRow[] = []
+  let list: TimedRow[] = []
 
   for (let step = 1; step <= 3000; step++) {
-    // The names need escapes, and some values are longer than a page.
-    const name = `"\t\n${choose(dice, 400)}`
-    const time = choose(dice, 50)
-    const action = choose(dice, 5)
-    const row = { name, time, value: 'x'.repeat(choose(dice, 14) ** 3), unchecked: JSON.stringify(name) }
+    // The name has characters that the table must escape, because tabs and line breaks are its separators.
+    const name = `"\t\n${choose(random, 400)}`
+    const time = choose(random, 50)
+    const action = actions[choose(random, actions.length)]
+    // Cubing makes most values short, and a few longer than a page.
+    const valueLength = choose(random, 14) ** 3
+    const row = { name, time, value: 'x'.repeat(valueLength), unchecked: JSON.stringify(name) }
 
     // Make the same change to the table and to the list.
-    const otherRows = rows.filter((other) => other.name !== name)
-    if (action === 0) {
+    const listWithoutName = list.filter((other) => other.name !== name)
+    if (action === 'deleteFirst') {
       table.deleteFirst()
-      rows = rows.slice(1)
-    } else if (action === 1) {
+      list = list.slice(1)
+    } else if (action === 'delete') {
       table.delete(name)
-      rows = otherRows
+      list = listWithoutName
     } else {
       table.put(row)
-      rows = [...otherRows, row].toSorted((a, b) => a.time - b.time)
+      list = [...listWithoutName, row].toSorted((a, b) => a.time - b.time)
     }
-    if (step % 250 !== 0) continue
 
-    // Every lookup agrees with the list.
-    const due = rows.filter((other) => other.time <= time)
-    expect(rows.map((other) => table.get(other.name))).toEqual(rows)
-    expect(table.countThrough(time, 100)).toBe(Math.min(100, due.length))
-    for (const limit of [1, 7, 1000]) expect(table.earliest(time, limit)).toEqual(due.slice(0, limit))
+    if (step % 250 === 0) {
+      expectSameLookups(table, list, time)
 
-    // Continue with a table that is loaded from the saved pages, with another seed for its index.
-    for (const [page, text] of table.pages.takeUnsaved()) saved.set(page, text)
-    const loaded = newTable(step)
-    for (const [page, text] of saved) if (text !== undefined) loaded.load(String(page), text)
-    expect([loaded.size, loaded.sum, loaded.pages.all()]).toEqual([rows.length, table.sum, table.pages.all()])
-    table = loaded
+      // Continue with a reloaded table. The step number gives it a new hash seed.
+      const loaded = saveAndReload(table, savedPages, step)
+      expect(loaded.size).toBe(list.length)
+      expect(loaded.sum).toEqual(table.sum)
+      expect(loaded.pages.all()).toEqual(table.pages.all())
+      table = loaded
+    }
   }
 
   // Deleting all rows leaves nothing behind.
-  for (const _ of rows) table.deleteFirst()
-  expect([table.sum, table.pages.length, table.firstTime]).toEqual([0, 0, Infinity])
+  for (const _ of list) table.deleteFirst()
+  expect(table.sum).toBe(0)
+  expect(table.pages.length).toBe(0)
+  expect(table.firstTime).toBe(Infinity)
 })
+
+/** Compares the table with the list: the lookups by name, and the queries for the rows that are due at `time`. */
+function expectSameLookups(table: TimedTable, list: readonly TimedRow[], time: number): void {
+  expect(list.map(({ name }) => table.get(name))).toEqual(list)
+
+  const dueRows = list.filter((row) => row.time <= time)
+  const countLimit = 100
+  expect(table.countThrough(time, countLimit)).toBe(Math.min(countLimit, dueRows.length))
+  for (const limit of [1, 7, 1000]) expect(table.earliest(time, limit)).toEqual(dueRows.slice(0, limit))
+}
 
 test("a row's new unchecked value is saved, and changes neither the order nor the checksum", () => {
   const table = newTable()
-  const rows = ['a', 'b', 'c'].map((name) => ({ name, time: 1, value: 'value', unchecked: '' }))
+  const time = 1
+  const rows = ['a', 'b', 'c'].map((name) => ({ name, time, value: 'value', unchecked: '' }))
   for (const row of rows) table.put(row)
-  const { sum } = table
-  // Forget the changes so far, so that only `setUnchecked` can mark the page as unsaved.
+  const sumBefore = table.sum
+  // Forget the changes so far. The rows share one page, which is now saved only if `setUnchecked` marks it as changed.
   table.pages.takeUnsaved()
 
+  // Make values grow and shrink. Setting the value of a missing row does nothing.
   for (const name of ['a', 'b', 'missing']) table.setUnchecked(name, 'longer than before')
   table.setUnchecked('a', 'short')
 
   const loaded = newTable()
   for (const [page, text = ''] of table.pages.takeUnsaved()) loaded.load(String(page), text)
-  const expected = [{ ...rows[0], unchecked: 'short' }, { ...rows[1], unchecked: 'longer than before' }, rows[2]]
-  expect(loaded.earliest(1, 3)).toEqual(expected)
-  expect([table.sum, loaded.sum]).toEqual([sum, sum])
+  const [a, b, c] = rows
+  const expected = [{ ...a, unchecked: 'short' }, { ...b, unchecked: 'longer than before' }, c]
+  expect(loaded.earliest(time, rows.length)).toEqual(expected)
+  expect([table.sum, loaded.sum]).toEqual([sumBefore, sumBefore])
 })
 
-test('the index finds rows with the same hash after others are deleted', () => {
+// `PageIndex` is the table's hash index. It maps the hash of a row's name to the row's page, using linear probing.
+test('the index still finds entries with colliding hashes after others are deleted', () => {
   const index = new PageIndex()
   const pages = Array.from({ length: 90 }, (_, page) => page)
-  // Seven hashes at the very end of the table, so that probing wraps around.
+  // The entries share the seven hashes -1 to -7. Their low bits select the index's last slots, so probing wraps around.
   const collidingHash = (page: number): number => -1 - (page % 7)
   for (const page of pages) index.add(collidingHash(page), page)
 
   for (const page of pages.slice(0, 45)) index.delete(collidingHash(page), page)
 
-  const found = pages.filter((page) => index.find(collidingHash(page), (other) => other === page || undefined))
-  expect(found).toEqual(pages.slice(45))
+  // `find` offers each page with that hash to the callback, and returns the first result that is not undefined.
+  const isInIndex = (page: number): boolean =>
+    index.find(collidingHash(page), (candidate) => (candidate === page ? candidate : undefined)) !== undefined
+  expect(pages.filter(isInIndex)).toEqual(pages.slice(45))
 })
 
-test('the hash in stored positions and keys does not change', () => {
+// The results of these two functions are stored on disk, so data from earlier releases depends on them. The inputs are
+// arbitrary samples.
+test('the hash functions whose results are stored do not change', () => {
   expect(fingerprintOf('~{"b":["d",5],"a":1}')).toMatchInlineSnapshot(`1064996853747516`)
   expect(hashOf(1, 'synod')).toMatchInlineSnapshot(`-944037128`)
 })

@@ -1,4 +1,11 @@
-import { Malformed, membersOf, Rejected, type Membership, type MembershipChange } from '../../core/index.ts'
+import {
+  Malformed,
+  membersOf,
+  Rejected,
+  type Membership,
+  type MembershipChange,
+  type NodeId,
+} from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { mergeContact, writeContact, type Contact } from './contact.ts'
 import type { ChangeAnswer } from './membership-changes.ts'
@@ -7,94 +14,110 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'status' | 'timers'
 
 type Change = (changes: readonly MembershipChange[], answer: ChangeAnswer) => void
 
-/** Permanent refusals, for which retrying the same description does not help. */
-const permanentRefusals: ReadonlySet<string> = new Set(['malformed', 'lost-disk'])
+/**
+ * The errors that an operator must fix: the metadata is invalid, or the cluster knows this member with another disk.
+ */
+const operatorErrorCodes: ReadonlySet<string> = new Set(['malformed', 'lost-disk'])
 
-/** The metadata that a member publishes about itself. Set `peerUrls` only if its peer address has changed. */
+/**
+ * The metadata that a member publishes about itself. Set `peerUrls` only if the member's peer address has changed.
+ * `features` lists the data formats that the member supports and earlier releases do not.
+ */
 export type MemberDescription = Pick<Contact, 'name' | 'clientUrls'> & Partial<Pick<Contact, 'peerUrls' | 'features'>>
 
 /**
- * Publishes this member's disk ID, name and client URLs in the membership, through the log. It does so whenever the
- * membership has different values: on the first start, and after an operator has changed the settings.
+ * Keeps this member's _contact_ up to date. A contact is the metadata that the cluster's membership holds about one
+ * member: its name, its URLs, and the ID of its disk, by which the cluster notices if the disk has been replaced.
+ *
+ * The contact is out of date on the first start, and after an operator has changed the member's settings. This class
+ * then _publishes_ the current values, by requesting a membership change that is replicated through the log.
  */
 export class SelfDescription {
   private readonly core: Core
-  private readonly change: Change
+  private readonly requestChange: Change
   private description: MemberDescription | undefined
-  private isInFlight = false
-  /** The last refusal that was logged, so that it is not logged again. */
+  private isUpdateInFlight = false
+  /** The last problem that was logged, so that retries do not log it again. */
   private loggedProblem: string | undefined
 
+  /** `change` requests a membership change, and calls back with the outcome. */
   constructor(core: Core, change: Change) {
     this.core = core
-    this.change = change
+    this.requestChange = change
     core.timers.on('publish', () => this.retry())
   }
 
+  /** Sets the metadata to publish. Until this is called, only the disk ID is published. */
   set(description: MemberDescription): void {
     this.description = description
     this.publishIfNew()
   }
 
-  /**
-   * Called when the engine starts, and after each membership change, which may have overwritten the description. A
-   * learner publishes even before it appears in its own log, because the leader ignores it until its disk is known
-   * (see `PeerSet`).
-   */
+  /** Called when the member starts, and after each membership change, which may have overwritten the contact. */
   publishIfNew(): void {
-    const hasWaited = false
-    this.publishIfDifferent(hasWaited)
+    this.publishIfNeeded('change')
   }
 
-  private scheduleRetry(): void {
-    this.core.timers.ensure('publish', this.core.options.retry)
-  }
-
+  /** Called when the timer that `scheduleRetry` has set fires. */
   retry(): void {
-    const hasWaited = true
-    this.publishIfDifferent(hasWaited)
+    this.publishIfNeeded('retry-timer')
   }
 
-  /**
-   * Publishes the description if the membership has a different one. `hasWaited` is true after the retry interval.
-   *
-   * An uncommitted entry in a learner's log may be lost. The new leader ignores the learner until the membership
-   * records its disk, so it would never send the entry that replaces the lost one. A learner therefore publishes again
-   * if its entry stays uncommitted.
-   */
-  private publishIfDifferent(hasWaited: boolean): void {
+  /** Sets the timer, unless it is already running. */
+  private scheduleRetry(): void {
+    const retryInterval = this.core.options.retry
+    this.core.timers.ensure('publish', retryInterval)
+  }
+
+  private publishIfNeeded(trigger: 'change' | 'retry-timer'): void {
     const { state, status } = this.core
     const { diskId } = state
     const { self } = this.core.options
+    // `membership` is the latest one in this member's log, and may not be committed yet.
     const { membership, committedMembership, leader } = status
 
-    if (!state.runsEngine || this.isInFlight || diskId === undefined) return
-    // This member is being removed, and the latest membership no longer has its contact.
-    if (membersOf(committedMembership).includes(self) && !membersOf(membership).includes(self)) return
+    // Nothing can be published until the member has read its disk and started its consensus engine.
+    if (!state.runsEngine || diskId === undefined) return
+    if (this.isUpdateInFlight) return
+    const isBeingRemoved = membersOf(committedMembership).includes(self) && !membersOf(membership).includes(self)
+    if (isBeingRemoved) return
 
+    // Contacts are JSON strings. Our values are published if merging them into the recorded contact changes nothing.
     const contact = writeContact({ ...this.description, disk: diskId })
-    // The description is published if merging it into this member's contact changes nothing.
     const isPublishedIn = ({ contacts }: Membership): boolean =>
       mergeContact(contacts[self], contact) === contacts[self]
     try {
       if (isPublishedIn(membership)) {
+        // The update is in our log. If it is not committed yet, a new leader may discard it. A voter would hear about
+        // that from the new leader, so a voter has nothing more to do either way.
         if (isPublishedIn(committedMembership) || !membership.learners.includes(self)) return
-        if (!hasWaited || leader === undefined) return this.scheduleRetry()
+
+        // This member is a learner, which has no vote, and its update is not committed. A leader sends nothing to a
+        // learner whose disk ID it does not know, so we would never hear that the update was discarded. We therefore
+        // wait for one retry interval, and then publish again, provided that we know a leader.
+        const shouldWait = trigger !== 'retry-timer' || leader === undefined
+        if (shouldWait) return this.scheduleRetry()
       }
     } catch (error) {
+      // `mergeContact` throws `Malformed` if the contact is invalid, for example too long.
       if (!(error instanceof Malformed)) throw error
       this.logProblem(error.message)
       return
     }
 
-    this.isInFlight = true
-    this.change([{ type: 'update', id: self, contact }], (outcome) => {
-      this.isInFlight = false
-      // The update has succeeded, but the description may have changed meanwhile.
-      if ('membership' in outcome) return this.publishIfNew()
+    this.publish(self, contact)
+  }
 
-      if (outcome instanceof Rejected && permanentRefusals.has(outcome.detail.code)) this.logProblem(outcome.message)
-      // Retry indefinitely.
+  private publish(self: NodeId, contact: string): void {
+    this.isUpdateInFlight = true
+    this.requestChange([{ type: 'update', id: self, contact }], (outcome) => {
+      this.isUpdateInFlight = false
+      const hasSucceeded = 'membership' in outcome
+      // Check again after a success, because `set` may have been called while the update was in flight.
+      if (hasSucceeded) return this.publishIfNew()
+
+      // Every failure is retried, without a limit. Only those that need the operator's attention are logged.
+      if (outcome instanceof Rejected && operatorErrorCodes.has(outcome.detail.code)) this.logProblem(outcome.message)
       this.scheduleRetry()
     })
   }

@@ -1,8 +1,11 @@
 import { assert, type Milliseconds } from '../../core/index.ts'
 
+// In a lock-step protocol, the nodes run a fixed number of rounds, which each node times with its own clock. A node
+// sends its messages at the start of a round, and they must arrive before the receiver ends that round.
+
 /**
- * Timing bounds that must hold between honest nodes. If they are violated, honest nodes may decide differently even if
- * no node is faulty.
+ * Timing bounds that must hold between honest nodes, which are those that follow the protocol. If the bounds are
+ * violated, nodes may decide differently even if all of them are honest.
  */
 export interface Timing {
   /**
@@ -16,20 +19,28 @@ export interface Timing {
 }
 
 /**
- * The length of a round on each node's own clock.
+ * Returns the shortest round length for which all messages between honest nodes arrive in time.
  *
- * The first honest node that begins sends a message to all others, so each honest node begins at most `delayMax` after
- * it. In the worst case the sender began that much later than the receiver, its clock is slow, and the receiver's clock
- * is fast. The sender's message of the last round R must still arrive before the receiver ends that round:
+ * The nodes do not start at the same moment. The first honest node to start sends a message to all others, which start
+ * when they receive it. So a sender may start up to `delayMax` later than a receiver. In the worst case, the sender's
+ * clock is also slow and the receiver's clock is fast. That error is largest in the last round. Measured in real time
+ * from the receiver's start:
  *
- *     delay + (R − 1) · length / (1 − drift) + delay  ≤  R · length / (1 + drift)
+ *     the last message is sent at    delayMax + (rounds − 1) · length / (1 − driftMax)
+ *     it arrives                     delayMax later
+ *     the last round ends at         rounds · length / (1 + driftMax)
+ *
+ * The message must arrive by the end of the round. Solving for the length gives:
+ *
+ *     length  ≥  2 · delayMax · (1 − driftMax²) / (1 − (2 · rounds − 1) · driftMax)
  */
 export function roundLength({ delayMax, driftMax }: Timing, rounds: number): Milliseconds {
   assert(delayMax > 0, 'lock step: delayMax must be positive')
-  const slack = 1 - (2 * rounds - 1) * driftMax
+  const denominator = 1 - (2 * rounds - 1) * driftMax
+  // Unless the denominator is positive, the clocks drift so far apart that no length is enough.
   assert(
-    driftMax >= 0 && slack > 0,
+    driftMax >= 0 && denominator > 0,
     `lock step: for ${rounds} rounds, driftMax must be at least 0 and below 1/${2 * rounds - 1}`,
   )
-  return (2 * delayMax * (1 - driftMax * driftMax)) / slack
+  return (2 * delayMax * (1 - driftMax * driftMax)) / denominator
 }

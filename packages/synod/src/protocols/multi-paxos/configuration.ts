@@ -13,40 +13,54 @@ import {
 import type { PlacedMembership } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
-// Which members decide which slot. A slot's _electorate_ is the set of voters whose majority chooses its value. A
-// membership that is chosen in slot i governs the slots from i + α on. With α = 3:
+// Multi-Paxos decides one value for each slot of the log. This file works out which members vote on which slot.
 //
-//   slot         4     5     6     7     8
-//   value        ...   new   ...   ...   ...
-//   electorate   old   old   old   old   new
+// A slot's _electorate_ is the set of voters whose majority chooses the slot's value. A new membership is itself a
+// value in the log. If it is chosen in slot i, it is _in force_ from slot i + α on ("Paxos Made Simple", §3). The delay
+// α, `alpha` in the code, lets a leader propose α slots ahead and still know each slot's electorate. With α = 3:
 //
-// A slot is _open_ if a leader may propose in it, so up to α slots after the last decided one. While both sets of
-// voters matter, the rest of Synod is shown a _joint_ membership, with the old voters as `outgoing`.
+//   slot         4     5                6     7     8
+//   value        ...   new membership   ...   ...   ...
+//   electorate   old   old              old   old   new
+//
+// The rest of Synod knows nothing about α. While a change is in progress, it is shown a _joint_ membership, as in Raft:
+// `voters` holds the new voters, `outgoing` holds the old ones, and a decision needs a majority of each list.
 
-type Configured = Pick<MultiPaxosState, 'memberships' | 'decided'>
+/**
+ * `memberships` lists the chosen memberships, oldest first, each with the slot in which it was chosen (`index`).
+ * `decided` is the slot up to which this member knows all chosen values.
+ */
+type MembershipHistory = Pick<MultiPaxosState, 'memberships' | 'decided'>
 
 const noMembers: PlacedMembership = { index: 0, membership: simpleMembership([]) }
 
-/**
- * The voters whose majority decides a slot: those of the latest membership chosen at least α slots earlier ("Paxos Made
- * Simple", §3). If a snapshot was taken during a change, its joint membership applies for the next α slots. That is
- * safe, because it requires both majorities, including the correct one.
- */
-export function electorateAt({ memberships }: Configured, slot: Index, alpha: number): Electorate {
+/** Returns the electorate of a slot: the voters of the newest membership that is in force in that slot. */
+export function electorateAt({ memberships }: MembershipHistory, slot: Index, alpha: number): Electorate {
   const first = firstNonEmpty(memberships)
   for (let i = memberships.length - 1; i >= first; i--) {
     const placed = present(memberships[i], 'the loop stays inside the list')
-    // Use the newest membership that is in force. If none is, the oldest known one applies, with its outgoing voters.
     const isInForce = slot >= placed.index + alpha
-    if (!isInForce && i > first) continue
-
-    const { voters, outgoing } = placed.membership
-    return isInForce ? { voters, outgoing: [] } : { voters, outgoing }
+    if (isInForce) return { voters: placed.membership.voters, outgoing: [] }
   }
-  return noMembers.membership
+
+  // No known membership has been chosen α slots before `slot`. That happens at the start of the log, and right after
+  // this member has installed a snapshot, whose membership is listed at the snapshot's last slot. The oldest known
+  // membership applies then. If the snapshot was taken during a change, that membership is joint. Requiring a majority
+  // of both its old and its new voters is safe, because one of the two is the slot's true electorate.
+  const oldest = memberships[first]
+  if (oldest === undefined) return noMembers.membership
+  return { voters: oldest.membership.voters, outgoing: oldest.membership.outgoing }
 }
 
-/** Called for every read. The lists are usually the same objects, so that is tested first. */
+/**
+ * Returns the position in the list of the first membership that has voters. The position is 0, except on a member that
+ * was added to a running cluster: such a member's list starts with an empty placeholder.
+ */
+function firstNonEmpty([first, second]: readonly PlacedMembership[]): number {
+  return first?.membership.voters.length === 0 && second !== undefined ? 1 : 0
+}
+
+/** Whether two electorates have the same voters. It runs for every read, so it first tries the cheap identity test. */
 export function isSameElectorate(a: Electorate, b: Electorate): boolean {
   const isSameList = (ids: readonly NodeId[], others: readonly NodeId[]): boolean =>
     ids === others || (ids.length === others.length && ids.every((id) => others.includes(id)))
@@ -55,19 +69,17 @@ export function isSameElectorate(a: Electorate, b: Electorate): boolean {
 }
 
 /**
- * The position of the first membership that has voters. An added member starts with an empty one, and learns the
- * initial members from the first slot.
+ * Returns the electorates of the _open_ slots. Those are the α slots after the last decided one, in which a leader may
+ * propose. A candidate needs the support of a majority of each of these electorates to become the leader.
  */
-function firstNonEmpty([first, next]: readonly PlacedMembership[]): number {
-  return first?.membership.voters.length === 0 && next !== undefined ? 1 : 0
-}
+export function openElectorates(state: MembershipHistory, alpha: number): readonly Electorate[] {
+  const firstOpen = state.decided + 1
+  const lastOpen = state.decided + alpha
 
-/** The electorates of all slots that may be open. A leader needs promises from a majority of each. */
-export function openElectorates(state: Configured, alpha: number): readonly Electorate[] {
-  const electorates = [electorateAt(state, state.decided + 1, alpha)]
+  const electorates = [electorateAt(state, firstOpen, alpha)]
   for (const { index } of state.memberships) {
-    const from = index + alpha
-    if (from > state.decided + 1 && from <= state.decided + alpha) electorates.push(electorateAt(state, from, alpha))
+    const inForceFrom = index + alpha
+    if (inForceFrom > firstOpen && inForceFrom <= lastOpen) electorates.push(electorateAt(state, inForceFrom, alpha))
   }
   return electorates
 }
@@ -82,7 +94,7 @@ export function electorsOf(electorates: readonly Electorate[]): NodeId[] {
   return [...electors].toSorted()
 }
 
-/** The outcome of a vote that needs a majority of each electorate. An empty electorate never has one. */
+/** The outcome of a vote that needs a majority of each electorate. The vote is lost if an electorate is empty. */
 export function voteResultOfAll(
   electorates: readonly Electorate[],
   votes: Readonly<Record<NodeId, boolean>>,
@@ -97,91 +109,110 @@ export function voteResultOfAll(
   return result
 }
 
-/** The latest membership decided up to `index`, and the one before it. */
-function newestAt(
-  { memberships }: Configured,
-  index: Index,
-): readonly [PlacedMembership, PlacedMembership | undefined] {
-  const at = memberships.findLastIndex((placed) => placed.index <= index)
-  // A member whose snapshot is lost may know only a later membership, and uses that.
-  if (at < 0) return [memberships[0] ?? noMembers, undefined]
-  return [present(memberships[at], 'the membership was found'), memberships[at - 1]]
+/**
+ * Returns the membership to store in a snapshot whose last slot is `index`. If the newest membership is not yet in
+ * force in the slot after the snapshot, the old voters are still needed, and the result is joint.
+ */
+export function membershipAt(state: MembershipHistory, index: Index, alpha: number): Membership {
+  const [newest, previous] = newestTwoUpTo(state, index)
+  const { membership } = newest
+  const isInForce = index + 1 >= newest.index + alpha
+
+  // A membership that came from a snapshot may be joint already.
+  if (isJoint(membership)) return isInForce ? withoutOutgoing(membership) : membership
+  if (isInForce || previous === undefined || !changesVoters(previous.membership, membership)) return membership
+  return jointMembership(withoutOutgoing(previous.membership), membership)
 }
 
-/** Whether two successive memberships have different voters. It runs in every tick, so it allocates no lists. */
+/**
+ * Returns the membership that this member shows to the rest of Synod. After a change of voters, it stays joint until a
+ * majority of the new voters has learned all slots that the old voters decided. If the old voters left earlier, those
+ * values could leave with them. In the result, `settled` is true once the old voters are no longer needed.
+ */
+export function activeMembership(
+  state: MembershipHistory & Pick<MultiPaxosState, 'stable'>,
+  alpha: number,
+): MultiPaxosState['activeMembership'] {
+  const [{ index, membership }, previous] = newestTwoUpTo(state, state.decided)
+  const lastSlotOfOldVoters = index + alpha - 1
+  const learnedByNewVoters = state.stable
+  const isHandedOver = Math.min(state.decided, learnedByNewVoters) >= lastSlotOfOldVoters
+
+  // A membership that came from a snapshot may be joint already.
+  if (isJoint(membership))
+    return { index, membership: isHandedOver ? withoutOutgoing(membership) : membership, settled: isHandedOver }
+  if (isHandedOver || previous === undefined || !changesVoters(previous.membership, membership))
+    return { index, membership, settled: true }
+  return { index, membership: jointMembership(withoutOutgoing(previous.membership), membership), settled: false }
+}
+
+/**
+ * A change of voters completes only as the log grows. So that it need not wait for clients' commands, the leader fills
+ * the log with no-ops. Returns the last slot to fill, or 0 if the newest membership did not change the voters.
+ *
+ * For a change that was chosen in slot i, the result is i + 2α. The first α slots bring the change into force. A
+ * snapshot taken in one of those slots is joint, and a member that installs it needs the old voters for α more slots.
+ */
+export function noOpsThrough({ memberships }: MembershipHistory, alpha: number): Index {
+  const newest = memberships.at(-1) ?? noMembers
+  const previous = memberships.at(-2)
+  const isChange =
+    isJoint(newest.membership) || (previous !== undefined && changesVoters(previous.membership, newest.membership))
+  return isChange ? newest.index + 2 * alpha : 0
+}
+
+/** Returns the newest membership that was chosen in slot `index` or earlier, and the membership before that one. */
+function newestTwoUpTo(
+  { memberships }: MembershipHistory,
+  index: Index,
+): readonly [newest: PlacedMembership, previous: PlacedMembership | undefined] {
+  const position = memberships.findLastIndex((placed) => placed.index <= index)
+  // A member that has lost its snapshot may know only memberships from later slots. It uses the oldest of those.
+  if (position < 0) return [memberships[0] ?? noMembers, undefined]
+  return [present(memberships[position], 'the membership was found'), memberships[position - 1]]
+}
+
+/**
+ * Whether two successive memberships have different voters. Lists of voters are sorted, so they are compared element by
+ * element. Replacing the empty placeholder of an added member does not count as a change.
+ */
 function changesVoters({ voters: before }: Membership, { voters: after }: Membership): boolean {
   if (before === after || before.length === 0) return false
   return before.length !== after.length || before.some((id, i) => id !== after[i])
 }
 
-/** The membership for a snapshot at `index`. It is joint with the previous one until it applies to the next slot. */
-export function membershipAt(state: Configured, index: Index, alpha: number): Membership {
-  const [newest, before] = newestAt(state, index)
-  const { membership } = newest
-  const isInForce = index + 1 >= newest.index + alpha
-
-  if (isJoint(membership)) return isInForce ? withoutOutgoing(membership) : membership
-  if (isInForce || before === undefined || !changesVoters(before.membership, membership)) return membership
-  return joint(withoutOutgoing(before.membership), membership)
-}
-
-/**
- * The membership that this member uses. Like `membershipAt`, but it stays joint until a quorum of the new voters has
- * decided the last slot of the old ones. `state.stable` is how far that quorum has decided. In the result, `settled`
- * means that the old voters are no longer needed.
- */
-export function activeMembership(
-  state: Configured & Pick<MultiPaxosState, 'stable'>,
-  alpha: number,
-): MultiPaxosState['activeMembership'] {
-  const [{ index, membership }, before] = newestAt(state, state.decided)
-  const isStable = Math.min(state.decided, state.stable) >= index + alpha - 1
-
-  if (isJoint(membership))
-    return { index, membership: isStable ? withoutOutgoing(membership) : membership, settled: isStable }
-  if (isStable || before === undefined || !changesVoters(before.membership, membership))
-    return { index, membership, settled: true }
-  return { index, membership: joint(withoutOutgoing(before.membership), membership), settled: false }
-}
-
-/**
- * After a change of voters, the leader fills slots with no-ops up to this one. It is 0 if the voters did not change. A
- * snapshot taken in the α slots before the change takes effect is joint for α more slots, which makes 2α in all.
- */
-export function noOpsThrough({ memberships }: Configured, alpha: number): Index {
-  const newest = memberships.at(-1) ?? noMembers
-  const before = memberships.at(-2)
-  const isChange =
-    isJoint(newest.membership) || (before !== undefined && changesVoters(before.membership, newest.membership))
-  return isChange ? newest.index + 2 * alpha : 0
-}
-
-/** The new voters, and the old ones until they are no longer needed. */
-function joint(before: Membership, after: Membership): Membership {
+/** Combines the memberships before and after a change into a joint one. */
+function jointMembership(before: Membership, after: Membership): Membership {
   const outgoing = before.voters
-  // A voter that is demoted still votes in the old half, so it becomes a learner only afterwards.
-  const staged = after.learners.filter((id) => outgoing.includes(id))
+  // A learner receives the log but does not vote. A voter that is being demoted to a learner must still vote as one of
+  // the old voters, so it waits in `learnersNext` until the change is complete.
+  const demoted = after.learners.filter((id) => outgoing.includes(id))
   const members = new Set([...membersOf(after), ...outgoing])
+  // `contacts` maps each member's ID to its metadata, such as its addresses.
   const contacts = Object.entries({ ...before.contacts, ...after.contacts }).filter(([id]) => members.has(id))
 
   return {
     voters: after.voters,
     outgoing,
     learners: after.learners.filter((id) => !outgoing.includes(id)),
-    learnersNext: staged,
+    learnersNext: demoted,
+    // The joint phase ends by itself, without a command from an operator.
     autoLeave: true,
+    // The learners that will be promoted to voters once they have caught up.
     joining: after.joining,
     contacts: Object.fromEntries(contacts),
   }
 }
 
-/** The new half of a joint membership, without the metadata of the members that leave. */
+/** Completes a joint membership: drops the old voters and their contacts, and makes the demoted voters learners. */
 function withoutOutgoing(membership: Membership): Membership {
   if (!isJoint(membership)) return membership
 
   const { voters, learners, learnersNext, joining, contacts } = membership
-  const settled = { voters, outgoing: [], learners: [...learners, ...learnersNext].toSorted(), learnersNext: [] }
-  const members = membersOf({ ...settled, autoLeave: false, joining, contacts })
-  const known = Object.entries(contacts).filter(([id]) => members.includes(id))
-  return { ...settled, autoLeave: false, joining, contacts: Object.fromEntries(known) }
+  const roles = { voters, outgoing: [], learners: [...learners, ...learnersNext].toSorted(), learnersNext: [] }
+  const completed: Membership = { ...roles, autoLeave: false, joining, contacts }
+
+  const remainingMembers = membersOf(completed)
+  const remainingContacts = Object.entries(contacts).filter(([id]) => remainingMembers.includes(id))
+  return { ...completed, contacts: Object.fromEntries(remainingContacts) }
 }

@@ -1,12 +1,13 @@
 /**
- * Writes and reads backup files. A backup has the format of a member's snapshot file.
+ * Writes and reads backup files. A backup holds the replicated state, in the same format as the snapshot files that a
+ * cluster member keeps in its data directory.
  *
  * @module
  */
 import { createReadStream, lstatSync } from 'node:fs'
 import { mkdtemp, open as openFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { text } from 'node:stream/consumers'
+import { text as readAsText } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isError, Malformed, simpleMembership } from '../../core/index.ts'
 import type { Digest, SnapshotId, SnapshotSink, SnapshotSource } from '../../core/index.ts'
@@ -14,20 +15,26 @@ import { deferringErrors } from '../../machine/index.ts'
 import { readSnapshot, SnapshotWriter, StateDigest } from '../../member/index.ts'
 import { nativeChecksum, nativeDigest, ReadOnlyDisk, syncDirectoryAsync } from '../../runtime/index.ts'
 
-/** A backup is a snapshot file that belongs to no log. No member's own snapshot has the index 0. */
-const noPosition: SnapshotId = { index: 0, term: 0, membership: simpleMembership([]) }
-/** One large sync would delay those of the journal. */
+/**
+ * The header of a snapshot file says which log entry the snapshot was taken at. A backup belongs to no log, so it has
+ * this header instead. A member's own snapshots never have the index 0, which tells the two kinds of file apart.
+ */
+const backupHeader: SnapshotId = { index: 0, term: 0, membership: simpleMembership([]) }
+/** A backup is synced in steps of this size. One large sync at the end would delay the member's own log writes. */
 const bytesPerSync = 4 * 1024 * 1024
-/** The name of the unfinished backup in its scratch directory. */
+/** A backup is first written under this name in a scratch directory, and moved into place when it is complete. */
 const partialName = 'backup'
-/** The files of a data directory, which a backup must never replace. */
-const memberFile =
+/** Matches the names of the files in a member's data directory. A backup must never replace one of those files. */
+const memberFileName =
   /^(?:identity|peers|openings|watermarks|removed|outcomes|diverged|damaged|state\.sqlite(?:-wal|-shm)?|journal-\d{10}|snapshot-\d+-\d+)$/
 
 /**
- * Writes a backup in a new directory beside `file`, and replaces `file` only once it is complete and durable. `open` may
- * keep its own files in that directory, which is removed in any case. `approve` is called once the backup is written,
- * and discards it by throwing. All access to the directory is asynchronous, because its mount may hang.
+ * Writes a backup to `file`. An existing file is replaced only once the new backup is complete and durable. All file
+ * access is asynchronous, so that a hanging mount does not block the process.
+ *
+ * @param open Returns the state to back up. It may put temporary files in `scratch`, a directory that is removed later.
+ * @param approve Called after the backup is written, but before it replaces `file`. If it throws, the backup is
+ *   discarded.
  */
 export async function writeBackup(
   file: string,
@@ -46,23 +53,32 @@ export async function writeBackup(
   })
 }
 
-/** Like `writeBackup`, for the bytes of a backup file from another machine. It verifies them, and returns their number. */
+/**
+ * Saves a finished backup whose bytes arrive from another machine. An existing file is replaced only once the bytes
+ * have been verified. Returns the size of the file.
+ */
 export async function saveBackup(file: string, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<number> {
   const existing = lstatSync(file, { throwIfNoEntry: false })
   if (existing?.isFile() === false)
     throw new Error(`${file} is ${existing.isDirectory() ? 'a directory' : 'not a regular file'}: choose another path`)
 
   await replaceFile(file, async (scratch) => {
-    await writeFile(join(scratch, partialName), bytes, { mode: 0o600, flush: true })
-    await readBackup(join(scratch, partialName), () => undefined)
+    const partialFile = join(scratch, partialName)
+    await writeFile(partialFile, bytes, { mode: 0o600, flush: true })
+    // Read the file back only to verify it. Its contents are ignored.
+    await readBackup(partialFile, () => undefined)
     signal.throwIfAborted()
   })
   return (await stat(file)).size
 }
 
-/** Calls `write` with a new scratch directory, and then moves the file `partialName` from there to `file`. */
+/**
+ * Replaces `file` atomically. `write` is given a new scratch directory beside `file`, and must create a file named
+ * `partialName` in it. That file is then renamed to `file`.
+ */
 async function replaceFile(file: string, write: (scratch: string) => Promise<void>): Promise<void> {
-  if (memberFile.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
+  // A member's data directory is recognized by its file named `identity`.
+  if (memberFileName.test(basename(file)) && (await exists(join(dirname(file), 'identity'))))
     throw new Error(`cannot write the backup ${file}: it would replace a member's own file. Choose another path`)
 
   const scratch = await mkdtemp(`${file}.partial-`).catch((error: NodeJS.ErrnoException) => {
@@ -79,88 +95,103 @@ async function replaceFile(file: string, write: (scratch: string) => Promise<voi
   await syncDirectoryAsync(dirname(file))
 }
 
-/** A path that cannot be examined counts as missing. Writing beside it then reports the error. */
+/** Whether the path exists. Any error, such as EACCES, gives false, and surfaces when the backup is written. */
 async function exists(path: string): Promise<boolean> {
   const [{ status }] = await Promise.allSettled([stat(path)])
   return status === 'fulfilled'
 }
 
-async function writeSource(source: SnapshotSource, directory: string, signal: AbortSignal | undefined): Promise<void> {
-  // The writer reuses its buffer, so each frame must be in the file before the next one is made.
-  const frames: Uint8Array[] = []
-  const collect = (_name: string, _offset: number, frame: Uint8Array): undefined => void frames.push(frame)
+/** Writes the chunks of `source` to the file `partialName` in `scratch`, and makes that file durable. */
+async function writeSource(source: SnapshotSource, scratch: string, signal: AbortSignal | undefined): Promise<void> {
+  // `SnapshotWriter` produces the file format, and passes its output to a synchronous `write`. Our file is written
+  // asynchronously, so the output is collected in `pending`. The writer reuses its buffer, so `pending` must be flushed
+  // to the file before the writer is called again.
+  const pending: Uint8Array[] = []
+  const collect = (_fileName: string, _offset: number, bytes: Uint8Array): undefined => {
+    pending.push(bytes)
+  }
   const writer = new SnapshotWriter({ write: collect }, partialName, nativeChecksum)
 
-  const file = await openFile(join(directory, partialName), 'w', 0o600)
+  const file = await openFile(join(scratch, partialName), 'w', 0o600)
+  const flushPending = (): Promise<void> => writeFile(file, pending.splice(0))
   try {
-    writer.head(noPosition)
-    await writeFile(file, frames.splice(0))
+    writer.head(backupHeader)
+    await flushPending()
 
-    // Each chunk is written before the next is requested, so the source may reuse its buffer.
-    const isBorrowed = true
-    let synced = 0
-    for (let chunk = source.next(isBorrowed); chunk !== undefined; chunk = source.next(isBorrowed)) {
+    // Each chunk is written before the next one is requested, so the source may use one buffer for all chunks.
+    const mayReuseBuffer = true
+    let syncedLength = 0
+    for (let chunk = source.next(mayReuseBuffer); chunk !== undefined; chunk = source.next(mayReuseBuffer)) {
       writer.piece(chunk)
-      // After an empty chunk there is nothing to write, so pause before asking the source again.
-      await (chunk.length === 0 ? sleep(1) : writeFile(file, frames.splice(0)))
+      // An empty chunk means that the source has no data ready yet, so pause before asking it again.
+      if (chunk.length === 0) await sleep(1)
+      else await flushPending()
 
-      if (writer.length - synced >= bytesPerSync) {
-        synced = writer.length
+      if (writer.length - syncedLength >= bytesPerSync) {
+        syncedLength = writer.length
         await file.datasync()
       }
       signal?.throwIfAborted()
     }
 
     writer.end()
-    await writeFile(file, frames.splice(0))
+    await flushPending()
     await file.datasync()
   } finally {
     await file.close()
   }
 }
 
-/** Throws the error that a disk operation has returned, if any. */
+/** A helper for the code that restores backups, whose disk operations return their errors instead of throwing them. */
 export function check(error: Error | undefined): void {
   if (error !== undefined) throw error
 }
 
-/** Verifies a backup while it passes the contents to `chunk`, which must not throw. Returns their digest. */
-export async function readBackup(file: string, chunk: (bytes: Uint8Array) => void): Promise<Digest> {
+/**
+ * Reads a backup, and passes the state in it to `onChunk`, which must not throw. Returns a hash of that state. Throws
+ * if the file is unreadable, damaged or not a backup.
+ */
+export async function readBackup(file: string, onChunk: (bytes: Uint8Array) => void): Promise<Digest> {
   const digest = new StateDigest({ digest: nativeDigest })
-  const add = (bytes: Uint8Array): void => {
+  const hashAndForward = (bytes: Uint8Array): void => {
     digest.add(bytes)
-    chunk(bytes)
+    onChunk(bytes)
   }
 
   const disk = new ReadOnlyDisk(dirname(file))
-  const read = await new Promise<SnapshotId | Error>((done) =>
-    readSnapshot(disk, basename(file), nativeChecksum, add, done),
+  const headerOrError = await new Promise<SnapshotId | Error>((done) =>
+    readSnapshot(disk, basename(file), nativeChecksum, hashAndForward, done),
   )
 
-  if (read instanceof Malformed)
-    throw new Error(`${file} is damaged, or is not a backup: ${(await hintFor(file)) ?? read.message}`)
-  if (isError(read)) throw new Error(`cannot read the backup: ${read.message}`, { cause: read })
-  if (read.index !== noPosition.index)
+  if (headerOrError instanceof Malformed)
+    throw new Error(`${file} is damaged, or is not a backup: ${(await hintIfSqlite(file)) ?? headerOrError.message}`)
+  if (isError(headerOrError))
+    throw new Error(`cannot read the backup: ${headerOrError.message}`, { cause: headerOrError })
+  if (headerOrError.index !== backupHeader.index)
     throw new Error(`${file} is a member's snapshot, not a backup: call \`backupFromDirectory\` for its directory`)
   return digest.finish()
 }
 
 /** Returns advice if the file is a SQLite database instead of a backup. */
-async function hintFor(file: string): Promise<string | undefined> {
+async function hintIfSqlite(file: string): Promise<string | undefined> {
   const magic = 'SQLite format 3'
-  const start = await text(createReadStream(file, { end: magic.length - 1 }))
+  const start = await readAsText(createReadStream(file, { end: magic.length - 1 }))
   return start === magic ? 'it is a SQLite database, which `backupFromDatabase` converts to a backup' : undefined
 }
 
 /**
- * Wraps a sink, so that its errors are deferred and get the message from `explain`. A sink runs in callbacks of the
- * file system, where an error from the user's `restore` would end the process.
+ * Makes a sink safe to feed from `readBackup`. A sink is the object that rebuilds a state from a backup's chunks. It
+ * runs the user's code, which may throw, and an error thrown in a file system callback would end the process.
+ *
+ * The returned sink catches the first error, and throws it later, from its `finish` method. `explain` supplies the
+ * message of that error.
  */
 export function reportingErrors(sink: SnapshotSink, explain: (error: unknown) => string): SnapshotSink {
-  return deferringErrors(sink, (step) => {
+  return deferringErrors(sink, (callSink) => {
     try {
-      return step()
+      return callSink()
     } catch (cause) {
+      // `deferringErrors` postpones only errors of the class `Malformed`.
       throw new Malformed(explain(cause), { cause })
     }
   })

@@ -4,77 +4,103 @@ import { patterns } from './strike-patterns.ts'
 import { StepGenerator } from './strike-steps.ts'
 import type { Step, Strike } from './strikes.ts'
 
+// A _strike_ is a short script of faults for a simulated run, such as "wait for an election, then crash the new
+// leader". It hits moments that faults at random times would rarely hit. A _pattern_ is a template from which strikes
+// are generated. This file chooses the strikes of one run at random.
+
 interface StrikeOptions {
-  /** The time scale, which is close to the election timeout. */
+  /** The unit for all times in this file. It is close to the protocol's election timeout. */
   readonly pace: Milliseconds
+  /** No strike starts at this time or later. */
   readonly duration: Milliseconds
-  /** The nodes that may lose durable data. */
+  /** The nodes whose disks may be damaged. */
   readonly frail: readonly NodeId[]
 }
 
-/** The strikes of a run, and the times of the admin operations that go with them. */
 export interface DrawnStrikes {
   readonly strikes: readonly Strike[]
+  /** The times at which the run should start an admin operation, such as a membership change. */
   readonly adminTimes: readonly Milliseconds[]
 }
 
+/** A strike drops the steps that are still waiting for their event after this many paces. */
+const strikeTimeoutInPaces = 4
+
 /**
- * Generates the strikes of a plan. A strike is a scripted sequence of faults that events trigger (see strikes.ts), and
- * is built from one of the `patterns`.
- *
- * The strikes follow each other, so that most find a working cluster and reach the events that they wait for. Admin
- * operations come between them, where they can take effect, or at the beginning of a strike that waits for a change.
+ * Generates the strikes of a run. They are spread out in time, so that the cluster has usually recovered from one
+ * strike when the next one starts. Otherwise the event that a strike waits for might never happen.
  */
 export function drawStrikes(draws: Draws, { pace, duration, frail }: StrikeOptions): DrawnStrikes {
-  const stream = draws.for('swarm: strikes')
-  const generator = new StepGenerator(stream, pace)
+  // The strikes have their own stream of random numbers, so they do not affect the run's other random choices. The
+  // string is the name of that stream.
+  const random = draws.for('swarm: strikes')
+  const generator = new StepGenerator(random, pace)
+  const pacesBetween = (min: number, max: number): Milliseconds => generator.time(min, max)
 
-  // As with the types of faults, each run has only some of the patterns. Some need membership changes or disk damage.
-  const hasChanges = chance(stream, 0.6)
-  const hasDamage = frail.length > 0 && chance(stream, 0.7)
-  const possiblePatterns = patterns.filter(
-    ({ damages, changes }) => (hasDamage || !damages) && (hasChanges || !changes),
+  // To make the runs differ from each other, each run uses only some of the patterns. A pattern is ruled out if it
+  // damages a disk, or waits for a membership change, and this run has no such thing.
+  const allowsMembershipChanges = chance(random, 0.6)
+  const allowsDiskDamage = frail.length > 0 && chance(random, 0.7)
+  const allowedPatterns = patterns.filter(
+    ({ damages: damagesDisk, changes: needsMembershipChange }) =>
+      (allowsDiskDamage || !damagesDisk) && (allowsMembershipChanges || !needsMembershipChange),
   )
-  // The run uses one pattern for certain, all possible ones with a membership change, and half of the rest.
   const chosenPatterns = [
-    pick(stream, possiblePatterns),
-    ...possiblePatterns.filter(({ changes }) => changes || chance(stream, 0.5)),
+    // One pattern is always chosen, so that the list is never empty.
+    pick(random, allowedPatterns),
+    ...allowedPatterns.filter(({ changes: needsMembershipChange }) => needsMembershipChange || chance(random, 0.5)),
   ]
 
   const strikes: Strike[] = []
   const adminTimes: Milliseconds[] = []
-  // `generator.time(min, max)` is a random time between these multiples of the pace.
-  for (let at = generator.time(1, 2); at < duration; at += generator.time(1.5, 4)) {
-    if (hasChanges && chance(stream, 0.3)) {
-      adminTimes.push(at)
-      at += generator.time(0.3, 1.5)
+  for (let time = pacesBetween(1, 2); time < duration; time += pacesBetween(1.5, 4)) {
+    // Sometimes run an admin operation first, and postpone the strike to give that operation time to take effect.
+    if (allowsMembershipChanges && chance(random, 0.3)) {
+      adminTimes.push(time)
+      time += pacesBetween(0.3, 1.5)
     }
 
-    const { pattern, damages, changes } = pick(stream, chosenPatterns)
-    if (changes) adminTimes.push(at + 1)
+    const {
+      pattern: generateSteps,
+      damages: damagesDisk,
+      changes: needsMembershipChange,
+    } = pick(random, chosenPatterns)
+    // Start the change one millisecond after the strike, when the strike is already waiting for it.
+    if (needsMembershipChange) adminTimes.push(time + 1)
 
-    // Most strikes also send reads to all members while they last.
-    const reads: Step[] = chance(stream, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
-    const steps = [...reads, ...pattern(generator)]
-    strikes.push({ at, for: 4 * pace, ...(damages && { frail: pick(stream, frail) }), steps })
+    // Most strikes also send reads to all members, for about as long as an election takes.
+    const readSteps: Step[] = chance(random, 0.6) ? [{ type: 'reads', for: generator.long() }] : []
+    const steps = [...readSteps, ...generateSteps(generator)]
+    const damagedNode = damagesDisk ? { frail: pick(random, frail) } : {}
+    strikes.push({ at: time, for: strikeTimeoutInPaces * pace, ...damagedNode, steps })
   }
 
+  // Postponing may have pushed the last strike, and its admin operation, past the end.
   return { strikes: strikes.filter(({ at }) => at < duration), adminTimes: adminTimes.filter((at) => at < duration) }
 }
 
-/** Drops the strikes with a step that amounts to one of these types of faults, or to an admin operation (`errands`). */
-export function strikesWithout(strikes: readonly Strike[], types: readonly string[]): Strike[] {
-  const isLeftOut = (step: Step): boolean => faultTypesOf(step).some((type) => types.includes(type))
-  return strikes.filter(({ steps }) => !steps.some(isLeftOut))
+/**
+ * Implements the simulator's `--without` flag, with which a user turns off some types of faults. Returns the strikes
+ * that cause none of the fault types in `excludedTypes`.
+ */
+export function strikesWithout(strikes: readonly Strike[], excludedTypes: readonly string[]): Strike[] {
+  const isExcluded = (step: Step): boolean => faultTypesOf(step).some((type) => excludedTypes.includes(type))
+  return strikes.filter(({ steps }) => !steps.some(isExcluded))
 }
 
-/** Returns the fault types, as `--without` names them, that a step may amount to. */
+/** Returns the types of faults that a step may cause, under the names that `--without` uses. */
 function faultTypesOf(step: Step): readonly string[] {
+  // A leadership transfer is an admin operation. `--without` calls those "errands".
   if (step.type === 'transfer') return ['errands']
+  // The node's state machine pauses, which is a partial stall of the node.
   if (step.type === 'stalledApply') return ['stall']
+  // The node crashes and its disk is copied, so that a later step can revert the disk to that copy.
   if (step.type === 'copy') return ['revert', 'crash']
+  // A power cut, or the loss of the end of the log, also takes the node down.
   if (step.type === 'powerCut' || step.type === 'truncation') return [step.type, 'crash']
+  // This kind of partition also closes the connections, as a flapping link does.
   if (step.type === 'partition' && step.resets) return ['partition', 'flapping']
+  // Messages are held back. Later ones may overtake them, and they may be delivered twice.
   if (step.type === 'hold') return ['latency', 'reordering', 'duplication']
   return [step.type]
 }

@@ -9,52 +9,59 @@ import { bytesOfPermissions } from './users-size.ts'
 /** The permission types, numbered as in etcd's API. */
 export const permissionTypes = { read: 0, write: 1, readWrite: 2 } as const
 
-/** The name of the user that authentication requires, and of the role that has all permissions. */
+/** The name of the administrator's user, and also the name of the role that has all permissions. */
 export const rootName = 'root'
 
 /** Every login creates a session. Above this limit, the oldest session is dropped. */
 const sessionsMax = 100_000
 
-/** Many users may share a large role, and each caches a copy of its ranges. Above this size, the cache is cleared. */
-const permissionBytesMax = 64 * 1024 * 1024
+/**
+ * The cache of rights is cleared when it exceeds this size. It needs a limit because many users may share one large
+ * role, and each user's cache entry has its own copy of that role's key ranges.
+ */
+const rightsCacheBytesMax = 64 * 1024 * 1024
 
-/** The keys that a user may read, and those that it may write. */
+const initialRevision = 1
+
+/** What a user's permissions add up to: the keys that the user may read, and those that the user may write. */
 interface Rights {
   readonly read: KeyRanges
   readonly write: KeyRanges
 }
 
 /**
- * The users, their roles and sessions, and whether authentication is enabled. This is part of the store's replicated
- * state: the `Store` calls `change` for a change to users or roles, and `keep` to create or renew a session.
- * `permissions.ts` checks requests against it.
+ * The users, their roles and login sessions, and whether authentication is enabled. The rules follow etcd. This class
+ * is part of the key-value store's replicated state, so every cluster member applies the same changes in the same
+ * order.
  *
  * A method that returns `StoreError | undefined` returns undefined if it has succeeded.
  */
 export class Users {
   enabled = false
-  /** The auth revision, which counts changes. Changes to sessions do not count. */
-  revision = 1
+  /**
+   * The auth revision. It is incremented by every change to a user or a role, and by disabling authentication. As in
+   * etcd, enabling authentication does not increment it.
+   */
+  revision: number = initialRevision
   readonly users: Map<string, User> = new Map()
   readonly roles: Map<string, Role> = new Map()
-  /** In the order of their last renewal. */
+  /** The sessions by ID, with the least recently renewed one first. */
   readonly sessions: Map<string, Session> = new Map()
-  /** A cache of each user's permissions, filled on demand and cleared at every change. */
-  private readonly rights = new Map<string, Rights>()
-  /** The size of the permissions in that cache. */
-  private permissionBytes = 0
+  /** The results of `rightsOf` by user name. It is cleared whenever the auth revision changes. */
+  private readonly rightsCache = new Map<string, Rights>()
+  private rightsCacheBytes = 0
 
-  /** Whether there has never been a user, role or session. Snapshots then omit this part. */
+  /** Whether there has never been a user, role or session. The store then leaves this object out of its snapshots. */
   get isUntouched(): boolean {
-    return this.revision === 1 && !this.enabled
+    return this.revision === initialRevision && !this.enabled
   }
 
-  /** Removes everything, before a later state is loaded. */
+  /** Returns to the initial state, so that a snapshot can be loaded. */
   clear(): void {
     this.enabled = false
-    this.revision = 1
+    this.revision = initialRevision
     for (const map of [this.users, this.roles, this.sessions]) map.clear()
-    this.forgetPermissions()
+    this.clearRightsCache()
   }
 
   /** Whether the user has the root role. */
@@ -64,32 +71,33 @@ export class Users {
 
   /** The keys that the user may read and write, through all of its roles. */
   rightsOf(user: User): Rights {
-    const known = this.rights.get(user.name)
-    if (known !== undefined) return known
+    const cached = this.rightsCache.get(user.name)
+    if (cached !== undefined) return cached
 
-    if (this.permissionBytes > permissionBytesMax) this.forgetPermissions()
-    this.permissionBytes += bytesOfPermissions(this, user)
+    if (this.rightsCacheBytes > rightsCacheBytesMax) this.clearRightsCache()
+    this.rightsCacheBytes += bytesOfPermissions(this, user)
 
+    // A `readWrite` permission passes both filters.
     const permissions = user.roles.flatMap((name) => this.roles.get(name)?.permissions ?? [])
     const rights = {
       read: rangesOf(permissions.filter(({ type }) => type !== permissionTypes.write)),
       write: rangesOf(permissions.filter(({ type }) => type !== permissionTypes.read)),
     }
-    this.rights.set(user.name, rights)
+    this.rightsCache.set(user.name, rights)
     return rights
   }
 
-  private forgetPermissions(): void {
-    this.rights.clear()
-    this.permissionBytes = 0
+  private clearRightsCache(): void {
+    this.rightsCache.clear()
+    this.rightsCacheBytes = 0
   }
 
-  /** Applies a change, or returns the reason for rejecting it. */
+  /** Applies an administrator's change, or returns the reason for rejecting it. */
   change(change: UsersChange): StoreError | undefined {
-    const { revision } = this
-    const refused = this.applyChange(change)
-    if (this.revision !== revision) this.forgetPermissions()
-    return refused
+    const revisionBefore = this.revision
+    const error = this.applyChange(change)
+    if (this.revision !== revisionBefore) this.clearRightsCache()
+    return error
   }
 
   private applyChange(change: UsersChange): StoreError | undefined {
@@ -97,13 +105,15 @@ export class Users {
       case 'enable':
         return this.enable()
       case 'disable':
-        if (this.enabled) this.revision++
-        this.enabled = false
-        this.sessions.clear()
-        return undefined
+        return this.disable()
       case 'userAdd':
         if (this.users.has(change.name)) return errors.userExists
-        return this.setUser({ name: change.name, password: change.password, noPassword: change.noPassword, roles: [] })
+        return this.storeUserWithNewPassword({
+          name: change.name,
+          password: change.password,
+          noPassword: change.noPassword,
+          roles: [],
+        })
       case 'userRoleAdd':
       case 'userRoleRemove':
       case 'userPassword':
@@ -120,6 +130,7 @@ export class Users {
     }
   }
 
+  /** Authentication can be enabled only if an administrator exists: a user named root that has the root role. */
   private enable(): StoreError | undefined {
     const user = this.users.get(rootName)
     if (user === undefined) return errors.noRootUser
@@ -129,13 +140,21 @@ export class Users {
     return undefined
   }
 
+  private disable(): undefined {
+    if (this.enabled) this.revision++
+    this.enabled = false
+    this.sessions.clear()
+  }
+
   // Users
 
   private changeUser(
     change: UsersChange & { readonly type: 'userRoleAdd' | 'userRoleRemove' | 'userPassword' | 'userDelete' },
   ): StoreError | undefined {
     const user = this.users.get(change.name)
-    if (this.enabled && change.name === rootName && removesRoot(change)) return errors.invalidManagement
+    // While authentication is enabled, root must remain an administrator, or nobody might be able to manage users.
+    if (this.enabled && change.name === rootName && deletesUserOrRevokesRootRole(change))
+      return errors.invalidManagement
     if (user === undefined) return errors.userNotFound
 
     switch (change.type) {
@@ -145,11 +164,13 @@ export class Users {
         this.revision++
         return undefined
       case 'userPassword':
-        // etcd accepts this and changes nothing, which leaves the operator with a password that does not work.
+        // A `noPassword` user logs in only with a client certificate. etcd accepts a password for such a user, but the
+        // password then does not work. We report an error instead.
         if (user.noPassword) return errors.noPasswordUser
         this.endSessions(user.name)
-        return this.setUser({ ...user, password: change.password })
+        return this.storeUserWithNewPassword({ ...user, password: change.password })
       case 'userRoleAdd':
+        // The root role can be granted without having been created.
         if (change.role !== rootName && !this.roles.has(change.role)) return errors.roleNotFound
         if (user.roles.includes(change.role)) return undefined
         return this.setRoles(user, [...user.roles, change.role].toSorted())
@@ -163,10 +184,10 @@ export class Users {
   }
 
   /**
-   * Stores a user with a new password, and records in `since` the auth revision at which it was set. The password is
-   * copied, because an operation's bytes are a view into the log.
+   * Stores a user, and sets its `since` field to the auth revision at which it got this password. The password's bytes
+   * are copied, because they are a view into the buffer of a log entry.
    */
-  private setUser(user: Omit<User, 'since'>): undefined {
+  private storeUserWithNewPassword(user: Omit<User, 'since'>): undefined {
     this.revision++
     this.users.set(user.name, { ...user, password: user.password.slice(), since: this.revision })
   }
@@ -183,8 +204,9 @@ export class Users {
     this.roles.set(role.name, role)
   }
 
-  /** Also removes the role from every user. */
+  /** Deletes a role, and revokes it from every user. */
   private deleteRole(name: string): StoreError | undefined {
+    // The administrator needs the root role for as long as authentication is enabled.
     if (this.enabled && name === rootName) return errors.invalidManagement
     if (!this.roles.delete(name)) return errors.roleNotFound
 
@@ -203,13 +225,14 @@ export class Users {
     if (role === undefined) return errors.roleNotFound
 
     // A role has at most one permission for each range, so a new one replaces the old.
-    const wanted = rangeText(change)
-    const others = role.permissions.filter((permission) => rangeText(permission) !== wanted)
+    const changedRange = rangeIdOf(change)
+    const others = role.permissions.filter((permission) => rangeIdOf(permission) !== changedRange)
     if (change.type === 'permissionRemove') {
       if (others.length === role.permissions.length) return errors.permissionNotGranted
       return this.setRole({ ...role, permissions: others })
     }
 
+    // Like a password, the keys are views into a log entry, and must be copied.
     const added = { type: change.permission, key: change.key.slice(), rangeEnd: change.rangeEnd.slice() }
     return this.setRole({ ...role, permissions: [...others, added].toSorted(byRange) })
   }
@@ -217,15 +240,18 @@ export class Users {
   // Sessions
 
   /**
-   * Creates or renews a session that lasts until the time `until`. `since` identifies the password that the proposer
-   * has checked, and the session is refused if that has changed. `now` is the proposer's time, which is the same on all
-   * members.
+   * Creates or renews a session, which expires at the time `until`.
+   *
+   * The member that received the login has already checked the password, and has then replicated this operation.
+   * `since` is the value that the user's `since` field had during that check. If the field differs now, the password
+   * has been changed in between, and the session is refused. `now` is that member's time. It is part of the operation
+   * so that all members drop the same expired sessions.
    */
   keep({ id, user, since, until, now }: SessionOperation): StoreError | undefined {
     if (!this.enabled) return errors.authOff
     if (this.users.get(user)?.since !== since) return errors.wrongPassword
 
-    // Deleting it first moves a renewed session to the end of the map.
+    // A map keeps its insertion order, so deleting a renewed session first moves that session to the end.
     this.sessions.delete(id)
     this.sessions.set(id, { id, user, until })
 
@@ -242,22 +268,26 @@ export class Users {
   }
 }
 
-/** Whether the change deletes a user or revokes the root role. Doing so to root could leave no administrator. */
-function removesRoot(change: UsersChange): boolean {
+function deletesUserOrRevokesRootRole(change: UsersChange): boolean {
   return change.type === 'userDelete' || (change.type === 'userRoleRemove' && change.role === rootName)
 }
 
+/** A range of keys, from `key` up to but excluding `rangeEnd`. */
 type Range = Pick<Permission, 'key' | 'rangeEnd'>
 
 function rangesOf(permissions: readonly Permission[]): KeyRanges {
   return new KeyRanges(permissions.map(({ key, rangeEnd }) => interval(key, rangeEnd)))
 }
 
-/** Appends the key's length, so that different ranges give different strings. */
-function rangeText({ key, rangeEnd }: Range): string {
+/**
+ * Returns a string that identifies a range. Without the key's length at the end, the range from "a" to "bc" and the
+ * range from "ab" to "c" would both give "abc".
+ */
+function rangeIdOf({ key, rangeEnd }: Range): string {
   return `${keyText(key)}${keyText(rangeEnd)}${key.length}`
 }
 
+/** Orders ranges by start, and then by end. It never returns 0, because no two of a role's ranges are equal. */
 function byRange(a: Range, b: Range): number {
   const keyOfA = keyText(a.key)
   const keyOfB = keyText(b.key)
