@@ -92,6 +92,7 @@ export async function run(options: RunOptions): Promise<Result> {
     if (options.changesMembers) membershipChanges.start()
     await sleepUnlessInterrupted(options.minutes * 60_000)
     await Promise.all([faults.stop(), membershipChanges.stop()])
+    // A membership change may have ended after the faults, and left one of the members stopped.
     await faults.stop()
     log('faults ended')
 

@@ -10,7 +10,7 @@ export type CheckContext = Pick<RunContext<SimulatedNode>, 'checks' | 'violation
  */
 export interface Check {
   /** Records that the check's precondition holds, so that a bug would make it fail. */
-  inForce(): void
+  markInForce(): void
   /** Reports a violation, which ends the run. */
   fail(message: string): void
 }
@@ -25,7 +25,7 @@ export function declareCheck(context: CheckContext, name: string): Check {
   if (checks?.has(name) === false) checks.set(name, false)
 
   return {
-    inForce: () => void checks?.set(name, true),
+    markInForce: () => void checks?.set(name, true),
     fail: (message) => {
       checks?.set(name, true)
       context.violation(name, message)

@@ -55,7 +55,7 @@ export function checkProgress<Simulated extends SimulatedNode, Node>(
   const faults = outside.map((id) => `${id} ${keepFaulty(context, id, core)}`)
   partition.end()
 
-  context.check.inForce()
+  context.check.markInForce()
   const began = world.now
   const timeLimit = patience + (subjectRun.catchUpTime?.(core) ?? 0)
   // `settled` is checked only after events, so schedule at least one.

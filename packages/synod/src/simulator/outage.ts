@@ -218,7 +218,7 @@ class Outage<Simulated extends SimulatedNode> {
       return world.now - acknowledgedAt > limit
     }
 
-    checks.progress.inForce()
+    checks.progress.markInForce()
     const isStuck = this.context.advance(duration, checkAndDetectStall)
     if (isStuck) this.fail(checks.progress, `a client had no write acknowledged for ${limit} ms`, this.healthy)
     return !isStuck
@@ -255,7 +255,7 @@ class Outage<Simulated extends SimulatedNode> {
     if (!this.isHealthRequired) return
 
     const { health } = this.context.checks
-    health.inForce()
+    health.markInForce()
     if (this.service.problem(id) !== undefined) this.fail(health, 'a healthy member reports a problem', [id])
   }
 
@@ -276,7 +276,7 @@ class Outage<Simulated extends SimulatedNode> {
   private demandRecovery(): void {
     const { subjectRun, patience, checks } = this.context
     const { service } = this
-    checks.recovery.inForce()
+    checks.recovery.markInForce()
     const target = this.appliedByMajority
     const limit = patience + (subjectRun.catchUpTime?.(service.members) ?? 0)
 

@@ -443,7 +443,7 @@ export class Run<Simulated extends SimulatedNode, Node> {
     if (this.violation !== undefined || !isUp) this.observer.changed?.(id, isUp ? this.subjectRun.node(id) : undefined)
     if (this.violation !== undefined) return
 
-    this.haltCheck.inForce()
+    this.haltCheck.markInForce()
     if (machine.halted !== undefined) {
       const { code, message } = machine.halted
       if (!this.subjectRun.mayHalt(id, code)) this.haltCheck.fail(`${id} stopped by itself: ${message}`)

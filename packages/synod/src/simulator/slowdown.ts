@@ -138,7 +138,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
   private demandWrites(afterEvent: () => void): boolean {
     const { slowdown, patience, checks } = this.context
     const limit = patience / 4 + syncsPerWriteMax * slowdown.syncTime
-    checks.progress.inForce()
+    checks.progress.markInForce()
     this.acknowledged = new Map()
 
     for (let count = 1; count <= writesDemanded; count++) {
@@ -161,7 +161,7 @@ class SlowCluster<Simulated extends SimulatedNode> {
     // The system under test leaves this function out if its leadership may move without a fault.
     if (service.followsFirstLeader === undefined) return
 
-    checks.leader.inForce()
+    checks.leader.markInForce()
     // During the first slow write, a member may report that its disk hangs. Once every member has acknowledged a write,
     // they know that their disks are just slow, and must report no problem.
     const isKnownToBeSlow = members.every((id) => this.acknowledged.has(id))

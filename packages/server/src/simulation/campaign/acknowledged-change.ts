@@ -134,8 +134,8 @@ async function admitVisitor(trial: Trial, admin: Cluster): Promise<string | unde
 /** Tries the forbidden calls from the member's restart until it serves root a read, and once more after that. */
 async function probeLoneMember(trial: Trial, member: string, change: Change, token: string | undefined): Promise<void> {
   const deadline = trial.now + restartMs
-  trial.inForce('no call is served under permissions older than an acknowledged change')
-  trial.inForce('a member that restarts alone serves serializable reads')
+  trial.markInForce('no call is served under permissions older than an acknowledged change')
+  trial.markInForce('a member that restarts alone serves serializable reads')
 
   for (let isServing = false; ; isServing = await servesRoot(member)) {
     const served = await servedAmong(member, change.forbids, token)

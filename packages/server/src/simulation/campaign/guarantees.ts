@@ -1,5 +1,5 @@
 /**
- * The guarantees that `synod simulate server` checks. A check calls `Trial.inForce` when the precondition of its
+ * The guarantees that `synod simulate server` checks. A check calls `Trial.markInForce` when the precondition of its
  * guarantee holds, which records that the seed has tested it. It throws `violation` if the guarantee is broken.
  */
 export const guarantees = [

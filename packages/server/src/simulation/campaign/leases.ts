@@ -4,7 +4,7 @@ import type { Client, Lease, Lock } from '@synod/client'
 import { isFailure, think, violation } from './trial.ts'
 import type { Trial } from './trial.ts'
 
-// `trial.inForce(guarantee)` asserts nothing. It records that the run has reached a situation in which a bug would
+// `trial.markInForce(guarantee)` asserts nothing. It records that the run has reached a situation in which a bug would
 // violate that guarantee. A check fails only by throwing a `violation`.
 
 /** The TTL of the leases. It is long enough for the slowest failover between two renewals. */
@@ -44,7 +44,7 @@ async function keepKey(trial: Trial, name: string, client: Client, { id, signal 
   while (!trial.isEnding && !signal.aborted) {
     const entry = await trial.call(name, 'read', async () => client.get(key))
     const isChecked = !isFailure(entry) && !signal.aborted
-    if (isChecked) trial.inForce('a lease does not expire before its holder is told')
+    if (isChecked) trial.markInForce('a lease does not expire before its holder is told')
 
     if (entry === undefined && !signal.aborted)
       throw violation('a lease does not expire before its holder is told', `${key} is gone`)
@@ -65,7 +65,7 @@ function checkLeaseLasted(trial: Trial, name: string, { signal }: Lease, lostAt:
   const faultCount = new Set(memberFaults.map(({ start }) => start)).size
   if (!trial.health.hasMajority(name, since) || faultCount > 1) return
 
-  trial.inForce('a lease that is renewed at a healthy majority does not expire')
+  trial.markInForce('a lease that is renewed at a healthy majority does not expire')
   if (lostAt !== undefined)
     throw violation('a lease that is renewed at a healthy majority does not expire', String(signal.reason))
 }
@@ -101,8 +101,8 @@ export class Locks {
     this.trial.count('locks that were held')
     // The two guarantees can be violated only from the second holder on.
     if (this.highestToken > 0) {
-      this.trial.inForce('each holder of a lock has its own token')
-      this.trial.inForce('a lock has one holder at a time')
+      this.trial.markInForce('each holder of a lock has its own token')
+      this.trial.markInForce('a lock has one holder at a time')
     }
 
     if (token === this.highestToken)

@@ -43,7 +43,7 @@ export async function checkCopies(trial: Trial, valueBytes: number, priorities: 
   // If a member has sent extra copies, they are queued behind the values. Give them time to cross the link.
   await sleep(2000)
 
-  trial.inForce('a link without faults carries a value once')
+  trial.markInForce('a link without faults carries a value once')
   const lastLeader = await trial.world.leader()
   const hadHandover = priorityOf(lastLeader) > priorityOf(firstLeader)
   for (const { from, to, before } of links) {
@@ -96,7 +96,7 @@ export async function checkEveryMember(trial: Trial): Promise<void> {
     }
 
     trial.count('members that had to serve reads')
-    trial.inForce('every member catches up and serves reads')
+    trial.markInForce('every member catches up and serves reads')
   }
 
   await Promise.all(trial.world.members.map(readAt))

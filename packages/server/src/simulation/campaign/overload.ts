@@ -52,7 +52,7 @@ export async function checkOverload(trial: Trial, overload: Overload): Promise<v
   const before = writers.succeeded
   await writers.writeSteadily(2 * capacity, measuredMs)
   const goodput = (1000 * (writers.succeeded - before)) / measuredMs
-  trial.inForce('an overloaded cluster spends its capacity on writes that succeed')
+  trial.markInForce('an overloaded cluster spends its capacity on writes that succeed')
   if (goodput < goodputMin * capacity) {
     const details = `${goodput.toFixed(1)} writes per second succeeded, of ${capacity} that are possible`
     throw violation('an overloaded cluster spends its capacity on writes that succeed', details)

@@ -86,7 +86,7 @@ export class Permissions {
 
       if (wasRevoked) {
         trial.count('calls after a revocation')
-        trial.inForce(guarantee)
+        trial.markInForce(guarantee)
       }
       if (!isFailure(outcome)) {
         if (wasRevoked) throw violation(guarantee, `a call for ${key} succeeded`)

@@ -81,7 +81,7 @@ export class Registers {
   }
 
   check(): void {
-    if (this.trial.writes.length > 0) this.trial.inForce('reads and writes are linearizable')
+    if (this.trial.writes.length > 0) this.trial.markInForce('reads and writes are linearizable')
     for (const { key, recorder } of this.recorders) {
       const verdict = check(recorder.history(), register())
       if (verdict.outcome !== 'linearizable')

@@ -65,7 +65,7 @@ async function checkTimeLeft(trial: Trial, client: Cluster, { id, until }: Renew
   const response = await unlessFailed(client.ask(...rpc('/etcdserverpb.Lease/LeaseTimeToLive', { id })))
   if (response === undefined || trial.now >= until) return
 
-  trial.inForce('a new leader honors an acknowledged renewal')
+  trial.markInForce('a new leader honors an acknowledged renewal')
   trial.count('renewals that a new leader had to honor')
 
   // The remaining time is rounded down to whole seconds.

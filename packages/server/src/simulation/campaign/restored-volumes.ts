@@ -43,13 +43,13 @@ export async function checkRestoredVolumes(trial: Trial): Promise<void> {
 
   // The first client stays idle, so that its watch and its lease have to notice the recovery by themselves.
   await using newClient = trial.connect()
-  trial.inForce(clusterContinues)
+  trial.markInForce(clusterContinues)
   const revision = await putUntilAcknowledged(trial, newClient, 'volumes/new')
   await checkEveryMember(trial)
   if ((await newClient.get('volumes/kept')) === undefined)
     throw violation(clusterContinues, 'a write from before the oldest copy is gone')
 
-  trial.inForce(clientsNotice)
+  trial.markInForce(clientsNotice)
   if (revision <= lostRevision) throw violation(clientsNotice, `revision ${revision} was used twice`)
 
   const deadline = trial.now + noticeMs

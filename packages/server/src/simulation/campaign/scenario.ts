@@ -92,7 +92,7 @@ async function play(trial: Trial, plan: Plan): Promise<void> {
 }
 
 function checkNothingIsOpen(trial: Trial, processes: readonly string[]): void {
-  trial.inForce('nothing is left open after close')
+  trial.markInForce('nothing is left open after close')
 
   for (const name of processes) {
     const open = [...trial.world.machine(name).process.handles].map(({ description }) => description)
@@ -155,7 +155,7 @@ async function stopMembers(trial: Trial): Promise<void> {
   for (const name of others) world.inject('shutdown', name)
   await sleep(stopMs)
 
-  trial.inForce('a member stops within its grace period')
+  trial.markInForce('a member stops within its grace period')
   const late = world.members.find((name) => world.machine(name).process.isAlive)
   if (late !== undefined) throw violation('a member stops within its grace period', `${late} is still running`)
 }

@@ -50,7 +50,7 @@ export class Trial {
   private readonly counts: Map<string, number>
   private readonly guaranteesInForce: Set<Guarantee>
 
-  /** The trial adds to `counts` and `inForce`, which belong to the caller. See the methods `count` and `inForce`. */
+  /** The trial adds to `counts` and `inForce`, which belong to the caller. See the methods `count` and `markInForce`. */
   constructor(
     world: SimulatedWorld,
     hasUsers: boolean,
@@ -79,7 +79,7 @@ export class Trial {
   }
 
   /** Records that a guarantee's precondition holds, so that a bug would violate it. */
-  inForce(guarantee: Guarantee): void {
+  markInForce(guarantee: Guarantee): void {
     this.guaranteesInForce.add(guarantee)
   }
 
@@ -128,13 +128,13 @@ export class Trial {
     })
     clearTimeout(overdue)
 
-    if (!this.health.wasPaused(client, start)) this.inForce('a call ends within its timeout')
+    if (!this.health.wasPaused(client, start)) this.markInForce('a call ends within its timeout')
     const hasFailed = isFailure(outcome) && !isExpected(outcome)
     this.count(hasFailed ? `calls that failed as ${outcome.name}` : 'calls that got a response')
 
     if (!this.health.owesService(client, start)) return outcome
     this.count('calls that had to succeed')
-    this.inForce('a call succeeds while a healthy majority is reachable')
+    this.markInForce('a call succeeds while a healthy majority is reachable')
     if (!hasFailed) return outcome
 
     // A write cannot be sent again once a member has it, so it may time out at a slow member.

@@ -61,7 +61,7 @@ export class Follower {
         for await (const batch of client.watch({ prefix: 'kv/' }, { from: this.revision + 1, signal: stop.signal })) {
           this.seen.push(...batch.changes.map(writeOf))
           this.revision = batch.revision
-          trial.inForce('a watch fails as Compacted only if its changes are gone')
+          trial.markInForce('a watch fails as Compacted only if its changes are gone')
         }
       } catch (error) {
         if (error instanceof Compacted) this.skipTo(error)
@@ -78,7 +78,7 @@ export class Follower {
     const { trial } = this
     const since = trial.now - settleMs
     const mustProgress = trial.health.owesService(name, since)
-    if (mustProgress && trial.writes.some(({ at }) => at < since)) trial.inForce("a client's watch makes progress")
+    if (mustProgress && trial.writes.some(({ at }) => at < since)) trial.markInForce("a client's watch makes progress")
 
     const unseen = trial.writes.find(({ revision }) => revision > this.revision)
     if (unseen === undefined) {
@@ -138,14 +138,14 @@ export class Follower {
     const history = await this.readHistory()
 
     for (const value of trial.rejectedValues) {
-      trial.inForce('a rejected write is never applied')
+      trial.markInForce('a rejected write is never applied')
       const rejected = checksumOf(value)
       const applied = history.find(({ checksum }) => checksum === rejected)
       if (applied !== undefined) throw violation('a rejected write is never applied', `${applied.key} = ${value}`)
     }
 
     const revisions = new Set(history.map(({ revision }) => revision))
-    if (trial.writes.length > 0) trial.inForce('an acknowledged write is never lost')
+    if (trial.writes.length > 0) trial.markInForce('an acknowledged write is never lost')
     const lost = trial.writes.find(({ revision }) => !revisions.has(revision))
     if (lost !== undefined) throw violation('an acknowledged write is never lost', `revision ${lost.revision}`)
 
@@ -153,7 +153,7 @@ export class Follower {
       .filter(({ revision }) => revision <= this.revision && !this.skipped.has(revision))
       .map(writeText)
     const seen = this.seen.map(writeText)
-    if (due.length > 0) trial.inForce('a watch delivers each change once, in order')
+    if (due.length > 0) trial.markInForce('a watch delivers each change once, in order')
     // The extra element finds a watch that has seen more than was due.
     const at = [...due, undefined].findIndex((write, i) => write !== seen[i])
     if (at >= 0) throw violation('a watch delivers each change once, in order', `saw ${seen[at]}, not ${due[at]}`)
@@ -207,7 +207,7 @@ async function watchOnce(trial: Trial, name: string, member: string, channel: Gr
     }
     if (reached === undefined) return
 
-    if (trial.now - opened > settleMs) trial.inForce('a watch that requires a leader makes progress or ends')
+    if (trial.now - opened > settleMs) trial.markInForce('a watch that requires a leader makes progress or ends')
     const next = trial.writes.find(({ revision }) => revision > (reached?.revision ?? 0))
     if (next !== undefined && trial.now - Math.max(next.at, reached.at) > settleMs)
       throw violation(

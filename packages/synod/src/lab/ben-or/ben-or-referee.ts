@@ -76,7 +76,7 @@ export class BenOrReferee implements Referee<Message, Durable> {
   }
 
   persisted(record: Durable): void {
-    this.check.inForce()
+    this.check.markInForce()
     const broken = record.type === 'decided' ? this.checkDecision(record) : this.checkVote(record)
     if (broken !== undefined)
       this.check.fail(`${this.id} stores "${record.type} ${record.value}" in round ${record.round}, but ${broken}`)

@@ -77,7 +77,7 @@ export class ChandraTouegReferee implements Referee<Message, Durable> {
 
   /** Counts the check as put to the test, and fails it if a rule was broken. */
   private report(action: string, broken: string | undefined): void {
-    this.check.inForce()
+    this.check.markInForce()
     if (broken !== undefined) this.check.fail(`${this.id} ${action}, but ${broken}`)
   }
 

@@ -81,7 +81,7 @@ export class StrongReferee implements Referee<StrongMessage, never> {
 
   /** Checks that the node has waited for every node that it does not suspect. */
   private checkWait(): void {
-    this.check.inForce()
+    this.check.markInForce()
     const heard = this.valuesIn(this.round)
     const skipped = this.nodes.find((id) => !heard.has(id) && this.mustWaitFor(id))
     if (skipped !== undefined) this.fail(`ends round ${this.round} without ${skipped}, which it does not suspect`)

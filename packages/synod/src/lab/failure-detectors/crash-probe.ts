@@ -76,7 +76,7 @@ export class CrashProbe<Simulated extends SimulatedNode> {
     const { options, running, suspects } = this.detectors
     const observers = running()
     if (observers.length === 0) return
-    this.check.inForce()
+    this.check.markInForce()
 
     const unaware = observers.filter((id) => !suspects(id, victim))
     // With strong completeness, every observer must suspect the victim. With weak completeness, one is enough.

@@ -50,7 +50,7 @@ export class LockStepReferee implements Referee<LockStepMessage<unknown>, Joined
   armed(now: Milliseconds, delay: Milliseconds): void {
     const { id, check, boundaries } = this
     const { delayMax, driftMax } = this.timing
-    check.inForce()
+    check.markInForce()
 
     const uninformed = this.nodes.find((other) => other !== id && !this.notified.has(other))
     if (uninformed !== undefined) check.fail(`${id} has begun without telling ${uninformed}`)

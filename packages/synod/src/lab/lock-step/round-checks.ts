@@ -74,7 +74,7 @@ export class RoundChecks<State, Message> {
     this.checkLimit(algorithm, round)
 
     for (const { rule, check } of this.ruleChecks) {
-      check.inForce()
+      check.markInForce()
       const broken = rule.broken(round)
       if (broken !== undefined) check.fail(broken)
     }
@@ -86,7 +86,7 @@ export class RoundChecks<State, Message> {
     { self, nodes, round, next }: Round<State, Message>,
   ): void {
     if (next.length === 0) return
-    this.limitCheck.inForce()
+    this.limitCheck.markInForce()
 
     const limit = algorithm.mostMessages(round + 1)
     const flooded = nodes.find((id) => next.filter(({ to }) => to === id).length > limit)
@@ -105,7 +105,7 @@ export class RoundChecks<State, Message> {
     const valid = heard.filter((_, i) => flaws[i] === undefined)
     if (valid.length === heard.length) return
 
-    this.forgeryCheck.inForce()
+    this.forgeryCheck.markInForce()
     const expected = algorithm.receive(before, round, valid)
     if (JSON.stringify(after) === JSON.stringify(expected)) return
 

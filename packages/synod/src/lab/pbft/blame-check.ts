@@ -104,7 +104,7 @@ export class BlameCheck {
   /** Checks the request for which the view-change timer runs. The timer may also await something else. */
   private checkAwaited(self: NodeId, { awaited }: PbftState, primary: NodeId): void {
     if (typeof awaited !== 'object' || !('origin' in awaited)) return
-    this.check.inForce()
+    this.check.markInForce()
 
     if (this.wasGiven(primary, awaited)) return
     this.check.fail(`${self} times request ${awaited.sequence} of ${awaited.origin}, but has not sent it to ${primary}`)
@@ -112,7 +112,7 @@ export class BlameCheck {
 
   /** Checks that the backup has counted no more waiting requests in this interval than the primary was given. */
   private checkPace(self: NodeId, state: PbftState, primary: NodeId, counted: number): void {
-    this.check.inForce()
+    this.check.markInForce()
 
     const given = Object.values(state.waiting).filter(({ request }) => this.wasGiven(primary, request.command))
     if (counted <= given.length) return

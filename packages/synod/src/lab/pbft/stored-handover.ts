@@ -25,7 +25,7 @@ export function checkStoredHandover(
   { removed, acknowledgedBy }: Removal,
 ): void {
   const check = declareCheck(context, checkNames.releasedVoters)
-  check.inForce()
+  check.markInForce()
 
   const { state } = present(replicas.get(acknowledgedBy), 'a member that responds must have a replica')
   const acknowledgement = `${acknowledgedBy} acknowledged the removal of ${removed}`

@@ -37,7 +37,7 @@ export function ruleChecks(options: ProofOfStakeOptions, run: Checks): (node: Pr
 
   return (node) => {
     const report = (check: Check, violation: string | undefined): void => {
-      check.inForce()
+      check.markInForce()
       if (violation !== undefined) check.fail(`${node.env.self} ${violation}`)
     }
     // The first violation is enough, and the later rules assume that the blocks are valid.

@@ -45,7 +45,7 @@ export class RememberedDecisions {
           return
         }
 
-        check.inForce()
+        check.markInForce()
         if (!hasDecided) check.fail(`${id} had decided, but did not report its decision when it restarted`)
       },
     }

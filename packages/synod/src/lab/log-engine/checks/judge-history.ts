@@ -17,8 +17,8 @@ export type HistoryJudge = (
  */
 export const judgeHistory: HistoryJudge = (history, stage) => {
   const linearizability = declareCheck(stage, checkNames.linearizability)
-  // A run puts the check to the test (`inForce`) only if some operation succeeded.
-  if (history.events.some(({ type }) => type === 'ok')) linearizability.inForce()
+  // A run puts the check to the test only if some operation succeeded.
+  if (history.events.some(({ type }) => type === 'ok')) linearizability.markInForce()
 
   const model = store()
   // The checker reads this clock as it works, and `beat` tells the simulator that the run does not hang. A real time

@@ -54,7 +54,7 @@ export class MembershipChangesCheck {
 
     const check = declareCheck(context, checkNames.changes)
     // The run had membership changes, so it has put this check to the test.
-    check.inForce()
+    check.markInForce()
     const problem = this.verdict(decided)
     if (problem !== undefined) check.fail(problem)
   }

@@ -137,7 +137,7 @@ export class PlacementCheck<Simulated extends Checked> {
 
   /** Fails if leadership has moved without a gain in priority, or has not reached the highest priority in time. */
   private check(leader: NodeId): void {
-    this.settles.inForce()
+    this.settles.markInForce()
 
     const priorityOf = (id: NodeId): number => this.cluster.priorities[id] ?? 0
     const describe = (id: NodeId): string => `${id} (priority ${priorityOf(id)})`

@@ -48,10 +48,10 @@ export class QuorumAfterChange<Simulated extends SimulatedNode> {
       if (fault !== undefined) faults.set(id, fault)
     }
 
-    // The check is only put to the test (`inForce`) if a member has a fault. `life` is 0 for a node that was never
+    // The check is only put to the test if a member has a fault. `life` is 0 for a node that was never
     // started, which is not a member.
     const hasFaultyMember = [...faults.keys()].some((id) => this.world.node(id).life > 0)
-    if (checked.length > 0 && hasFaultyMember) this.check.inForce()
+    if (checked.length > 0 && hasFaultyMember) this.check.markInForce()
 
     const request = { changes: checked, faults }
     this.requests.add(request)

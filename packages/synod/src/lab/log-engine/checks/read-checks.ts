@@ -130,15 +130,15 @@ export class ReadChecks {
     // because no client gets the rest of its responses.
     if (this.context.liars.has(member) || this.context.status(member) === undefined) return
 
-    this.indexCheck.inForce()
+    this.indexCheck.markInForce()
     if (Math.min(readIndex, applied) < decided) {
       const served = `${member} served a read with read index ${readIndex}, after applying ${applied}`
       this.indexCheck.fail(`${served}, but ${decided} was decided before the read arrived`)
       return
     }
 
-    // A single voter is its own quorum, so its reads do not put this check to the test (`inForce`).
-    if (this.context.electorate(member).voters.length > 1) this.quorumCheck.inForce()
+    // A single voter is its own quorum, so its reads do not put this check to the test.
+    if (this.context.electorate(member).voters.length > 1) this.quorumCheck.markInForce()
     if (!witnesses.isConfirmedAt(member)) {
       const heard = witnesses.knownTo(member).join(', ')
       const served = `${member} served a read that no quorum had confirmed`

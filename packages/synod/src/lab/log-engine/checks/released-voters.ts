@@ -25,7 +25,7 @@ export function checkReleasedVoters(run: SimulatedRun, changes: readonly Members
 
   const check = declareCheck(run, checkNames.releasedVoters)
   // Record that this run has exercised the check. The simulator reports the checks that no run has exercised.
-  check.inForce()
+  check.markInForce()
 
   const runningStatuses = [...run.world.nodes.values()].flatMap(({ member }) => member?.status ?? [])
   // `decided` is the index up to which a member knows that the log is committed.

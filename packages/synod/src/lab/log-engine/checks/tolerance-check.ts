@@ -92,8 +92,8 @@ export class ToleranceCheck<Simulated extends Checked> {
         `${id} reports a tolerance of ${tolerance} instead of ${actual}: ${reasons.join(', and ')}`,
       )
 
-    // The check is only put to the test (`inForce`) once a voter has failed. Until then, no report can be too high.
-    if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.inForce()
+    // The check is only put to the test once a voter has failed. Until then, no report can be too high.
+    if (actual < this.spareVoters(membership, () => true)) this.toleranceCheck.markInForce()
     if (tolerance > Math.max(0, actual)) {
       const reasons = [...failures].flatMap(([voter, failure]) => (failure === undefined ? [] : `${voter} ${failure}`))
       fail(reasons)

@@ -104,7 +104,7 @@ export class Reverts {
     // A member that has noticed the revert ignores all messages while it records that, whoever connects to it.
     const handlesMessages = this.members.get(reverted)?.state.runsEngine === true
 
-    check.inForce()
+    check.markInForce()
     if (handlesMessages && machine.welcomedBy.has(reverted))
       check.fail(`${reverted} runs on an older copy of its disk, but accepted ${witness}, which has seen later writes`)
   }

@@ -479,8 +479,8 @@ export class StoreRun<Message, Durable, Node extends MayRepair> implements Subje
 
       const at = `${machine.store.revision} compacted ${machine.store.compacted}`
 
-      // The check is only put to the test (`inForce`) if two stores can be compared.
-      if (sums.has(at)) this.storesAgree.inForce()
+      // The check is only put to the test if two stores can be compared.
+      if (sums.has(at)) this.storesAgree.markInForce()
       const known = sums.get(at) ?? `${sum}`
       sums.set(at, known)
       if (known !== `${sum}`)

@@ -93,7 +93,7 @@ export class AbandonedLeases {
     for (const [id, lease] of this.abandoned) {
       if (term <= lease.term) continue
 
-      this.check.inForce()
+      this.check.markInForce()
       lease.counted += probeInterval
       if (store.leases.get(id) === undefined) this.abandoned.delete(id)
       else if (lease.counted > lease.limit)

@@ -114,7 +114,7 @@ export class LeaseHolders {
   }
 
   private recordPromise(id: bigint, until: Milliseconds): void {
-    this.world.check.inForce()
+    this.world.check.markInForce()
     this.promisedUntil.set(id, until)
     this.check(id)
   }

@@ -76,8 +76,8 @@ export class LockHolders {
 
   /** Writes until the lock is lost. `fence` is the revision at which this client acquired it. */
   private write(client: string, fence: number): void {
-    // The check is only put to the test (`inForce`) by a former holder, whose write must be stopped.
-    if (fence < this.createdAt || this.createdAt === 0) this.world.check.inForce()
+    // The check is only put to the test by a former holder, whose write must be stopped.
+    if (fence < this.createdAt || this.createdAt === 0) this.world.check.markInForce()
 
     const fencedWrite = ifCreatedAt(fence, { type: 'put', key: fencedKey, value: String(fence) })
     const noLease = 0n

@@ -158,7 +158,7 @@ class WatchingClient {
 
     // The response covers every revision up to `through`, including those for which it has no events.
     for (; this.next <= response.through; this.next++) {
-      this.world.check.inForce()
+      this.world.check.markInForce()
       const received = JSON.stringify(changes.get(this.next) ?? [])
       const applied = JSON.stringify(this.watchedChanges(this.next))
       if (received !== applied)
