@@ -1,4 +1,5 @@
-import { expect, onTestFinished, test } from 'vitest'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { collections, table, type Replicated, type ReplicateOptions } from '../../src/api/index.ts'
 import { sqlite } from '../../src/sqlite/index.ts'
 import { LocalCluster } from '../fixtures/replicate/local-cluster.ts'
@@ -61,6 +62,33 @@ test.each(['plain', 'collections', 'sqlite'] as const)(
     expect(await rolledBack.propose(0)).toBe(3)
   },
 )
+
+test('a member with changed code saves nothing while it waits for a majority to judge its state', async () => {
+  const cluster = await LocalCluster.create()
+  const start = async (node: string, round: Round) =>
+    cluster.start({ ...cluster.options(node, 'abc'), machine: kinds.sqlite(round) })
+  const [a, b, c] = await Promise.all([start('a', Math.floor), start('b', Math.floor), start('c', Math.floor)])
+  await c.propose(1)
+  await c.close()
+
+  // Only a and b round this price, to 2. Then b stops, so that a alone will contradict the changed code of c.
+  await a.propose(2.5)
+  await b.close()
+
+  const changedRound = vi.fn<Round>(Math.round)
+  const changed = await start('c', changedRound)
+  await vi.waitFor(() => expect(changedRound).toHaveBeenCalledWith(2.5), { timeout: 20_000 })
+  // A member normally saves its database 50 ms after a command. Leave it ample time to do so wrongly.
+  await sleep(500)
+
+  // With b, there is a majority against c.
+  await start('b', Math.floor)
+  expect((await changed.closed)?.message).toContain('start it with the previous code')
+
+  // The previous code arrives at 1 + 2, which it could not if the wrong total had been saved.
+  const rolledBack = await start('c', Math.floor)
+  expect(await rolledBack.propose(0)).toBe(3)
+})
 
 test('a divergence names the runtimes if they differ', async () => {
   const cluster = await LocalCluster.create()
