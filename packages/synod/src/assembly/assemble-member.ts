@@ -9,25 +9,29 @@ export interface MemberIdentity {
   readonly self: NodeId
   /** For an initial member: the initial membership. */
   readonly membership?: Membership
-  /** For a member that was added later: the contacts of the other members when it joined. */
+  /** For a member that was added later: how to reach the other members, as of the time when it joined. */
   readonly introducers?: Readonly<Record<NodeId, string>>
-  /** Set only while it joins: the current voters. */
+  /** For a member that is joining right now: the current voters. */
   readonly voters?: readonly NodeId[]
 }
 
 /** The options that are groups of limits. Each group is merged with its defaults field by field. */
 type Limits = 'proposals' | 'changes' | 'snapshots'
 
-/**
- * A member's identity, its `diskId`, and those of its options that differ from `defaultMemberOptions`. A group of
- * limits may also be given in part.
- */
-export type MemberSettings = MemberIdentity &
-  Pick<MemberOptions, 'diskId'> &
-  Partial<Omit<MemberOptions, Limits>> & { readonly [Group in Limits]?: Partial<MemberOptions[Group]> }
+/** `MemberOptions` with everything optional, including the individual limits within each group. */
+type OptionOverrides = Partial<Omit<MemberOptions, Limits>> & {
+  readonly [Group in Limits]?: Partial<MemberOptions[Group]>
+}
 
+/** A member's identity, the ID for its disk, and those of its options that differ from `defaultMemberOptions`. */
+export type MemberSettings = MemberIdentity & Pick<MemberOptions, 'diskId'> & OptionOverrides
+
+/**
+ * What a member is assembled from. `Message` and `Durable` are the types of the engine's messages and journal records.
+ * `Context` is the type through which the state machine responds to a request.
+ */
 export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSettings, 'signatures' | 'digests'> {
-  /** A user-defined engine has only a codec and a constructor. */
+  /** The consensus protocol. Only `codec` and `create` are required, because a user-defined engine has no more. */
   readonly engine: Pick<Engine<Message, Durable>, 'codec' | 'create'> & Partial<Engine<Message, Durable>>
   readonly ports: Ports
   readonly machine: StateMachine<Context>
@@ -38,8 +42,8 @@ export interface AssemblyParts<Message, Durable, Context> extends Pick<EngineSet
 }
 
 /**
- * Sets the maximum election timeout to 1.5 times the minimum, unless it is given. That spread is still ample to keep
- * candidates apart, and replaces a hung leader sooner.
+ * Returns the timing for the option `fastFailover`: the maximum election timeout becomes 1.5 times the minimum, unless
+ * one is given. This narrower range replaces a hung leader sooner, and is still wide enough to keep candidates apart.
  */
 export function failoverTiming<Timing extends EngineTiming>(timing: Timing): Timing {
   return { electionTimeoutMax: 1.5 * timing.electionTimeoutMin, ...timing }
@@ -56,7 +60,6 @@ export function memberPartsOf<Message, Durable, Context>(
   const options = withDefaults(settings, engine.proposalPause)
 
   const { cluster, electionTimeout, fastFailover = false } = options
-  // An explicit `timing` replaces the one that follows from the election timeout. `fastFailover` only adds a maximum.
   const baseTiming = parts.timing ?? { electionTimeoutMin: electionTimeout, heartbeatInterval: electionTimeout / 10 }
   const timing = fastFailover ? failoverTiming(baseTiming) : baseTiming
   const snapshotEntries = options.snapshots.entries
@@ -82,11 +85,11 @@ export function memberPartsOf<Message, Durable, Context>(
 }
 
 /**
- * Completes the settings. A given setting always wins. The pause between proposals falls back to the engine's own, and
- * everything else to `defaultMemberOptions`.
+ * Fills in the options that `settings` leaves out from `defaultMemberOptions`. There is one exception: an engine may
+ * have its own default, `enginePause`, for how long a member waits before it proposes a declined command again.
  */
 function withDefaults(settings: MemberSettings, enginePause: number | undefined): MemberOptions {
-  // A member that was added later has no initial membership.
+  // A member that was added later has no initial membership, and starts with an empty one.
   const defaults = { ...defaultMemberOptions, membership: simpleMembership([]) }
   const defaultProposals = { ...defaults.proposals, pause: enginePause ?? defaults.proposals.pause }
 

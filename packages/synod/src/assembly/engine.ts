@@ -13,12 +13,18 @@ import type {
 } from '../core/index.ts'
 import type { EngineEnvironment, RestoredMember } from '../member/index.ts'
 
-/** Everything that a host needs to know about a log engine. */
+/**
+ * Describes a log engine, which is a consensus protocol such as Raft, so that a member can run any of them in the same
+ * way. The type parameters are the engine's messages, its journal records, and its state in memory.
+ */
 export interface Engine<Message = unknown, Durable = unknown, State = unknown> {
+  /** Which faults the engine tolerates (crashes, or also lies), and how large its quorums are. */
   readonly faultModel: FaultModel
+  /** Converts the engine's messages and journal records to bytes and back. */
   readonly codec: Codec<Message, Durable>
-  /** How long a member waits before it proposes a declined command again, if not the default. */
+  /** How long a member waits before it proposes a declined command again, if that differs from the default. */
   readonly proposalPause?: Milliseconds
+  /** Creates the engine for one member. Through `env`, it sends messages, writes records and sets timers. */
   create(
     this: void,
     env: EngineEnvironment<Message, Durable> & TakesSnapshots,
@@ -26,7 +32,10 @@ export interface Engine<Message = unknown, Durable = unknown, State = unknown> {
   ): LogEngine<State, Message, Durable>
   /** Returns the commands that a started engine has stored, but does not know to be decided. */
   undecided(this: void, state: State): readonly Command[]
-  /** Returns the snapshot ID and the first journal record of a member whose cluster starts from a restored state. */
+  /**
+   * For a cluster that is restored from a backup: returns the ID of the snapshot from which each member starts, and the
+   * first record of its journal (`checkpoint`). `stateDigest` hashes the restored state, for engines that need that.
+   */
   restored(
     this: void,
     snapshot: SnapshotId,
@@ -45,13 +54,14 @@ export interface EngineTiming {
 export interface EngineSettings {
   readonly cluster: string
   readonly timing: EngineTiming
-  /** The member's option of the same name. */
+  /** Whether to replace a failed leader sooner. This is `MemberOptions.fastFailover`. */
   readonly fastFailover?: boolean
   /** The number of log entries between snapshots. */
   readonly snapshotEntries: number
   /** For a member that is joining: the current voters, as its peers reported them. */
   readonly voters?: readonly NodeId[] | undefined
-  /** Required, like `digests`, if the engine signs its messages. */
+  /** Signs and verifies messages. Only PBFT needs it. */
   readonly signatures?: Signs | undefined
+  /** Computes cryptographic hashes. Only PBFT needs it. */
   readonly digests?: Digests | undefined
 }

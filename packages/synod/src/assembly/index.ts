@@ -1,5 +1,6 @@
 /**
- * The description of each log engine, and the one function that derives a member's parts from it.
+ * Puts a member together. This module describes each log engine (Raft, Multi-Paxos and PBFT) in a common form, and
+ * `memberPartsOf` turns such a description and the member's settings into the argument of `Member`'s constructor.
  *
  * @module
  */

@@ -8,22 +8,27 @@ type Core = Pick<
 
 type QueryMessage = Extract<PeerMessage<never>, { type: 'leaseQuery' }>
 
+/** A query that waits for the leader's response. */
 interface Pending {
   readonly responded: (seconds: number | undefined) => void
+  /** When the query times out. */
   readonly until: Milliseconds
 }
 
-/** With more voters, the leader and one follower are not a majority. */
+/** The largest number of voters among which two members, the leader and one follower, are a majority. */
 const pairVotersMax = 3
 
 /**
- * Carries the store's lease queries from a follower to the leader as peer messages. A query renews a lease or asks for
- * its remaining time. The store's lessor, which manages the leases, sends and answers them. Nothing is resent.
+ * Carries lease queries from a follower to the leader, as direct messages that bypass the log. A query renews a lease
+ * or asks for its remaining time. Queries are made and answered by the lessor, the part of the store that times the
+ * leases. A query that is lost is not sent again, but times out.
  *
- * A renewal holds only if no later leader was elected before the client's request. A query names its sender's term, and
- * only the leader of that term responds. Such a response rules out a later leader in two cases: if the sender has
- * completed a linearizable read since the request (`followsRead`), or if the sender and the leader are a quorum, as
- * they are among three voters.
+ * The danger is a leader that has been replaced without knowing it. It could acknowledge a renewal that the new leader
+ * never hears of. So a query names its sender's term, and only the leader of that term responds. In addition, one of
+ * two things must prove that no later leader had been elected when the client made its request:
+ *
+ * - The sender has completed a linearizable read since the request. The query then has `followsRead` set.
+ * - The sender and the leader together are a quorum, and both are still in that term.
  */
 class LeaseQueries implements RequestTracker {
   /**
@@ -32,13 +37,13 @@ class LeaseQueries implements RequestTracker {
    */
   responder: ((query: QueryMessage['query']) => number | undefined) | undefined
   /**
-   * Gets a renewal that `responder` has declined. It returns true if it will record the renewal in the log and then
-   * call `renewed`, or false to decline it too.
+   * The leader's lessor sets this too. It gets the queries that `responder` has declined, because some renewals must be
+   * recorded in the log first. It returns true if it will do that and then call `renewed`, and false to decline.
    */
   recorder: ((query: QueryMessage['query'], renewed: (seconds: number) => void) => boolean) | undefined
   private readonly core: Core
   private readonly pending = new Map<number, Pending>()
-  private sent = 0
+  private queriesSent = 0
 
   constructor(core: Core) {
     this.core = core
@@ -57,12 +62,13 @@ class LeaseQueries implements RequestTracker {
     const { leader, term } = status
     if (faultModel.isByzantine || state.phase !== 'running' || leader === undefined || leader === options.self)
       return false
-    // Without a read, this member and the leader must be a quorum. That does not hold for a member that has lost part
-    // of its journal, because it may have forgotten a vote in a later term.
+
+    // Without a read, this member and the leader must be a quorum. A member that is repairing a damaged journal cannot
+    // count toward one, because it may have forgotten a vote in a later term.
     if (!query.followsRead && (status.repairing || status.membership.voters.length > pairVotersMax)) return false
 
-    // The ID is unique across restarts, because responses to the queries from before one may still arrive.
-    const id = this.core.sequences.requestId(++this.sent)
+    // `requestId` makes the number unique across restarts, since a response from before a restart may still arrive.
+    const id = this.core.sequences.requestId(++this.queriesSent)
     if (!this.core.transmit(leader, { type: 'leaseQuery', term, id, query })) return false
 
     this.pending.set(id, { responded, until: ports.clock.now() + this.timeout(leader) })
@@ -70,7 +76,10 @@ class LeaseQueries implements RequestTracker {
     return true
   }
 
-  /** A renewal may wait for two commits: the record of lease times that is in flight, and then its own. */
+  /**
+   * How long to wait for a response. The leader may have to record the renewal in the log, after an earlier record that
+   * is still in flight, so the timeout allows for two commits.
+   */
   private timeout(leader: NodeId): Milliseconds {
     const { options, links, status } = this.core
     const commitTime = longestRoundTrip(links, status.membership.voters)
@@ -94,8 +103,12 @@ class LeaseQueries implements RequestTracker {
   private mayRespond(from: NodeId, { term, query }: QueryMessage): boolean {
     const { status, engine, state } = this.core
     if (!status.leading || status.term !== term) return false
-    // Another member may already have reported that the lease was revoked, or granted again with a shorter TTL.
+
+    // The leader must have applied everything that is committed. Otherwise, another member may already have told a
+    // client that the lease was revoked, or granted again with a shorter TTL.
     if (state.applied < status.decided) return false
+
+    // `isConfirmedBy` says whether the leader and the sender together are a quorum.
     return query.followsRead || engine.isConfirmedBy?.(from) === true
   }
 
@@ -119,11 +132,12 @@ class LeaseQueries implements RequestTracker {
 
   /** Gives up all queries, as if they had timed out. */
   stop(): void {
+    // At the end of time, every query is overdue.
     this.repeat(Infinity)
   }
 }
 
-/** A member for the key-value store. Its `leaseQueries` are the `LeaseQueryLink` of the store's lessor. */
+/** A `Member` that also carries the lease queries of the key-value store. */
 export class MemberWithLeases<Message, Durable, Context> extends Member<Message, Durable, Context> {
   readonly leaseQueries: LeaseQueries = this.requests.track(new LeaseQueries(this.core))
 

@@ -3,8 +3,9 @@ import { defaultMemberOptions } from '../member/index.ts'
 import type { EngineSettings } from './engine.ts'
 
 /**
- * Returns settings for an engine that only reads the journal of a stopped member, and is never started. It needs no
- * keys, because the member verified each signature before it wrote the record.
+ * Returns the settings for an engine that is used only to read the journal of a stopped member, in order to salvage its
+ * data. The engine is never started, so the cluster's name and the timing are placeholders. It needs no keys either,
+ * because the member verified each signature before it wrote the record.
  */
 export function neverStarted(digests: Digests): EngineSettings {
   return {

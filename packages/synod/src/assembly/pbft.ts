@@ -5,21 +5,25 @@ import type { Durable, Message, PbftEnvironment, PbftOptions, PbftState } from '
 import type { Engine } from './engine.ts'
 import { faultModels } from './names/index.ts'
 
-/** PBFT's defaults, with the rules for the contacts that members publish. */
+/**
+ * PBFT's default options, plus two functions that read a member's metadata (its contact), which is opaque to the
+ * engine. `isContact` says whether a member may publish a new contact, and `consentIn` finds the membership change that
+ * a contact agrees to.
+ */
 export const memberPbftOptions: PbftOptions = { ...defaultPbftOptions, isContact: mayReplaceContact, consentIn }
 
-/** Describes PBFT to the member. `Engine` explains each property. */
+/** Describes PBFT in the form in which a member can run it. */
 export const pbftEngine: Engine<Message, Durable, PbftState> = pbftEngineWith((env, options) => new Pbft(env, options))
 
-/** Describes PBFT with another replica class, such as a Byzantine one. */
+/** Like `pbftEngine`, but the caller creates the replica. The simulator uses this to run replicas that misbehave. */
 export function pbftEngineWith(
-  replica: (env: PbftEnvironment, options: PbftOptions) => Pbft,
+  createReplica: (env: PbftEnvironment, options: PbftOptions) => Pbft,
 ): Engine<Message, Durable, PbftState> {
   return {
     faultModel: faultModels.pbft,
     codec: pbftCodec,
-    // A short pause, because a replica declines commands not only under overload, but also so that more operations can
-    // join them (see `isGathering`).
+    // A declined command is proposed again after only 1 ms. A replica declines not only when it is overloaded, but also
+    // to let more operations gather in one batch.
     proposalPause: 1,
     create: (env, { cluster, timing, fastFailover = false, snapshotEntries, voters = [], signatures, digests }) => {
       assert(signatures !== undefined && digests !== undefined, 'PBFT needs signatures and digests')
@@ -30,22 +34,25 @@ export function pbftEngineWith(
         digest: digests.digest.bind(digests),
       }
 
-      // `overlay` adds these functions to the environment.
-      return replica(overlay(env, cryptography), {
+      // The replica's environment is `env` with these three functions added.
+      return createReplica(overlay(env, cryptography), {
         ...memberPbftOptions,
         instance: cluster,
+        // A view change is PBFT's election.
         viewChangeTimeout: timing.electionTimeoutMin,
         viewChangeTimeoutMax: 30 * timing.electionTimeoutMin,
         statusInterval: timing.heartbeatInterval,
         fastFailover,
+        // How many milliseconds a replica may hold back a commit message, in order to send it together with another.
         commitDelay: 5,
         snapshotInterval: Math.min(snapshotEntries, defaultPbftOptions.snapshotInterval),
+        // A joining member has no membership yet, and relies on the voters that its peers have named.
         introduced: voters,
       })
     },
     undecided: undecidedCommands,
     restored: (id, stateDigest) => {
-      // A member verifies a snapshot from a peer against this digest.
+      // A PBFT snapshot is identified by its index and the hash of its state, so its term is always 0.
       const snapshot = { ...id, term: 0, digest: stateDigest() }
       return { snapshot, checkpoint: restoredHead(snapshot) }
     },

@@ -3,15 +3,18 @@ import type { Durable, Message, RaftState } from '../protocols/raft/index.ts'
 import type { Engine } from './engine.ts'
 import { faultModels } from './names/index.ts'
 
-/** Describes Raft to the member. `Engine` explains each property. */
+/** Describes Raft in the form in which a member can run it. */
 export const raftEngine: Engine<Message, Durable, RaftState> = {
   faultModel: faultModels.raft,
   codec: raftCodec,
   create: (env, { timing }) => new Raft(env, { ...defaultRaftOptions, ...timing }),
+  // Returns the commands that are in the log, but not known to be committed.
   undecided: ({ log, commitIndex, compacted }) => {
+    // The array `log` begins after the entry `compacted`. Some entries, such as memberships, have no command.
     const uncommitted = log.slice(commitIndex - compacted.index)
     return uncommitted.flatMap(({ command }) => command ?? [])
   },
+  // Returns the first journal record of a member that is restored from a backup. Its log ends at the snapshot.
   restored: (snapshot) => {
     const { index, term, membership } = snapshot
     const log = { snapshot, memberships: [{ index, membership }], last: { index, term }, repair: undefined }

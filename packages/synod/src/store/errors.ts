@@ -13,6 +13,7 @@ function error(code: number, message: string): StoreError {
   return Object.freeze({ type: 'error', code, message })
 }
 
+// The gRPC status codes.
 const invalidArgument = 3
 const unknown = 2
 const notFound = 5
@@ -70,7 +71,10 @@ export type ErrorName =
   | 'roleNotGranted'
   | 'permissionNotGranted'
 
-/** The messages are part of etcd's API, except those that have a comment. */
+/**
+ * The errors with a fixed message. Those that begin with `etcdserver:` or `auth:` are etcd's own, word for word, unless
+ * a comment says otherwise. Those that begin with `synod:` report limits that etcd does not have.
+ */
 export const errors: Readonly<Record<ErrorName, StoreError>> = {
   emptyKey: error(invalidArgument, 'etcdserver: key is not provided'),
   keyNotFound: error(invalidArgument, 'etcdserver: key not found'),
@@ -79,27 +83,29 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
   tooManyOperations: error(invalidArgument, 'etcdserver: too many operations in txn request'),
   duplicateKey: error(invalidArgument, 'etcdserver: duplicate key given in txn request'),
   invalidSortOption: error(invalidArgument, 'etcdserver: invalid sort option'),
-  /** etcd treats an unknown result as a comparison that holds, and an unknown target as a comparison of zeros. */
+  /** etcd has no such error: it treats a comparison with an unknown result as true. */
   invalidCompareResult: error(invalidArgument, 'etcdserver: invalid compare result'),
+  /** etcd has no such error: it compares zeros if the target is unknown. */
   invalidCompareTarget: error(invalidArgument, 'etcdserver: invalid compare target'),
   leaseNotFound: error(notFound, 'etcdserver: requested lease not found'),
   noSpace: error(resourceExhausted, 'etcdserver: mvcc: database space exceeded'),
-  /** etcd has no such limit: every member reads all the keys. */
+  /** The limit exists because every member reads all the keys of a transaction. */
   tooManyKeys: error(
     resourceExhausted,
     'synod: this transaction reads more than 1000000 keys: set a limit, or split it into several requests',
   ),
-  /** This error and the next depend on the member's heap size, so they are not the same on all members. */
+  /** The limit follows from the member's heap size, so another member may be able to serve the same request. */
   tooManyPairs: error(
     resourceExhausted,
     'synod: the response has more keys than this member can hold in memory: set a limit and paginate',
   ),
-  /** This is not a rejection: the transaction has taken effect. */
+  /** Like `tooManyPairs`, but for a transaction that writes. This is not a rejection: the writes have taken effect. */
   appliedWithoutAnswer: error(
     internal,
     'synod: the transaction was applied, but its response has more keys than this member can hold in memory',
   ),
-  /** This error and the next three come from a `Budget`. */
+
+  // These four apply only under PBFT, which limits what a faulty member can make the others do.
   overBudget: error(
     resourceExhausted,
     'synod: this request, alone or with others in its batch, exceeds the work limit for PBFT: use fewer comparisons, deletions, ignore_value puts or reads of past revisions per request',
@@ -113,12 +119,13 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
     invalidArgument,
     'synod: this user name is too long to log in with: add a user with a shorter name',
   ),
+
   leaseExists: error(failedPrecondition, 'etcdserver: lease already exists'),
   compacted: error(outOfRange, 'etcdserver: mvcc: required revision has been compacted'),
   futureRevision: error(outOfRange, 'etcdserver: mvcc: required revision is a future revision'),
   leaseTtlTooLarge: error(outOfRange, 'etcdserver: too large lease TTL'),
   corrupt: error(dataLoss, 'etcdserver: corrupt cluster'),
-  /** etcd does not respond to an unknown action, and some versions crash. */
+  /** etcd has no such error: it does not respond to an unknown action, and some versions crash. */
   invalidAlarm: error(invalidArgument, 'etcdserver: invalid alarm'),
   noUser: error(invalidArgument, 'etcdserver: user name is empty'),
   noRole: error(invalidArgument, 'etcdserver: role name is empty'),
@@ -140,12 +147,15 @@ export const errors: Readonly<Record<ErrorName, StoreError>> = {
   permissionNotGranted: error(failedPrecondition, 'etcdserver: permission is not granted to the role'),
 }
 
-/** The error for an operation that was not applied, because the raise that it needs has not happened yet. */
+/**
+ * The error for an operation that needs a higher cluster level. The level says which features all members support, and
+ * is raised by an entry in the log.
+ */
 export function levelTooLow(needed: number, current: number): StoreError {
   return error(unavailable, `synod: the request needs cluster level ${needed}, but the level is ${current}: try again`)
 }
 
-/** The error for a raise that was not applied, because some members are not known to support the level. */
+/** The error for an attempt to raise the cluster level, when some members are not known to support the new one. */
 export function raiseRefused(level: number): StoreError {
   return error(failedPrecondition, `synod: cluster level ${level} needs the support of all members`)
 }

@@ -1,18 +1,20 @@
-// The store keeps keys and their changes in typed arrays, not in objects, and refers to them by these numbers.
+// For speed and size, the store keeps its data in typed arrays, not in objects. A table has one record for each key,
+// and the revision log lists all changes to keys in order. Both are referred to by plain numbers.
 
 /**
- * Identifies a key by the offset of its record, in units of 8 bytes. 0 means no key. IDs of removed keys are reused.
+ * Identifies a key by the offset of its record in the table, in units of 8 bytes. 0 means no key. The ID of a removed
+ * key is reused.
  */
 export type KeyId = number
 
-/** Identifies a change by its position in the log, counted from 1. 0 means no change. */
+/** Identifies a change by its position in the revision log, counted from 1. 0 means no change. */
 export type Place = number
 
-/** One change to one key, as it is added to the log. */
+/** One change to one key, as it is added to the revision log. */
 export interface Change {
-  /** The key's bytes. */
+  /** The key itself. */
   readonly bytes: Uint8Array
-  /** 0 if the store does not know the key yet. */
+  /** The key's ID, or 0 if the table has no record of the key yet. */
   readonly key: KeyId
   /** The revision of the store, shared by all changes of one transaction. */
   readonly modRevision: number

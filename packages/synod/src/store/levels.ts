@@ -1,6 +1,7 @@
 /**
- * The store's cluster level: one integer that says which operations, rules and snapshot format are in force. It never
- * decreases. README.md explains how to add a level.
+ * The cluster level lets members of different releases run side by side. It is one integer in the replicated state,
+ * which says which operations, rules and snapshot format are in force. It is raised only once all members support the
+ * new level, and never decreases. This file lists the store's levels, and README.md explains how to add one.
  *
  * @module
  */
@@ -11,28 +12,31 @@ import type { RaiseLevelOperation, UpgradeOperation } from './operations/operati
 /**
  * Behavior that begins at some level.
  *
- * - `lease-checkpoints`: the leader records the time of leases, so that the next leader continues from there.
- * - `compacted-deletions`: snapshots include the deletions of the compacted revision.
+ * - `lease-checkpoints`: the leader records in the log how much time the leases have used up, so that the next leader
+ *   can continue from there.
+ * - `compacted-deletions`: a snapshot includes the deletions that were made in the revision of the last compaction,
+ *   because a watch may start at that revision.
  */
 export type LevelRule = 'lease-checkpoints' | 'compacted-deletions'
 
-/** Describes a level. A row must not change once it is released. */
+/** Describes one level, as a row of the table `levels`. A row must not change once it is released. */
 export interface LevelRow {
   /** The first release that supports the level. The earliest releases are named by their commits. */
   readonly release: string
-  /** What the level adds. It is the subject of the error "… needs the support of all members". */
+  /** What the level adds, in words that complete the error message "… needs the support of all members". */
   readonly adds: string
   /**
    * How a cluster reaches the level, once all members support it.
    *
    * - `on-demand`: a request that needs the level raises it. Until then, members can return to an earlier release.
-   * - `automatic`: the leader raises it. Use this only if every release to which members may return has the level.
-   * - `implicit`: there is no raise in the log. See `impliedLevel`.
+   * - `automatic`: the leader raises it unasked. Use this only if every release that users may go back to has the
+   *   level.
+   * - `implicit`: no entry in the log raises it. It follows from the store's contents (see `impliedLevel`).
    */
   readonly raise: 'on-demand' | 'automatic' | 'implicit'
   /** The rules that begin at this level. */
   readonly rules?: readonly LevelRule[]
-  /** The name under which releases before 0.2.0 publish and look for support for the level. */
+  /** Releases before 0.2.0 know no level numbers. They announce, and look for, support for the level by this name. */
   readonly feature?: string
 }
 
@@ -53,8 +57,8 @@ export const levels: readonly LevelRow[] = [
 export const newestLevel: number = levels.length - 1
 
 /**
- * The levels up to this one were released before the level was a number. Each has an encoding of its own, in the log and
- * in snapshots, and members apply their operations at any level.
+ * Levels 0 to 2 were released before levels had numbers, and so are special in two ways. Each is encoded in its own way
+ * in the log and in snapshots. And their operations are applied even if the cluster has not reached their level.
  */
 export const lastLegacyLevel = 2
 
@@ -68,7 +72,7 @@ export function impliedLevel(users: Pick<Users, 'isUntouched'>): number {
   return users.isUntouched ? 0 : 1
 }
 
-/** The operation that raises the cluster to a level that is not implicit. */
+/** Returns the operation that raises the cluster to `level`. Level 2 has its own, older operation, `upgrade`. */
 export function raiseTo(level: number): UpgradeOperation | RaiseLevelOperation {
   return level === lastLegacyLevel ? { type: 'upgrade' } : { type: 'raiseLevel', level }
 }

@@ -31,7 +31,7 @@ export interface StoreContext {
    * returns only its first pairs, and a transaction is applied but returns an error in place of its result.
    */
   readonly pairsMax?: number
-  /** @internal */
+  /** @internal Fills in the key-value pairs of a large result afterward, so that they delay no other operation. */
   readonly reader?: LateReader
   /** @internal The client that waits for a write. An operation without one is internal, and is proposed first. */
   readonly caller?: Caller
@@ -46,7 +46,7 @@ export interface StoreContext {
   failed(error: Failure): void
 }
 
-/** How many log pages are reclaimed after each command, so that a compaction frees its memory gradually. */
+/** A compaction frees its memory gradually: this many pages of old revisions are reclaimed after each command. */
 const pagesPerCommand = 2
 
 /**
@@ -86,14 +86,15 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
    */
   hasCaughtUp = false
   /**
-   * The index of the latest recovery. An earlier release would replay the log across it without skipping revisions.
+   * The index of the latest recovery from reverted disks. It asks the member to replace the log up to there with a
+   * snapshot soon, because an earlier release would replay those entries without skipping any revisions.
    *
    * @internal
    */
   obsoleteThrough: Index = 0
   /**
-   * In Byzantine mode, decides whether the entry at `index` may raise the cluster to `level`. Every member must give the
-   * same answer. By default, no entry may.
+   * In Byzantine mode, decides whether the entry at `index` may raise the cluster level, which enables new features, to
+   * `level`. Every member must give the same answer. By default, no entry may.
    *
    * @internal
    */
@@ -132,7 +133,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     const isPaused = this.applyInSteps(index, operations, contexts)
     if (!isPaused) return
 
-    // No reader can close during this call, so the command does not wait for memory to be reclaimed.
+    // This overrides a pause for memory too. Only a reader that closes could free more, and none can during this call.
     while (this.unfinished !== undefined) this.resume(this.unfinished)
   }
 
@@ -147,6 +148,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     this.appliedIndex = index
     if (contexts !== undefined) this.hasCaughtUp = true
 
+    // `Operations` decodes a few operations ahead, and `prefetch` loads their keys into the CPU's cache.
     const remaining = new Operations(operations, (ahead) => prefetch(this.current, ahead))
     if (!this.waitsForMemory(control)) return this.applyFrom(remaining, contexts, 0, this.stepEnd)
 
@@ -164,12 +166,13 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   }
 
   /**
-   * Resets the budget for a command, and returns true if the command must wait for memory. The budget has then
-   * reclaimed all it can. More can be freed only when a reader or a hold releases the revision log, so `control` blocks
-   * until then.
+   * Resets the budget for a command, and returns true if the command must wait for memory. In that case, the store has
+   * already freed all it can, and the rest is held by readers of old revisions. So `control` is told to stop calling
+   * `proceed` until one of them lets go.
    */
   private waitsForMemory(control: ApplyControl | undefined): boolean {
-    if (this.budget?.beginCommand(this.current) !== false) return false
+    const mayBegin = this.budget?.beginCommand(this.current) ?? true
+    if (mayBegin) return false
 
     if (control !== undefined) this.current.log.onNextRelease(control.block('memory'))
     return true
@@ -192,12 +195,15 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return this.applyFrom(remaining, contexts, completed + 1, stepEnd)
   }
 
-  /** The value of `deletedKeys` at which a step that starts now must end. */
+  /** Steps are measured in deleted keys. A step that starts now ends when the store's count of them reaches this. */
   private get stepEnd(): number {
     return this.current.deletedKeys + this.keysPerStep
   }
 
-  /** `from` is the number of operations already applied. Returns true if one of the rest is still in progress. */
+  /**
+   * Applies the remaining operations of a command, of which `from` are already complete. Returns true if it has paused
+   * in the middle of one, and false if the command is complete.
+   */
   private applyFrom(
     remaining: Operations,
     contexts: readonly StoreContext[] | undefined,
@@ -219,7 +225,7 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
       completed++
     }
 
-    // Contexts are left over if an invalid length has made the remaining operations unreadable.
+    // An operation with an invalid length makes all later ones unreadable. Their clients still need a response.
     for (; contexts !== undefined && completed < contexts.length; completed++) {
       contexts[completed]?.applied(malformedOperation('it follows an operation with an invalid length'))
     }
@@ -239,8 +245,9 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
   ): OperationResult | undefined {
     if (operation instanceof Malformed) return malformedOperation(operation.message)
 
-    // The level is checked before the budget. A member whose release cannot decode the operation counts no work for it,
-    // so this member must not count any either. A put is allowed at every level.
+    // The level is checked before the budget. A member with an earlier release cannot decode an operation of a higher
+    // level, and so charges no work for it. This member must not charge any either, or their budgets would differ.
+    // A put, the most common operation, is allowed at every level and skips the check.
     const refused = operation.type === 'put' ? undefined : this.checkLevel(operation)
     if (refused !== undefined) return refused
 
@@ -250,7 +257,9 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
     return this.budget?.refuse(store, operation) ?? store.beginFor(operation, keysLeft, pairsMax, context?.reader)
   }
 
-  /** Refuses an operation that the cluster level does not allow yet, and a raise that a faulty member may have made up. */
+  /**
+   * Refuses an operation that the cluster level does not allow yet, and a raise that a faulty member may have made up.
+   */
   private checkLevel(operation: Operation): StoreError | undefined {
     if (operation.type === 'raiseLevel') {
       // Only Byzantine mode has a budget.
@@ -259,12 +268,16 @@ export class ReplicatedStore implements StateMachine<StoreContext> {
       return isAdmitted ? undefined : raiseRefused(operation.level)
     }
 
+    // The table of operations says which level each type needs. Operations up to `lastLegacyLevel` were released before
+    // this check existed, so they are always allowed.
     const needed = rowOf(withoutCaller(operation)).level
     const { level } = this.current
     return needed > Math.max(level, lastLegacyLevel) ? levelTooLow(needed, level) : undefined
   }
 
-  /** @internal */
+  /**
+   * @internal Called at the entry where the cluster has continued from disks that were reverted to an earlier state.
+   */
   recovered(index: Index): void {
     this.obsoleteThrough = index
     this.current.skipRevisions(revisionsSkippedInRecovery)

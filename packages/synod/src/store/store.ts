@@ -49,7 +49,7 @@ export type PlainResult =
   | { readonly type: 'leaseGrant'; readonly revision: number; readonly id: bigint; readonly ttlSeconds: number }
   /** `alarm` is the alarm that was raised or cleared, or undefined if there was none to clear. */
   | { readonly type: 'alarm'; readonly revision: number; readonly alarm: Alarm | undefined }
-  /** `expired` is false if the lease had already ended, or stays active after a new grant or a new leader. */
+  /** `expired` is false if the lease had already ended, or if a new grant or a new leader has voided the expiration. */
   | { readonly type: 'leaseExpire'; readonly revision: number; readonly expired: boolean }
 
 /** The result of applying an operation. `type` is `'error'` if the store rejected the operation. */
@@ -92,13 +92,15 @@ export interface StoreObserver extends ChangeObserver {
  * The store expects valid requests: for example, keys must not be empty. Errors that depend on the state are returned
  * as `StoreError` values, never thrown.
  *
- * A revision is a number that grows by one with each operation that changes keys. Three structures hold the data: `log`
- * has every change to a key in order, `table` has a record for each key that points to its newest change, and `tree`
- * sorts the keys. A `Place` is the position of a change in the log, and a `KeyId` refers to a record. For both, 0 means
- * none.
+ * A revision is a number that grows by one with each operation that changes keys. Three structures hold the data:
+ *
+ * - `log` has every change to a key, in order. A `Place` is the position of a change in it, and 0 means none.
+ * - `table` has a record for each key, which points to its newest change. A `KeyId` names a record, and 0 means none.
+ * - `tree` has the keys in sorted order.
  *
  * `ReplicatedStore` calls `begin` for each decided operation. Most finish at once. One that deletes or compares many
- * keys continues in steps, through `proceed`, so that it does not block the event loop.
+ * keys continues in steps, through `proceed`, so that it does not block the event loop. Such work is written as a
+ * generator (`Steps`) that yields between steps.
  *
  * A "pair" is a key with its value, as a result returns it. A read or an operation may be given a `LateReader`, which
  * fills in the pairs of its result afterward, so that reading them delays no other operation.
@@ -109,6 +111,7 @@ export class Store {
   readonly index: KeyIndex = new KeyIndex(this.table)
   readonly tree: KeyTree = this.index.tree
   readonly log: RevisionLog = new RevisionLog(this.table)
+  /** Reads keys and their values from the three structures. */
   readonly keys: Keys = new Keys(this.table, this.tree, this.log)
   readonly leases: Leases = new Leases(this.table)
   readonly alarms: Alarms = new Alarms()
@@ -123,8 +126,9 @@ export class Store {
   /** The revision of the last compaction, or 0 if there was none. Earlier revisions can no longer be read. */
   compacted = 0
   /**
-   * Whether every member has all changes of the compacted revision, so that snapshots include its deletions. It is
-   * false for a compaction below cluster level 2, where a member that has loaded a snapshot lacks those deletions.
+   * Whether snapshots include the deletions that were made in the revision `compacted`, which a watch that starts there
+   * must see. They do only if every member still has those deletions. That is not so for a compaction below cluster
+   * level 2, because a member that has loaded a snapshot of that level lacks them.
    */
   sharesCompactedRevision = false
   /** Counts the keys deleted on this member, to limit the size of a step. The count is not replicated. */
@@ -134,9 +138,11 @@ export class Store {
   private raisedLevel = 0
   /** The remaining steps of the operation in progress. */
   private steps: Steps<OperationResult> | undefined
+  /** Collects the changes of an operation, and commits them as one revision. */
   private readonly writer: RevisionWriter = new RevisionWriter(this)
   private readonly transactions: Transactions = new Transactions(this, this.writer)
-  private readonly reclaiming: Reclaiming = new Reclaiming(this.log, (key, place) => this.forget(key, place))
+  /** Frees the memory of compacted revisions, a little at a time. */
+  private readonly reclaiming: Reclaiming = new Reclaiming(this.log, (key, place) => this.removeKeyIfGone(key, place))
 
   constructor(checksum: Checksum = crc32) {
     this.checksum = checksum
@@ -195,13 +201,13 @@ export class Store {
    */
   range(request: RangeRequest, pairsMax: number = Infinity): RangeResult | StoreError {
     this.tally.ranges++
-    return evaluateRange(this, request, this.now, pairsMax)
+    return evaluateRange(this, request, this.committedMoment, pairsMax)
   }
 
   /** Runs a valid read-only transaction, with the same guarantees and limit as `range`. */
   read(txn: TxnRequest, pairsMax: number = Infinity): TxnResult | StoreError {
     this.tally.txns++
-    return finish(this.transactions.read(txn, this.now, new PairBudget(pairsMax), new Pace()))
+    return finish(this.transactions.read(txn, this.committedMoment, new PairBudget(pairsMax), new Pace()))
   }
 
   /**
@@ -217,7 +223,7 @@ export class Store {
     reader: LateReader,
     pace: Pace,
   ): Steps<RangeResult | TxnResult | StoreError> {
-    const { now, transactions } = this
+    const { committedMoment: now, transactions } = this
     const pairBudget = new PairBudget(pairsMax, reader)
     if (request.type === 'range') {
       const error = checkRevision(request.revision, now.revision, now.compacted)
@@ -228,8 +234,8 @@ export class Store {
     return yield* transactions.read(request, now, pairBudget, pace)
   }
 
-  /** The newest revision, without the changes of an operation in progress. */
-  private get now(): Moment {
+  /** The state that reads see: the newest revision, without the changes of an operation in progress. */
+  private get committedMoment(): Moment {
     return { revision: this.revision, compacted: this.compacted, end: this.writer.committedEnd }
   }
 
@@ -239,8 +245,8 @@ export class Store {
   }
 
   /**
-   * Like `apply`, but only starts an operation that deletes more than `keysLeft` keys or compares many, and then
-   * returns undefined. Call `proceed` to finish it.
+   * Like `apply`, but does not finish a long operation, which is one that deletes more than `keysLeft` keys or compares
+   * many. It then returns undefined, and the caller must call `proceed` until that returns the result.
    *
    * `pairsMax` limits the number of pairs in the result, and does not affect the state. Pass 0 if no client waits for
    * the result.
@@ -289,12 +295,15 @@ export class Store {
   /**
    * Runs a short operation to its end, and returns its result. A long one is left to `proceed`, and gives undefined.
    */
-  private start(steps: Steps<OperationResult>, isLong: boolean): OperationResult | undefined {
+  private runOrDefer(steps: Steps<OperationResult>, isLong: boolean): OperationResult | undefined {
     this.steps = steps
     return isLong ? undefined : this.proceed(Infinity)
   }
 
-  /** Applies an operation that has passed the checks of permissions and alarms. Returns undefined as `begin` does. */
+  /**
+   * Applies an operation that has passed the checks of permissions and alarms. Returns undefined for a long one that is
+   * not finished. The cases that end with `break` have no result of their own.
+   */
   private run(
     operation: BareOperation,
     keysLeft: number,
@@ -318,17 +327,19 @@ export class Store {
         return this.revoke(operation.id, keysLeft)
       case 'leaseExpire':
         return this.expire(operation, keysLeft)
+      // A new leader claims the leases, so that its predecessors can no longer expire them.
       case 'leaseLead':
         this.leases.lead(operation.term)
         return { type: 'leaseLead', revision: this.revision }
+      // The leader records how much time the leases have used up, for the benefit of the next leader.
       case 'leaseCheckpoint':
         if (this.hasRule('lease-checkpoints')) this.leases.checkpoint(operation)
         break
       case 'upgrade':
         // This is the older form of `raiseLevel`, for level 2 only.
         this.raiseLevel(lastLegacyLevel)
-        // A leader that ran an earlier release for a while has missed the first `upgrade`, and the checkpoints since
-        // then.
+        // `upgrade` may come a second time, from a leader that ran an earlier release for a while. That leader has
+        // missed the first `upgrade` and the lease checkpoints since then, so those checkpoints may be out of date.
         this.leases.discardStaleCheckpoints()
         break
       case 'raiseLevel':
@@ -336,6 +347,7 @@ export class Store {
         break
       case 'alarm':
         return this.changeAlarm(operation)
+      // The next five carry messages between members through the log, and do not change the store.
       case 'leaseAsk':
         this.observer?.asked?.(operation.id, operation.question)
         break
@@ -351,6 +363,7 @@ export class Store {
         break
       case 'users':
         return this.changeUsers(operation.change)
+      // A user has logged in, or a login is extended. `keep` returns an error or undefined.
       case 'session':
         return this.users.keep(operation) ?? { type: 'users', revision: this.revision }
       case 'nothing':
@@ -374,26 +387,32 @@ export class Store {
     const isLong = countKeysToDelete(this, deletion) > keysLeft
     // The request's bytes are a view into the log entry. A long operation outlives this call, so it needs a copy.
     const request = isLong ? copyOp(deletion) : deletion
-    return this.start(this.writer.deleteRange(request, pairBudget), isLong)
+    return this.runOrDefer(this.writer.deleteRange(request, pairBudget), isLong)
   }
 
   private beginTxn(txn: TxnRequest, keysLeft: number, pairBudget: PairBudget): OperationResult | undefined {
     this.tally.txns++
 
-    // The path (the branches that the comparisons choose) stays undefined if choosing takes more than one step.
-    const choosing = this.transactions.choose(txn, this.now, new Pace())
-    const firstStep = choosing.next()
-    let path: TxnPath | StoreError | undefined
-    if (firstStep.done === true) path = firstStep.value
-    else if (keysLeft === Infinity) path = finish(choosing)
+    const path = this.choosePathIfQuick(txn, keysLeft)
     if (path?.type === 'error') return path
 
     // A transaction is short, and runs to its end now, if its path is known and deletes few enough keys.
     if (path !== undefined && this.keysDeletedBy(path) <= keysLeft)
-      return this.start(this.transactions.run(path, pairBudget), false)
+      return this.runOrDefer(this.transactions.run(path, pairBudget), false)
 
     // Nothing has changed yet, so a long transaction starts over with a copy of its bytes.
-    return this.start(this.runLongTxn(copyTxn(txn), pairBudget), true)
+    return this.runOrDefer(this.runLongTxn(copyTxn(txn), pairBudget), true)
+  }
+
+  /**
+   * Evaluates a transaction's comparisons, and returns its path: the branches that they choose. Returns undefined if
+   * that takes more than one step, unless `keysLeft` is Infinity, with which the caller asks for no pauses.
+   */
+  private choosePathIfQuick(txn: TxnRequest, keysLeft: number): TxnPath | StoreError | undefined {
+    const choosing = this.transactions.choose(txn, this.committedMoment, new Pace())
+    const firstStep = choosing.next()
+    if (firstStep.done === true) return firstStep.value
+    return keysLeft === Infinity ? finish(choosing) : undefined
   }
 
   private keysDeletedBy(path: TxnPath): number {
@@ -403,7 +422,7 @@ export class Store {
   }
 
   private *runLongTxn(txn: TxnRequest, pairBudget: PairBudget): Steps<OperationResult> {
-    const path = yield* this.transactions.choose(txn, this.now, new Pace())
+    const path = yield* this.transactions.choose(txn, this.committedMoment, new Pace())
     return path.type === 'error' ? path : yield* this.transactions.run(path, pairBudget)
   }
 
@@ -414,6 +433,7 @@ export class Store {
     const { alarms } = this
     if (!alarms.noSpace && !alarms.corrupt) return undefined
 
+    // The table of operations has a row for each type, which says what alarms forbid it.
     const bare = withoutCaller(request)
     return rowOf(bare).alarm(alarms, bare)
   }
@@ -426,6 +446,7 @@ export class Store {
   checkPermission(operation: Operation): StoreError | undefined {
     if (!this.users.enabled) return undefined
 
+    // An authenticated request is wrapped in a `caller` operation, which adds the name of the user.
     const bare = withoutCaller(operation)
     const caller = operation.type === 'caller' ? operation : undefined
     return rowOf(bare).permission(this, caller, bare)
@@ -457,19 +478,20 @@ export class Store {
    * Records a change in the log, the tree and the leases. Every change to a key goes through here, even in a restore.
    */
   add(change: Change): Place {
-    // `before` is the key's current change, or 0 if the key does not exist. A `key` of 0 has no record in the table
-    // yet.
     const { bytes } = change
+    const isNewKey = change.key === 0
+
+    // `before` is the place of the key's current value, or 0 if the key is new or deleted.
     const before = this.table.current(change.key)
     const leaseBefore = before === 0 ? 0n : this.log.pageOf(before).lease(before)
 
-    const key = change.key === 0 ? this.table.add(bytes) : change.key
+    const key = isNewKey ? this.table.add(bytes) : change.key
     const place = this.log.append(change, key)
 
     // A change with version 0 is a deletion. The tree counts only the keys that exist.
     const existed = before !== 0
     const exists = change.version > 0
-    if (change.key === 0) this.index.add(key, bytes)
+    if (isNewKey) this.index.add(key, bytes)
     else if (exists !== existed) this.index.recount(bytes, exists ? 1 : -1)
 
     this.leases.move(key, leaseBefore, change.lease)
@@ -490,7 +512,7 @@ export class Store {
     const lease = this.leases.get(id)
     if (lease === undefined) return errors.leaseNotFound
 
-    return this.start(this.endLease(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
+    return this.runOrDefer(this.endLease(lease, 'leaseRevoke'), lease.attached.size > keysLeft)
   }
 
   /** An expiration has no effect if the lease was granted again, or if a later leader has taken over. */
@@ -503,12 +525,13 @@ export class Store {
     if (lease === undefined || !this.mayExpire(lease, operation))
       return { type: 'leaseExpire', revision: this.revision, expired: false }
 
-    return this.start(this.endLease(lease, 'leaseExpire'), lease.attached.size > keysLeft)
+    return this.runOrDefer(this.endLease(lease, 'leaseExpire'), lease.attached.size > keysLeft)
   }
 
   /** Ends a lease and deletes its keys in key order, all in one revision. */
   private *endLease(lease: Lease, type: 'leaseRevoke' | 'leaseExpire'): Steps<OperationResult> {
     yield* this.writer.deleteAll(keysInOrder(this.table, lease.attached))
+    // `commit` only hands its argument back. The result is built below instead, once the lease has ended.
     this.writer.commit(undefined)
 
     this.leases.end(lease)
@@ -528,7 +551,8 @@ export class Store {
     if (revision > this.revision) return errors.futureRevision
 
     this.compacted = revision
-    // A watch may start at the compacted revision, so the log keeps all its changes, even obsolete ones.
+    // The log keeps every change after the revision `wholeAfter`. A watch may start at the compacted revision, so that
+    // revision's changes must all stay, even its deletions.
     this.log.wholeAfter = revision - 1
     this.sharesCompactedRevision = this.hasRule('compacted-deletions')
 
@@ -555,9 +579,9 @@ export class Store {
   }
 
   /**
-   * Gives up the deletions of the compacted revision while the NOSPACE alarm is active. They normally stay until the
-   * next compaction, but a full store accepts no puts. There may never be a later revision to compact, and it would
-   * stay full.
+   * While the store is full (the NOSPACE alarm), also frees the deletions in the compacted revision. They normally stay
+   * until the next compaction. But a full store accepts no puts, so there may never be a later revision to compact, and
+   * the store would stay full forever.
    */
   private dropDeletionsIfFull(): void {
     if (!this.alarms.noSpace || !this.hasCompactedRevision || !this.log.hasDeletion(this.compacted)) return
@@ -592,14 +616,15 @@ export class Store {
    * is reclaimed while the log has open readers.
    */
   reclaim(pages: number): boolean {
-    // Changes kept for an incremental snapshot would keep a full store full: without writes, no snapshot becomes due.
+    // A full store gives up the changes that it has kept for the next incremental snapshot. Without writes, that
+    // snapshot would never become due, and those changes would keep the store full.
     if (this.alarms.noSpace) this.keepFrom(Infinity)
 
     return this.reclaiming.step(pages)
   }
 
   /** Called for each reclaimed change. If it was the key's newest, the key has no history left and is removed. */
-  private forget(key: KeyId, place: Place): void {
+  private removeKeyIfGone(key: KeyId, place: Place): void {
     if (this.table.newest(key) !== place) return
 
     this.index.remove(key)

@@ -26,7 +26,9 @@ export function isEngineName(name: unknown): name is EngineName {
   return engineNames.includes(name as EngineName)
 }
 
-/** Returns the fault model of an engine that a server has reported. etcd reports no engine, and runs the default one. */
+/**
+ * Returns the fault model of an engine that a server has reported. etcd reports no engine, and runs the default one.
+ */
 export function reportedFaultModel(name: string | undefined): FaultModel {
   return faultModels[isEngineName(name) ? name : defaultEngine]
 }

@@ -6,40 +6,50 @@ import type { MemberCore } from '../member-core.ts'
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status'>
 
 /**
- * Tells a leader's engine whether a learner that has caught up may become a voter. The engine sees only that the learner
- * stores entries. The conditions are those for an operator's promotion: the learner is healthy, and the new voters can
- * commit. Waiting costs nothing, because the cluster goes on with its current voters.
+ * Decides, on the leader, whether a learner (a member without a vote) may become a voter.
+ *
+ * The engine wants to promote a new member as soon as its log has caught up. But the engine sees only that the learner
+ * stores entries, not whether it is otherwise healthy. So it asks here first, and the same two conditions apply as when
+ * an operator promotes a learner: the learner must be healthy, and the enlarged set of voters must be able to commit.
+ * Saying no costs nothing, because the cluster goes on with its current voters.
  */
 export class AutomaticPromotion {
   private readonly core: Core
   private readonly health: Health
   /** The earliest time at which a learner is asked for its health report again. */
-  private askAt: Milliseconds = -Infinity
+  private nextRequestAt: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
     this.core = core
     this.health = health
   }
 
-  /** Whether the learner may be promoted now. If its health is not known, it is asked for a report. */
+  /** Whether the learner may be promoted now. */
   allows(learner: NodeId): boolean {
-    const { health } = this
-    const condition = health.conditionOf(learner)
+    const condition = this.health.conditionOf(learner)
+    // A learner that has only just connected has sent no health report yet, and so still counts as unreachable.
     if (condition === 'unreachable') this.askForReport(learner)
-    if (!isHealthy(condition)) return false
 
-    const voters = [...this.core.status.membership.voters, learner]
-    const helpsToCommit = (id: NodeId): boolean => conditions[health.conditionOf(id)].votes
-    // `spare` is the number of such voters beyond a quorum.
-    return health.spare({ voters, outgoing: [] }, helpsToCommit) >= 0
+    return isHealthy(condition) && this.hasQuorumAfterPromoting(learner)
   }
 
-  /** Asks at once, because a learner that has just connected would otherwise wait for the next health check. */
+  /** Whether enough voters would be in a condition to vote, once the learner is one of them. */
+  private hasQuorumAfterPromoting(learner: NodeId): boolean {
+    const { health } = this
+    const voters = [...this.core.status.membership.voters, learner]
+    const helpsToCommit = (id: NodeId): boolean => conditions[health.conditionOf(id)].votes
+
+    // Only the final set of voters is judged, so there are no `outgoing` voters from before the change.
+    const votersBeyondQuorum = health.spare({ voters, outgoing: [] }, helpsToCommit)
+    return votersBeyondQuorum >= 0
+  }
+
+  /** Asks for a report without waiting for the next regular health check, but at most once per retry interval. */
   private askForReport(learner: NodeId): void {
     const now = this.core.ports.clock.now()
-    if (now < this.askAt) return
+    if (now < this.nextRequestAt) return
 
-    this.askAt = now + this.core.options.retry
+    this.nextRequestAt = now + this.core.options.retry
     this.health.ask(learner)
   }
 }

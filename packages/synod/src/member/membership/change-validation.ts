@@ -8,17 +8,19 @@ export interface ValidationContext {
   readonly origin: NodeId
   /** The latest membership. The engine accepts no change until the previous one is committed. */
   readonly membership: Membership
-  /** The origin's disk ID, as known to the leader. */
+  /** The ID of the disk with which the origin has connected to the leader, if the leader knows it. */
   readonly diskOf: string | undefined
+  /** The maximum number of learners, which are members without a vote. */
   readonly learnersMax: number
 }
 
 /**
- * Validates and completes the contacts in a change. A contact is a member's metadata, such as its addresses, and is
- * opaque to engines. Returns the completed changes, or the first refusal.
+ * Checks membership changes before the leader passes them to its engine. Returns the first refusal, or else the changes
+ * with their contacts completed.
  *
- * Each contact is merged with the member's existing one. No two members may share an address. Only a member itself may
- * set its disk ID, and only once.
+ * A contact is a member's metadata: a JSON text with its name, its addresses and the random ID of its disk. Engines do
+ * not look inside a contact, so its rules are checked here. A change may give only some of the fields, and completing
+ * the contact means adding the other fields from the member's existing one.
  */
 export function validateChanges(
   changes: readonly MembershipChange[],
@@ -35,6 +37,7 @@ export function validateChanges(
     }
     return completed
   } catch (error) {
+    // `Malformed` is thrown for a contact that cannot be parsed.
     if (!(error instanceof Malformed)) throw error
     return { code: 'malformed', message: error.message }
   }
@@ -45,11 +48,12 @@ function validateChange(change: MembershipChange, context: ValidationContext): M
   switch (change.type) {
     case 'addVoter':
     case 'addLearner': {
+      // A new member has no existing contact, so merging only checks the given one and puts its fields in order.
       const contact = mergeContact(undefined, change.contact)
       const problem = contactProblem(change.id, contact, context)
       if (problem !== undefined) return problem
 
-      // New voters that are still catching up are learners too, but do not count against the limit.
+      // A new voter is a learner until it has caught up. Such members are listed in `joining`, and do not count.
       const { learners, joining } = membership
       const learnerCount = learners.filter((id) => !joining.includes(id)).length
       if (change.type === 'addVoter' || learnerCount < learnersMax) return { ...change, contact }
@@ -74,8 +78,16 @@ function validateChange(change: MembershipChange, context: ValidationContext): M
 function contactProblem(id: NodeId, contact: string, context: ValidationContext): ChangeRefusal | undefined {
   if (!isNodeId(id)) return { code: 'malformed', message: `${JSON.stringify(id)} is not a valid member ID` }
 
-  const { contacts } = context.membership
   const { peerUrls, disk } = readContact(contact)
+  return diskProblem(id, disk, context) ?? addressProblem(id, peerUrls, context)
+}
+
+/**
+ * A member's disk ID is set only once, and only by the member itself, to the disk with which it has connected. This is
+ * what later exposes a member that returns with an empty disk, and so has forgotten its votes.
+ */
+function diskProblem(id: NodeId, disk: string | undefined, context: ValidationContext): ChangeRefusal | undefined {
+  const { contacts } = context.membership
   const registeredDisk = diskIn(contacts, id)
   const allowedDisk = registeredDisk ?? (id === context.origin ? context.diskOf : undefined)
   if (disk !== undefined && disk !== allowedDisk) {
@@ -85,12 +97,21 @@ function contactProblem(id: NodeId, contact: string, context: ValidationContext)
         : `member ${id} is registered with another disk: if that disk is lost, remove the member and add it again`
     return { code: 'lost-disk', message }
   }
+  return undefined
+}
 
+/** Each address must be a valid URL, and must not belong to another member. */
+function addressProblem(
+  id: NodeId,
+  peerUrls: readonly string[],
+  context: ValidationContext,
+): ChangeRefusal | undefined {
+  const { contacts } = context.membership
   const invalidUrl = peerUrls.find((url) => addressIn(url) === undefined)
   if (invalidUrl !== undefined)
     return { code: 'malformed', message: `${invalidUrl} is not http://host:port or https://host:port` }
 
-  // A member keeps its existing addresses, even if a faulty peer has since published the same ones.
+  // Only added addresses are checked. A member keeps its existing ones, even if a faulty peer has since claimed them.
   const existing = Object.hasOwn(contacts, id) ? readContact(contacts[id]).peerUrls : []
   const added = new Set(peerUrls.filter((url) => !existing.includes(url)))
   for (const [other, text] of Object.entries(contacts)) {

@@ -1,7 +1,11 @@
 /**
- * The cluster level is one integer in the replicated state. It says which formats and rules are in force, and only an
- * entry in the log raises it. The server and `replicate()` each have a table of levels. This module is what they share:
- * each member publishes the highest level that its release supports, and the level may be raised once all support it.
+ * During a rolling upgrade, members of different releases run side by side, and none may use a format or a rule that
+ * another does not know. So the replicated state has one integer, the cluster level, which says which formats and rules
+ * are in force. Only an entry in the log raises it.
+ *
+ * This module decides when that is allowed. Each member publishes the highest level that its release supports, in its
+ * metadata in the membership, and the level may be raised once all support it. What each level means is defined
+ * elsewhere, separately for the server and for `replicate()`.
  *
  * @module
  */
@@ -16,8 +20,8 @@ export class LevelSupport {
   /** The highest level that this release supports. */
   readonly newest: number
   private readonly levelOfEarlierRelease: (features: readonly string[]) => number
-  /** A cache. Requests ask for these levels, so the metadata of a membership is parsed only once. */
-  private readonly known = new WeakMap<Membership, ReadonlyMap<NodeId, number>>()
+  /** The level of each member that has started, by membership. Requests ask for it often, and parsing is slow. */
+  private readonly cache = new WeakMap<Membership, ReadonlyMap<NodeId, number>>()
 
   /** Releases before 0.2.0 publish no level, so `levelOfEarlierRelease` derives it from their other features. */
   constructor(newest: number, levelOfEarlierRelease: (features: readonly string[]) => number) {
@@ -44,10 +48,12 @@ export class LevelSupport {
   }
 
   /**
-   * Whether no member lacks a level, and most voters are known to support it. A member that has never started does not
-   * prevent a raise, so that a new cluster needs only a majority.
+   * Whether the cluster may be raised to `level`. No member may be known to lack the level, and a majority of the
+   * voters must be known to support it. Nothing is known about a member that has never started. It does not prevent the
+   * raise, or else a new cluster would have to wait for its last member.
    *
-   * Under PBFT this decides which entries are applied, so the rule must never change.
+   * This rule must never change. Under PBFT, every member uses it to decide whether a raise in the log takes effect, so
+   * releases with different rules would end up in different states.
    */
   mayRaise(membership: Membership, level: number): boolean {
     if (this.membersBelow(membership, level).length > 0) return false
@@ -57,8 +63,8 @@ export class LevelSupport {
   }
 
   private levelsIn(membership: Membership): ReadonlyMap<NodeId, number> {
-    const known = this.known.get(membership)
-    if (known !== undefined) return known
+    const cached = this.cache.get(membership)
+    if (cached !== undefined) return cached
 
     const levels = new Map<NodeId, number>()
     for (const member of membersOf(membership)) {
@@ -68,7 +74,7 @@ export class LevelSupport {
       if (hasStarted) levels.set(member, this.levelAmong(features))
     }
 
-    this.known.set(membership, levels)
+    this.cache.set(membership, levels)
     return levels
   }
 

@@ -1,8 +1,12 @@
 /**
- * In a Byzantine cluster, no member can change the membership alone. Each one publishes the change that it consents to
- * in its own contact (its metadata, a JSON text), and the change is made once a quorum names the same one. A contact
- * also holds the member's public key. The others were configured with that key or consented to it, so the member cannot
- * replace it.
+ * Reads and writes the two fields that a Byzantine cluster adds to a contact, which is a member's metadata as JSON.
+ *
+ * - `consent` is the membership change that the member agrees to. Any member may be faulty, so none can change the
+ *   membership alone. A change is made once the contacts of a quorum name the same one.
+ * - `signer` is the public key with which the others verify the member's signatures. They were configured with that key
+ *   or have consented to it, so the member must not replace it.
+ *
+ * In this example, as in every contact, `v` is the version of the format:
  *
  * `{"v":1,…,"consent":{"type":"remove","id":"8e9e05c52164694d"},"signer":"MCowBQYDK2VwAyEA…"}`
  */
@@ -27,25 +31,26 @@ export function writeContactWithKey(peerUrls: readonly string[], signer: string)
   return JSON.stringify({ v: 1, peerUrls, signer })
 }
 
-/**
- * Returns the public key in a member's contact, or undefined if there is none, as may be the case for initial members.
- */
+/** Returns the public key in a contact, or undefined if it has none. An initial member's contact may have none. */
 export function signerIn(contact: string | undefined): string | undefined {
   const signer = contact === undefined ? undefined : fieldIn(contact, 'signer')
   return typeof signer === 'string' ? signer : undefined
 }
 
-/** Whether a member may replace its contact, `known`, with `text`. The text must be readable, and keep the same key. */
+/**
+ * Whether a member may replace its `known` contact with `text`. The new one must be readable, and keep the same key.
+ */
 export function mayReplaceContact(text: string, known: string | undefined): boolean {
   return isContact(text) && signerIn(text) === signerIn(known)
 }
 
 function fieldIn(contact: string, name: string): unknown {
+  // The empty text is a valid contact without any fields, but `JSON.parse` would reject it.
   if (contact === '' || !isContact(contact)) return undefined
   return (JSON.parse(contact) as Readonly<Record<string, unknown>>)[name]
 }
 
-/** Checks the field `consent`, in which a faulty member may publish anything. */
+/** Whether the value is a change that a member can consent to. A faulty member may have published anything. */
 function isChange(value: unknown): value is MembershipChange {
   if (typeof value !== 'object' || value === null) return false
 

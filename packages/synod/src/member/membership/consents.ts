@@ -14,8 +14,12 @@ interface Awaited {
 }
 
 /**
- * Membership changes in a Byzantine cluster. When its administrator requests one, a member publishes its consent. It
- * responds once enough other members have consented too and the change is in force.
+ * Handles membership changes in a Byzantine cluster, where no member is trusted to make one alone. Administrators must
+ * request the same change on a quorum of the members. On each member, the request goes through these steps:
+ *
+ * 1. The member publishes its consent, by writing the change into its own metadata (its contact) in the membership.
+ * 2. Once a quorum has consented, the engine commits the change.
+ * 3. Once the old voters are no longer needed, the change is in force, and the member responds to the request.
  */
 export class Consents {
   private readonly core: Core
@@ -33,25 +37,27 @@ export class Consents {
   submit(changes: readonly MembershipChange[], answer: ChangeAnswer): Rejected | undefined {
     const { options, state, engine, ports } = this.core
     const [change] = changes
-    // Only a single change that adds, promotes or removes a member needs consent. Anything else takes the usual path.
+    // Consent is given to one change at a time, and a member needs none to update its own contact. Such requests go
+    // straight to `MembershipChanges`, which carries out the update and rejects the rest.
     const isPassedOn = change === undefined || changes.length > 1 || change.type === 'update'
     if (isPassedOn) return this.changes.submit(changes, answer)
 
-    // A Byzantine engine does not make the change here, but only checks it. `pending` means that an earlier change is
-    // still in progress, which does not prevent consenting.
+    // In a Byzantine engine, `change` only checks whether the change would be valid. The refusal `pending` says that an
+    // earlier change is still in progress, which is no reason to withhold consent.
     const refused = state.runsEngine ? engine.change(changes) : undefined
     if (refused !== undefined && 'code' in refused && refused.code !== 'pending')
       return new Rejected(refused.message, { code: refused.code === 'not-leader' ? 'no-leader' : refused.code })
 
-    // A member publishes its consent by updating its own contact (metadata).
     const consent: MembershipChange = { type: 'update', id: options.self, contact: writeConsent(change) }
     const awaitOthers: ChangeAnswer = (outcome) => {
-      // An outcome without a membership is the failure to publish the consent.
+      // The outcome has a membership if the consent was published. Otherwise it is an error.
       if (!('membership' in outcome)) return answer(outcome)
       if (state.lifecycle.type === 'stopping') return answer(waitsForOthers('stopping'))
 
-      this.awaited = [...this.awaited, { change, answer, deadline: ports.clock.now() + options.changes.patience }]
+      const deadline = ports.clock.now() + options.changes.patience
+      this.awaited = [...this.awaited, { change, answer, deadline }]
     }
+    // The last argument is the change being consented to. It is checked first, so that it does not cost the quorum.
     return this.changes.submit([consent], awaitOthers, changes)
   }
 
@@ -63,20 +69,22 @@ export class Consents {
     const { committedMembership: membership, decided: index } = status
     const now = this.core.ports.clock.now()
 
-    // New voters take over only after hundreds of decisions. A committed change therefore gets a new timeout
-    // (`patience`) for as long as decisions continue.
+    // After a change is committed, hundreds of further entries are decided before the new voters take over. As long as
+    // entries are being decided, the request's timeout (the option `patience`) therefore starts again.
     if (index > this.lastDecided) {
       const committed = this.awaited.filter(({ change }) => isCommitted(change, membership))
       for (const request of committed) request.deadline = now + this.core.options.changes.patience
     }
     this.lastDecided = index
 
-    // Requests get more time while the disks are slow.
-    const expired = now - this.core.syncTimes.extraPatience
-    const due = this.awaited.filter(({ change, deadline }) => isInForce(change, status) || deadline <= expired)
-    this.awaited = this.awaited.filter((request) => !due.includes(request))
+    // While the disks are slow, `extraPatience` is added to every timeout.
+    const expiredThrough = now - this.core.syncTimes.extraPatience
+    const finished = this.awaited.filter(
+      ({ change, deadline }) => isInForce(change, status) || deadline <= expiredThrough,
+    )
+    this.awaited = this.awaited.filter((request) => !finished.includes(request))
 
-    for (const { change, answer } of due)
+    for (const { change, answer } of finished)
       answer(isInForce(change, status) ? { index, membership } : unfinishedError(change, membership, 'timeout'))
   }
 
@@ -89,7 +97,11 @@ export class Consents {
   }
 }
 
-/** Whether the change is committed, and the old voters are no longer needed, even after a power failure. */
+/**
+ * Whether the change is committed and, if it changes the voters, the old voters are no longer needed. They are needed
+ * while the membership is joint, which means that it lists both the old and the new voters. They are also needed while
+ * the engine is `handingOver`: until the new voters have the change on disk, a power failure could undo it.
+ */
 function isInForce(change: MembershipChange, { committedMembership, handingOver }: EngineStatus): boolean {
   const needsOldVoters = isJoint(committedMembership) || handingOver === true
   return isCommitted(change, committedMembership) && !(changesVoters(change) && needsOldVoters)

@@ -1,13 +1,13 @@
 import { isInstance, Malformed, type NodeId } from '../../core/index.ts'
 
 /**
- * A member's metadata in the membership. Addresses are stored nowhere else, because two copies could drift apart
- * (etcd#19557). Protocols carry it as an opaque JSON string:
+ * A member's metadata, which is kept in the membership. It is the only place where a member's addresses are stored,
+ * because two copies could drift apart (etcd#19557). The protocols carry it as a JSON string without looking inside:
  *
  * `{"v":1,"name":"m1","peerUrls":["http://10.0.0.1:2380"],"clientUrls":["http://10.0.0.1:2379"],"disk":"5f…"}`
  *
- * `v` is the format version, and other versions are rejected. Unknown fields are preserved. They follow the known
- * fields in alphabetical order, so that equal contacts are equal strings.
+ * `v` is the format version, and other versions are rejected. Fields that this release does not know are preserved.
+ * The fields are always written in the same order, so that equal contacts are equal strings.
  */
 export interface Contact {
   /** A human-readable name. It is empty until the member has published it. */
@@ -17,13 +17,11 @@ export interface Contact {
   /** The URLs at which clients reach the member. The list is empty until the member has published it. */
   readonly clientUrls: readonly string[]
   /**
-   * The member's disk ID, once the member has published it. A process with the same member ID and a different disk is
-   * refused.
+   * The random ID that the member's data directory got when it was created, once the member has published it. A process
+   * that has the member's ID but another disk ID is refused, because it has lost what the member had stored.
    */
   readonly disk: string | undefined
-  /**
-   * Formats that this member supports and earlier releases do not. A format is used only once all members support it.
-   */
+  /** The formats that this member supports and earlier releases do not. A format is used once all members list it. */
   readonly features?: readonly string[]
 }
 
@@ -38,11 +36,11 @@ type Fields = Record<string, unknown>
 export function readContact(text: string | undefined): Required<Contact> {
   const fields = parse(text)
   return {
-    name: textIn(fields, 'name') ?? '',
-    peerUrls: textsIn(fields, 'peerUrls'),
-    clientUrls: textsIn(fields, 'clientUrls'),
-    disk: textIn(fields, 'disk'),
-    features: textsIn(fields, 'features'),
+    name: stringField(fields, 'name') ?? '',
+    peerUrls: stringListField(fields, 'peerUrls'),
+    clientUrls: stringListField(fields, 'clientUrls'),
+    disk: stringField(fields, 'disk'),
+    features: stringListField(fields, 'features'),
   }
 }
 
@@ -65,7 +63,7 @@ export function writeContact(contact: Partial<Contact>): string {
 /** Replaces the fields that `patch` has, and keeps all others. Throws `Malformed`. */
 export function mergeContact(known: string | undefined, patch: string): string {
   const merged = format({ ...parse(known), ...parse(patch) })
-  // The result may be too long, although both parts are valid.
+  // Two valid parts can add up to a contact that is too long. Parsing the result throws in that case.
   parse(merged)
   return merged
 }
@@ -94,11 +92,15 @@ export function addressIn(url: string): Address | undefined {
   return { host, port, secure: scheme === 'https' }
 }
 
-/** A host that ends with a number must be a valid IPv4 address, since no host name ends with one. */
+/**
+ * Whether a host that has matched `urlPattern` is valid. Its labels, the parts between the dots, must not be empty. No
+ * host name ends with a numeric label, so a host that does must be an IPv4 address.
+ */
 function isHost(host: string): boolean {
   const isIpv6 = host.includes(':')
   if (isIpv6) return true
 
+  // A fully qualified name may end with a dot.
   const labels = host.replace(/\.$/, '').split('.')
   const endsWithNumber = /^\d+$/.test(labels.at(-1) ?? '')
   if (!endsWithNumber) return labels.every((label) => label !== '')
@@ -117,48 +119,50 @@ function parse(text: string | undefined): Fields {
     throw new Malformed(`member metadata has ${text.length} characters, but the limit is ${contactLengthMax}`)
   }
 
-  const { v, ...fields } = objectIn(text)
-  // Not `String(v)`, which throws if the JSON has a field named `toString`.
+  const { v, ...fields } = parseObject(text)
+  // `v` may be any JSON value. `String(v)` would throw for an object like {"toString":1}, and `JSON.stringify` does
+  // not.
   if (v !== version)
     throw new Malformed(
       `member metadata has version ${JSON.stringify(v)}, but this release supports version ${version}`,
     )
 
-  // These calls only check the types of the known fields.
-  textIn(fields, 'name')
-  textsIn(fields, 'peerUrls')
-  textsIn(fields, 'clientUrls')
-  textIn(fields, 'disk')
-  textsIn(fields, 'features')
+  // Each of these calls throws if the field has the wrong type. Their results are not needed.
+  stringField(fields, 'name')
+  stringListField(fields, 'peerUrls')
+  stringListField(fields, 'clientUrls')
+  stringField(fields, 'disk')
+  stringListField(fields, 'features')
   return fields
 }
 
-function objectIn(text: string): Fields {
+function parseObject(text: string): Fields {
   try {
     const value: unknown = JSON.parse(text)
-    if (isFields(value)) return value
+    if (isObject(value)) return value
   } catch (error) {
     if (!isInstance(error, SyntaxError)) throw error
   }
   throw new Malformed('member metadata must be a JSON object')
 }
 
-function isFields(value: unknown): value is Fields {
+function isObject(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
+/** Writes the version and the four original fields first, and then all other fields in alphabetical order. */
 function format({ name, peerUrls, clientUrls, disk, ...others }: Fields): string {
   const rest = Object.entries(others).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return JSON.stringify({ v: version, name, peerUrls, clientUrls, disk, ...Object.fromEntries(rest) })
 }
 
-function textIn(fields: Fields, name: string): string | undefined {
+function stringField(fields: Fields, name: string): string | undefined {
   const value = fields[name]
   if (value === undefined || typeof value === 'string') return value
   throw new Malformed(`${name} in member metadata must be a string`)
 }
 
-function textsIn(fields: Fields, name: string): string[] {
+function stringListField(fields: Fields, name: string): string[] {
   const value = fields[name] ?? []
   if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value
   throw new Malformed(`${name} in member metadata must be a list of strings`)

@@ -22,15 +22,15 @@ export interface KnownDisksDependencies {
   readonly clock: Pick<Clock, 'now'>
   /** The newest membership. */
   readonly membership: Membership
-  /** Whether the node is in the latest membership, or in the committed one, which returns if the latest is lost. */
+  /** Whether the node is in the newest membership or the committed one. The newest may still be rolled back. */
   isMember(id: NodeId): boolean
-  /** Whether a non-member may connect. In a Byzantine cluster, it could be a faulty member using a second ID. */
+  /** Whether a node that is not a member may connect. */
   admitsStranger(id: NodeId): boolean
   /**
    * Called once all other initial members have accepted this disk and that fact is durable. The member may now vote.
    */
   confirmed(): void
-  /** Called after a peer's handshake was accepted. */
+  /** Called after this member has accepted a peer's handshake. */
   peerWelcomed(hello: Hello): void
   failed(error: DiskError): void
 }
@@ -41,35 +41,37 @@ export interface KnownDisksDependencies {
  */
 const removedMax = 256
 
-/** A write of the file that takes this long marks the disk as slow. A few in a row outlast a handshake's timeout. */
+/** A write that takes this long marks the disk as slow: a few such writes in a row outlast a handshake's timeout. */
 const slowWrite: Milliseconds = 500
 
 /**
- * Remembers the disk ID of each peer in the file `peers`, and decides whether to accept a peer's handshake. A member
- * gets a random disk ID when its data directory is formatted.
+ * Keeps a member that has lost its disk out of the cluster. Such a member has forgotten its votes and acknowledgements,
+ * and if it came back under its old ID, committed entries could be lost (openraft's FAQ, etcd#21271).
  *
- * A member whose disk was wiped or replaced has forgotten its votes and acknowledgements. If it rejoined under its old
- * ID, committed entries could be lost (openraft's FAQ, etcd#21271). "Disk identity" in docs/contribute/membership.md
- * gives five rules that prevent this. Rules 1 and 2 are implemented here: `greeted` refuses any disk but the remembered
- * one, and `confirmIfWelcomedByAll` admits an initial member with a new disk. `greeted` and `checkDisk` also apply rule
- * 5: a disk ID in the membership overrides the one that this member remembers.
+ * Every data directory gets a random disk ID when it is formatted, and a member presents that ID in each handshake.
+ * This class applies three of the rules under "Disk identity" in docs/contribute/membership.md:
  *
- * An added member starts with an empty membership, so it needs no confirmation.
+ * - A member saves each peer's disk ID in the file `peers`, and from then on refuses that peer with any other disk.
+ * - If the membership records a disk ID for a peer, that ID overrides the saved one.
+ * - An initial member with a new disk cannot tell whether it has had another disk before. So it takes part only once
+ *   all other members have accepted the disk, which is then called confirmed. A member that was added later starts with
+ *   an empty membership, so it has nobody to wait for.
  */
 export class KnownDisks {
   private readonly directory: Directory
   private readonly dependencies: KnownDisksDependencies
+  /** The contents of the file `peers`, including any changes that are not written yet. */
   private peers: Peers = noPeers
   /** The peers that have accepted this member's disk. */
   private readonly welcomedBy = new Set<NodeId>()
   /** Whether the file has been read. */
-  private ready = false
+  private isRestored = false
   /** The callbacks that wait for the write in progress, or undefined if there is none. */
-  private writing: (() => void)[] | undefined
+  private waitingForCurrentWrite: (() => void)[] | undefined
   /** The callbacks that wait for the next write. */
-  private waiting: (() => void)[] = []
+  private waitingForNextWrite: (() => void)[] = []
   /** Whether `peers` has changed since the last write began. */
-  private changed = false
+  private hasUnwrittenChanges = false
   private isDiskSlow = false
 
   constructor(directory: Directory, dependencies: KnownDisksDependencies) {
@@ -77,9 +79,10 @@ export class KnownDisks {
     this.dependencies = dependencies
   }
 
+  /** Called at startup with the contents of the file, or undefined if there is no file. */
   restore(peers: Peers | undefined): void {
     if (peers !== undefined) this.peers = peers
-    this.ready = true
+    this.isRestored = true
     this.confirmIfWelcomedByAll()
   }
 
@@ -106,7 +109,7 @@ export class KnownDisks {
   /** Returns a refusal unless this member is ready, and the handshake is meant for it, its cluster and its engine. */
   private checkCluster(hello: Hello): Refusal | undefined {
     const { self, cluster, protocol } = this.dependencies
-    if (!this.ready) return { code: 'busy', message: `member ${self} is still starting` }
+    if (!this.isRestored) return { code: 'busy', message: `member ${self} is still starting` }
 
     const engineProblem =
       hello.protocol === protocol
@@ -157,21 +160,23 @@ export class KnownDisks {
   }
 
   /**
-   * Checks the disk of a peer that connected before it was in the local membership. Returns false if the peer is known
-   * with another disk. If none is known, this one is remembered. Every membership in which the peer votes records its
-   * disk.
+   * Checks the disk of a peer that connected before this member knew it to be a member. Returns false if the peer is
+   * known with another disk.
+   *
+   * If no disk is known, this one is accepted without waiting for the write. That is safe, because any membership in
+   * which the peer has a vote records its disk too.
    */
   checkDisk(id: NodeId, disk: string): boolean {
     const known = diskIn(this.dependencies.membership.contacts, id) ?? this.diskOf(id)
     if (known !== undefined) return known === disk
 
     this.rememberDisk(id, disk)
-    this.onceWritten(() => {})
+    this.writeInBackground()
     return true
   }
 
   private rememberDisk(id: NodeId, disk: string): void {
-    if (this.diskOf(id) !== disk) this.remember({ disks: { ...this.peers.disks, [id]: disk } })
+    if (this.diskOf(id) !== disk) this.update({ disks: { ...this.peers.disks, [id]: disk } })
   }
 
   /**
@@ -180,6 +185,7 @@ export class KnownDisks {
    */
   forgetMismatches(): NodeId[] {
     const { contacts } = this.dependencies.membership
+    // A disk differs only if the membership has the member, and records a disk for it.
     const differs = (id: NodeId, disk: string): boolean => id in contacts && (diskIn(contacts, id) ?? disk) !== disk
     const mismatched = Object.entries(this.peers.disks)
       .filter(([id, disk]) => differs(id, disk))
@@ -191,19 +197,19 @@ export class KnownDisks {
 
   /** Records that these members were removed. Their IDs are never reused. */
   membersRemoved(ids: readonly NodeId[]): void {
-    this.remember({ removed: [...this.peers.removed, ...ids].slice(-removedMax) })
+    this.update({ removed: [...this.peers.removed, ...ids].slice(-removedMax) })
     this.forget(ids)
   }
 
   private forget(ids: readonly NodeId[]): void {
     const disks = Object.fromEntries(Object.entries(this.peers.disks).filter(([id]) => !ids.includes(id)))
-    this.remember({ disks })
-    this.onceWritten(() => {})
+    this.update({ disks })
+    this.writeInBackground()
   }
 
-  private remember(changes: Partial<Peers>): void {
+  private update(changes: Partial<Peers>): void {
     this.peers = { ...this.peers, ...changes }
-    this.changed = true
+    this.hasUnwrittenChanges = true
   }
 
   /** Called when a peer has accepted this member's disk. */
@@ -213,51 +219,56 @@ export class KnownDisks {
   }
 
   private confirmIfWelcomedByAll(): void {
-    if (!this.ready || this.peers.confirmed) return
+    if (!this.isRestored || this.peers.confirmed) return
 
     const others = membersOf(this.dependencies.membership).filter((member) => member !== this.dependencies.self)
     if (!others.every((member) => this.welcomedBy.has(member))) return
 
-    this.remember({ confirmed: true })
+    this.update({ confirmed: true })
     this.onceWritten(() => this.dependencies.confirmed())
+  }
+
+  private writeInBackground(): void {
+    this.onceWritten(() => {})
   }
 
   /** Calls `callback` once all changes so far are durable, and starts a write if that is necessary. */
   private onceWritten(callback: () => void): void {
-    if (!this.changed && this.writing === undefined) {
+    if (!this.hasUnwrittenChanges && this.waitingForCurrentWrite === undefined) {
       callback()
       return
     }
 
-    // Nothing has changed, so the write in progress is enough. On a slow disk, a handshake times out and is repeated,
-    // and none would succeed if each attempt needed a new write. A fast disk still gets the needless extra write below:
-    // it is harmless, and the simulator's saved replay files depend on its events.
-    if (!this.changed && this.isDiskSlow) {
-      this.writing?.push(callback)
+    // If nothing has changed since the write in progress began, it is enough to wait for that write. This matters on a
+    // slow disk, where handshakes time out and are repeated: none would succeed if each attempt needed a new write.
+    // A fast disk does not take this shortcut. Its extra write is harmless, and the simulator's saved replay files
+    // depend on the events of that write.
+    if (!this.hasUnwrittenChanges && this.isDiskSlow) {
+      this.waitingForCurrentWrite?.push(callback)
       return
     }
 
-    this.waiting.push(callback)
+    this.waitingForNextWrite.push(callback)
     this.write()
   }
 
   private write(): void {
-    if (this.writing !== undefined) return
+    if (this.waitingForCurrentWrite !== undefined) return
 
-    const callbacks = this.waiting
-    this.writing = callbacks
-    this.waiting = []
-    this.changed = false
+    const callbacks = this.waitingForNextWrite
+    this.waitingForCurrentWrite = callbacks
+    this.waitingForNextWrite = []
+    this.hasUnwrittenChanges = false
 
     const { clock } = this.dependencies
     const began = clock.now()
     this.directory.writePeers(this.peers, (error) => {
       this.isDiskSlow ||= clock.now() - began >= slowWrite
-      this.writing = undefined
+      this.waitingForCurrentWrite = undefined
       if (error !== undefined) return this.dependencies.failed(error)
 
       for (const callback of callbacks) callback()
-      if (this.changed || this.waiting.length > 0) this.write()
+      if (this.hasUnwrittenChanges || this.waitingForNextWrite.length > 0) this.write()
     })
   }
 }

@@ -18,7 +18,7 @@ export interface ChangeRefusal {
   readonly message: string
 }
 
-/** A frame encodes each code as its position in this list. */
+/** All refusal codes. A message between members carries a code as its position in this list. */
 export const changeRefusals: readonly ChangeRefusal['code'][] = [
   'not-leader',
   'pending',
@@ -34,9 +34,12 @@ export const changeRefusals: readonly ChangeRefusal['code'][] = [
   'malformed',
 ]
 
-/** A frame encodes each type as its position in this list. */
+/** All types of change. A message between members carries a type as its position in this list. */
 const types: readonly MembershipChange['type'][] = ['addVoter', 'addLearner', 'promote', 'demote', 'remove', 'update']
-/** The type, the length of the ID, and the flag that says whether a contact follows. */
+/**
+ * The smallest size of an encoded change, with which `readList` rejects an impossible count. It is 1 byte for the type,
+ * 4 for the length of the member's ID, and 1 for the flag that says whether a contact (the member's metadata) follows.
+ */
 const changeBytesMin = 6
 
 export function writeChanges(changes: readonly MembershipChange[], out: Writer): void {

@@ -37,63 +37,87 @@ export interface MembershipChanged {
 /** Receives the outcome of a membership change. */
 export type ChangeAnswer = (outcome: MembershipChanged | Failure) => void
 
-/** A change goes from `waiting` through `asked` and `appended` to `committed`. If it is lost, it waits again. */
+/**
+ * How far a change has got, as seen by the member that has requested it. It normally goes from `waiting` through
+ * `asked` and `appended` to `committed`. If a leader refuses it for now, or loses it, it goes back to `waiting`.
+ */
 type State =
-  /** It is sent once it is first in the queue, but not before `until`. `why` is the last refusal, if any. */
-  | { readonly type: 'waiting'; readonly until: Milliseconds; readonly why: Rejected | undefined }
+  /** It has not been sent yet, or is to be sent again. That happens once it is first in the queue. */
+  | {
+      readonly type: 'waiting'
+      /** It is not sent before this time. */
+      readonly until: Milliseconds
+      /** Why the last attempt failed, if there was one. It becomes the response if the change times out. */
+      readonly why: Rejected | undefined
+    }
   /** The request `id` was sent to the leader of `term`, which has not responded yet. */
   | {
       readonly type: 'asked'
       readonly id: number
       readonly term: Term
       readonly leader: NodeId
-      /** The indexes of the internal entries that were committed in that term since then. One may be this change. */
+      /**
+       * The indexes of the engine's own entries, such as memberships, that were committed in `term` since the request.
+       * The commit can overtake the leader's response, so one of these entries may be this change.
+       */
       readonly seen: Index[]
       /** When the request was last sent. */
       at: Milliseconds
     }
   /** It is in the leader's log. */
   | { readonly type: 'appended'; readonly index: Index; readonly term: Term }
-  /** It waits to take effect. */
+  /** It is committed. The response waits until the old voters are no longer needed. */
   | { readonly type: 'committed'; readonly index: Index }
-  /** In a Byzantine cluster, this replaces `asked` and `appended`: the engine is ordering this member's new contact. */
+  /**
+   * Only in a Byzantine cluster, in place of `asked` and `appended`. There, a member can change only its own metadata
+   * (its contact). It has given the new contact to its own engine, and waits for the commit.
+   */
   | { readonly type: 'published'; readonly contact: string }
 
+/** The states of a change that is on its way to the leader, or in the leader's log. */
+type SentState = Extract<State, { type: 'asked' | 'appended' }>
+
+/** A change that was requested on this member, and has not been answered yet. */
 interface Pending {
   readonly changes: readonly MembershipChange[]
   readonly answer: ChangeAnswer
   readonly deadline: Milliseconds
   state: State
-  /** Checks the change to which this member is about to consent. */
+  /**
+   * Set if `changes` publishes this member's consent to another change, in a Byzantine cluster. It checks that a
+   * healthy quorum would remain after that other change.
+   */
   readonly consentCheck: QuorumCheck | undefined
-  /** A change that waits to be published is retried on every tick, but validated only once per membership. */
+  /** The last result of validation in `publish`, which may run in every tick. It holds until the membership changes. */
   validated?: { readonly against: Membership; readonly result: readonly MembershipChange[] | ChangeRefusal }
 }
 
 type AppendOutcome = { readonly index: Index } | ChangeRefusal
 
-/** A request on the leader. It has no outcome until its check has ended. */
+/** A request that this member has received as the leader. */
 interface Received {
   readonly id: number
   readonly term: Term
   readonly changes: readonly MembershipChange[]
+  /** Asks the members for their health, to find out whether a quorum would remain after the change. */
   readonly check: QuorumCheck
+  /** Set once the change has been appended or refused. */
   outcome?: AppendOutcome
 }
 
-/** Refusals that clear once there is a leader, and its first entry and the previous change are committed. */
+/** The refusals that are worth a retry: there is no leader, or its first entry or an earlier change is uncommitted. */
 const temporaryRefusals: ReadonlySet<ChangeRefusal['code']> = new Set(['not-leader', 'pending', 'too-early'])
 
-/** The term that is passed with a refusal, for which it does not matter. */
-const noTerm: Term = 0
-
 /**
- * Tracks membership changes from the local request to the commit, one at a time. As with commands, the leader of a term
- * appends a change in that term or never. The origin can therefore tell from its own log whether the change was
- * committed or lost, and retries only if it was lost.
+ * Carries membership changes from the request to the commit, one at a time. The class has both sides of the exchange:
  *
- * The origin is the member that received the request. It forwards the change to the leader, which validates it, checks
- * that a healthy quorum would remain, and gives it to the engine. This class has both sides.
+ * - The origin is the member on which a change was requested. It queues the change, forwards it to the leader, and
+ *   watches its own log for the commit.
+ * - The leader validates the change, checks that a healthy quorum would remain, and gives it to the engine.
+ *
+ * A change must not be applied twice, so the origin retries only if it knows that an attempt has failed. It can know,
+ * because each request names a term, and the leader appends the change in that term or never. Once an entry of a later
+ * term is committed, the origin has therefore seen every entry that could be its change.
  */
 export class MembershipChanges {
   private readonly core: Core
@@ -120,8 +144,10 @@ export class MembershipChanges {
   }
 
   /**
-   * `answer` is called once, never inside the call. If `submit` returns a refusal, the caller has to deliver it, and
-   * `answer` is not called. If `changes` publishes a consent, `consentsTo` is the change to which it consents.
+   * Queues a request. Returns a rejection if the queue is full, and then never calls `answer`. Otherwise `answer` is
+   * called once, after `submit` has returned.
+   *
+   * In a Byzantine cluster, `changes` may publish this member's consent to another change, which is then `consentsTo`.
    */
   submit(
     changes: readonly MembershipChange[],
@@ -137,17 +163,23 @@ export class MembershipChanges {
     const now = this.core.ports.clock.now()
     const state = { type: 'waiting', until: now, why: undefined } as const
     const consentCheck = consentsTo === undefined ? undefined : new QuorumCheck(this.core, this.health, consentsTo)
-    this.queue.push({ changes, answer, consentCheck, deadline: now + this.limits.patience, state })
+    const deadline = now + this.limits.patience
+    this.queue.push({ changes, answer, consentCheck, deadline, state })
     return undefined
   }
 
-  /** Called once per tick. Continues the leader's checks, and sends the first waiting change to the leader. */
+  /** Called once per tick. Moves on whatever has been waiting, both as the origin and as the leader. */
   flush(): void {
     this.answerIfInForce()
     for (const [from, request] of this.received) {
       if (request.outcome === undefined) this.respond(from, request)
     }
 
+    this.sendFirstIfWaiting()
+  }
+
+  /** Sends the first change in the queue on its way, unless that has been done or must wait. */
+  private sendFirstIfWaiting(): void {
     const [first] = this.queue
     if (first?.state.type !== 'waiting') return
 
@@ -170,18 +202,22 @@ export class MembershipChanges {
     else this.sendToLeader(first.changes, id, term, leader)
   }
 
-  /** In a Byzantine cluster, a member changes only its own contact, and does so through its own engine. */
+  /**
+   * Takes the place of a request to the leader in a Byzantine cluster. There, a member may change only its own contact,
+   * and does so through its own engine. If this returns with the change still waiting, the next tick calls it again.
+   */
   private publish(pending: Pending, engine: ByzantineEngine<unknown, unknown, unknown>): void {
     const { status } = this.core
     const { self } = this.core.options
-    // During a repair, its own contact may be stale and hold a consent that it has since withdrawn.
+    // A member that is repairing a damaged journal may see an old version of its own contact. A new contact that built
+    // on it could bring back a consent that the member has since withdrawn.
     if (status.repairing) return
 
     if (pending.validated?.against !== status.membership)
       pending.validated = { against: status.membership, result: this.validate(self, pending.changes) }
     const validated = pending.validated.result
     if ('code' in validated) {
-      this.handleOutcome(pending, validated, noTerm)
+      this.retryOrReject(pending, validated)
       return
     }
 
@@ -195,11 +231,11 @@ export class MembershipChanges {
     const verdict = pending.consentCheck?.advance() ?? 'passed'
     if (verdict === 'waiting') return
     if (verdict !== 'passed') {
-      this.handleOutcome(pending, verdict, noTerm)
+      this.retryOrReject(pending, verdict)
       return
     }
 
-    // If this fails, one of this member's commands is in flight, and the next tick retries.
+    // The engine declines while one of this member's commands is in flight.
     if (engine.publishContact(change.contact, this.core.sequences.take()))
       pending.state = { type: 'published', contact: change.contact }
   }
@@ -208,14 +244,15 @@ export class MembershipChanges {
     this.core.transmit(leader, { type: 'change', term, id, changes })
   }
 
-  /** Handles the response of the leader, which may be this member. `term` matters only if the change was appended. */
+  /** Handles the response of the leader of `term`, which may be this member. */
   private handleOutcome(pending: Pending, outcome: AppendOutcome, term: Term): void {
-    if ('index' in outcome) {
-      pending.state = { type: 'appended', index: outcome.index, term }
-      return
-    }
+    if ('index' in outcome) pending.state = { type: 'appended', index: outcome.index, term }
+    else this.retryOrReject(pending, outcome)
+  }
 
-    const { code, message } = outcome
+  private retryOrReject(pending: Pending, { code, message }: ChangeRefusal): void {
+    // The requester did not choose the member that was asked, so to the requester `not-leader` means there is no
+    // leader.
     const detail: RejectedDetail = { code: code === 'not-leader' ? 'no-leader' : code }
     const refused = new Rejected(message, detail)
     if (temporaryRefusals.has(code)) this.retryLater(pending, refused)
@@ -240,9 +277,11 @@ export class MembershipChanges {
    */
   handleRequest(from: NodeId, { term, id, changes }: Extract<PeerMessage<never>, { type: 'change' }>): void {
     const { status } = this.core
-    // Only the current leader of that term may refuse. A former leader may already have appended an earlier copy.
+    // A request for another term is ignored, not refused. A refusal would promise that the change is not in the log,
+    // but the leader of that term may have appended an earlier copy of the request.
     if (!status.leading || status.term !== term) return
 
+    // An origin's request IDs increase. So a request with the last ID is a duplicate, and one with a lower ID is stale.
     const known = this.received.get(from)
     if (known?.term === term && id <= known.id) {
       if (id === known.id) this.respond(from, known)
@@ -303,13 +342,13 @@ export class MembershipChanges {
     const { term, seen } = pending.state
     this.handleOutcome(pending, { index }, term)
     // The entry may have been committed here before the response arrived.
-    if (seen.includes(index)) this.succeed(pending, index)
+    if (seen.includes(index)) this.markCommitted(pending, index)
   }
 
   /** Handles the leader's report that the change is not in its log and never will be. */
   handleRefusal(from: NodeId, { id, code, message }: Extract<PeerMessage<never>, { type: 'unchanged' }>): void {
     const pending = this.waitingFor(from, id)
-    if (pending?.state.type === 'asked') this.handleOutcome(pending, { code, message }, pending.state.term)
+    if (pending?.state.type === 'asked') this.retryOrReject(pending, { code, message })
   }
 
   /** Returns the change that waits for this leader's response to this request, if any. */
@@ -318,7 +357,10 @@ export class MembershipChanges {
     return first?.state.type === 'asked' && first.state.id === id && first.state.leader === from ? first : undefined
   }
 
-  /** Called for each applied entry. `isInternal` is true for an entry of the engine itself, such as a membership. */
+  /**
+   * Called for each applied entry, to find out what has become of the change in flight. `isInternal` is true for an
+   * entry of the engine itself, such as a membership, and false for a client's command.
+   */
   decided(index: Index, term: Term, isInternal: boolean): void {
     const [first] = this.queue
     if (first === undefined || first.state.type === 'waiting' || first.state.type === 'committed') return
@@ -326,27 +368,31 @@ export class MembershipChanges {
     const { state } = first
     if (state.type === 'published') {
       const { contacts } = this.core.status.committedMembership
-      if (isInternal && contacts[this.core.options.self] === state.contact) this.succeed(first, index)
+      if (isInternal && contacts[this.core.options.self] === state.contact) this.markCommitted(first, index)
       return
     }
 
     if (state.type === 'appended' && state.index === index && state.term === term) {
-      this.succeed(first, index)
+      this.markCommitted(first, index)
       return
     }
     if (state.type === 'asked' && state.term === term && isInternal) state.seen.push(index)
-    if (state.term >= term) return
+    if (state.term < term) this.handleEndOfTerm(first, state)
+  }
 
-    // A change from an earlier term that is not committed by now never will be.
+  /** Called when an entry of a later term than the request's is committed. Nothing more of that term can be. */
+  private handleEndOfTerm(pending: Pending, state: SentState): void {
+    // The change is certainly lost if its index was known and has not come up, or if the term has committed no entry
+    // that could be the change.
     if (state.type === 'appended' || state.seen.length === 0) {
       const message = 'the leader changed before the membership change was committed: it was not applied'
-      this.retryLater(first, new Rejected(message, { code: 'no-leader' }))
+      this.retryLater(pending, new Rejected(message, { code: 'no-leader' }))
       return
     }
 
-    // One of the entries that were committed before the term ended may have been this change.
+    // The leader never reported the change's index, and one of the entries in `seen` may have been the change.
     this.finish(
-      first,
+      pending,
       new Unknown('the leader changed before it responded: list the members to see whether the change was applied', {
         code: 'timeout',
       }),
@@ -363,12 +409,16 @@ export class MembershipChanges {
     this.finish(first, new Unknown(message, { code: 'timeout' }))
   }
 
-  private succeed(pending: Pending, index: Index): void {
+  private markCommitted(pending: Pending, index: Index): void {
     pending.state = { type: 'committed', index }
     this.answerIfInForce()
   }
 
-  /** An operator may switch off a removed voter as soon as the response arrives, so it must not be needed by then. */
+  /**
+   * Answers a committed change, unless the old voters are still needed. They are while the membership is joint, which
+   * means that it lists both the old and the new voters. An operator may switch off a removed voter as soon as the
+   * response arrives.
+   */
   private answerIfInForce(): void {
     const [first] = this.queue
     if (first?.state.type !== 'committed') return
@@ -387,7 +437,10 @@ export class MembershipChanges {
 
   /**
    * Called periodically. Resends a request that the links may have dropped, and fails changes that have timed out.
-   * Returns true if any are left.
+   * Returns true if any changes are left.
+   *
+   * A change has timed out if its deadline is at or before `expired`. The caller passes a time before `now` to extend
+   * all timeouts while the disks are slow.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const queued = this.queue.slice()
@@ -396,17 +449,24 @@ export class MembershipChanges {
     }
 
     const [first] = this.queue
+    if (first === undefined) return false
+
+    this.resendIfDue(first, now)
+    return true
+  }
+
+  /** Sends the request again if the leader of the current term has not responded within the retry interval. */
+  private resendIfDue({ state, changes }: Pending, now: Milliseconds): void {
     const { term } = this.core.status
-    if (first?.state.type === 'asked' && first.state.term === term && first.state.leader !== this.core.options.self) {
-      const untilDue = first.state.at + this.core.options.retry - now
-      if (untilDue > 0) {
-        this.core.timers.ensureWithin('repeat', untilDue)
-      } else {
-        first.state.at = now
-        this.sendToLeader(first.changes, first.state.id, term, first.state.leader)
-      }
+    if (state.type !== 'asked' || state.term !== term || state.leader === this.core.options.self) return
+
+    const untilDue = state.at + this.core.options.retry - now
+    if (untilDue > 0) {
+      this.core.timers.ensureWithin('repeat', untilDue)
+    } else {
+      state.at = now
+      this.sendToLeader(changes, state.id, term, state.leader)
     }
-    return first !== undefined
   }
 
   /** Fails a change that has timed out. `wasFirst` is false if it spent that time behind another change. */
@@ -434,14 +494,17 @@ export class MembershipChanges {
   /** Fails all changes, because the member has halted. */
   stop(): void {
     for (const pending of this.queue.slice()) {
-      // A change that has left this member may still be applied.
-      const Outcome = pending.state.type === 'waiting' ? Rejected : Unknown
-      this.finish(pending, new Outcome('the member is stopping', { code: 'stopping' }))
+      // A change that is still waiting is certainly not applied. One that has left this member may yet be.
+      const failure =
+        pending.state.type === 'waiting'
+          ? new Rejected('the member is stopping', { code: 'stopping' })
+          : new Unknown('the member is stopping', { code: 'stopping' })
+      this.finish(pending, failure)
     }
   }
 }
 
-/** An added voter starts as a learner, so its addition alone changes no quorum. */
+/** Whether the change alters the set of voters. `addVoter` does not, because the new member starts as a learner. */
 export function changesVoters({ type }: MembershipChange): boolean {
   return type === 'remove' || type === 'demote' || type === 'promote'
 }

@@ -11,8 +11,11 @@ import { Removal } from './removal.ts'
 import { SelfDescription } from './self-description.ts'
 import { believes } from './witnesses.ts'
 
+/** What the membership code needs from the rest of the member. */
 interface Parts {
+  /** The name of the engine that this member runs, such as `raft`. */
   readonly protocol: string
+  /** The small files in the data directory. */
   readonly directory: Directory
   readonly health: Health
   /** Requests a change as an administrator would. */
@@ -23,18 +26,21 @@ interface Parts {
   removed(): void
 }
 
-/**
- * Groups the parts that handle membership: the changes that this member requests, its peers and their disk IDs, its own
- * metadata, and its removal.
- */
+/** Creates and connects the parts of a member that deal with the cluster's membership. */
 export class MembershipManager {
+  /** Carries requested changes to the leader, and waits for their commit. */
   readonly changes: MembershipChanges
-  /** Set in a Byzantine cluster. */
+  /** Only in a Byzantine cluster, where a change needs the consent of a quorum. */
   readonly consents: Consents | undefined
+  /** Remembers the ID of each peer's disk, and refuses a peer that returns with another one. */
   readonly knownDisks: KnownDisks
+  /** Decides to which peers this member keeps connections. */
   readonly peerSet: PeerSet
+  /** Decides whether a new member is ready to vote. */
   readonly promotion: AutomaticPromotion
+  /** Stops this member if it is removed from the cluster. */
   readonly removal: Removal
+  /** Keeps this member's own metadata in the membership up to date. */
   readonly selfDescription: SelfDescription
   private readonly core: MemberCore
   /** For each reason to refuse this member, the peers that have given it. */
@@ -42,7 +48,7 @@ export class MembershipManager {
 
   constructor(core: MemberCore, parts: Parts) {
     const { directory, protocol } = parts
-    const { self, cluster, farewell } = core.options
+    const { self, cluster, farewell: gracePeriod } = core.options
     this.core = core
 
     this.knownDisks = new KnownDisks(directory, {
@@ -55,7 +61,8 @@ export class MembershipManager {
         return core.status.membership
       },
       isMember: (id) => this.peerSet.isMember(id),
-      // A faulty replica could connect as a stranger, under a second ID.
+      // A stranger is a peer that is not in this member's membership. In a Byzantine cluster, it could be a faulty
+      // member under a second ID, so it is admitted only if this member has another reason to trust it.
       admitsStranger: (id) => !core.faultModel.isByzantine || this.peerSet.trusts(id),
       confirmed: () => parts.accepted(),
       peerWelcomed: (hello) => this.peerSet.peerWelcomed(hello),
@@ -66,8 +73,8 @@ export class MembershipManager {
       membershipChanged: () => this.selfDescription.publishIfNew(),
       selfRemoved: () => {
         const cause = `a membership change committed at index ${core.status.decided}`
-        // `farewell` is the grace period in which a removed member still sends messages.
-        this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, farewell)
+        // During the grace period, the removed member still sends its last messages.
+        this.removal.begin(`member ${self} was removed from the cluster by ${cause}`, gracePeriod)
       },
     })
 
@@ -79,7 +86,10 @@ export class MembershipManager {
     this.consents = core.faultModel.isByzantine ? new Consents(core, this.changes) : undefined
   }
 
-  /** A peer has refused this member's handshake. If the reason is credible and permanent, the member halts. */
+  /**
+   * Called when a peer has refused this member's handshake. If the reason is one that will not go away, this member
+   * halts. But it first needs enough trusted peers to give that reason: one normally, and more in a Byzantine cluster.
+   */
   refused(by: NodeId, { code, message }: Refusal): void {
     const { core } = this
     const { self } = core.options
@@ -95,8 +105,8 @@ export class MembershipManager {
       this.removal.begin(`member ${self} was removed from the cluster (reported by member ${by})`, noGracePeriod)
     }
 
-    // Only a member that has never participated can have the wrong engine. If an established member is refused, the
-    // peer that refused it was just added with the wrong engine.
+    // If two members run different engines, the one that is new to the cluster is wrong. So an established member
+    // ignores this refusal, which must come from a peer that was just added.
     if (code === 'engine-mismatch' && this.isNew) {
       const advice = "start with an empty directory and the cluster's engine"
       core.halt({ code: 'incompatible', message: `${message}: ${advice}` })

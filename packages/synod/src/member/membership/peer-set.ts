@@ -24,27 +24,32 @@ interface UnknownPeer {
 }
 
 /**
- * The peers to which this member keeps links. The latest membership defines them and their addresses as soon as it is
- * appended (Ongaro §4.1). Two other kinds of peers have temporary links:
+ * Decides to which peers this member keeps links (connections), and at which addresses. A peer's addresses are in its
+ * contact, which is its metadata as a JSON text.
  *
- * - Removed members, until the leader has told them of their removal and a grace period has passed.
- * - Peers that connect but are not in the local membership. This member may be lagging and the peer may be the leader,
- *   and a server must accept requests from a leader or candidate outside its latest configuration (§4.1). Responses go
- *   to the address in the peer's handshake. A Byzantine cluster refuses such peers.
+ * The peers are the members of the newest membership in the log, even before it is committed (§4.1 of Ongaro's thesis
+ * on Raft). Two other kinds of peers have temporary links:
+ *
+ * - A removed member keeps its link until the leader has told it of the removal, and a grace period has passed.
+ * - An unknown peer is one that connects although it is not in this member's membership. This member may be lagging,
+ *   and the peer may be the new leader, so its requests must be accepted (also §4.1). Responses go to the address in
+ *   its handshake. A Byzantine cluster refuses such peers.
  */
 export class PeerSet {
   private readonly core: Core
   private readonly knownDisks: KnownDisks
   private readonly events: PeerSetEvents
-  /** The latest and the committed membership at the last refresh. */
+  /** The newest membership in the log, as of the last `refresh`. */
   private newest: Membership | undefined
+  /** The committed membership, as of the last `refresh`. */
   private committed: Membership | undefined
   /**
-   * Like `committed`, but it stands still during a repair of the journal, which starts from a guess and replays older
-   * memberships. A member counts as removed when it disappears from this one.
+   * The membership with which the next committed one is compared, to find the members that were removed. It is the same
+   * as `committed`, except that it is not updated while a damaged journal is being repaired. A repair passes through
+   * guessed and old memberships, and a member that is missing from those has not been removed.
    */
-  private decided: Membership | undefined
-  /** The contacts of the seed peers, through which a joining member finds its cluster. */
+  private removalBaseline: Membership | undefined
+  /** The contacts of the peers through which a joining member finds its cluster. */
   private introducers: Readonly<Record<NodeId, string>> = {}
   private readonly unknownPeers = new Map<NodeId, UnknownPeer>()
   /** Removed members that still have a link. `until` is the end of their grace period (the option `farewell`). */
@@ -64,14 +69,14 @@ export class PeerSet {
   /**
    * Whether to accept protocol messages from this peer.
    *
-   * A leader ignores a learner until the membership names the learner's disk. An ignored learner cannot catch up, so it
-   * is never promoted. Every membership therefore names the disk of each voter that was added, and an acknowledgement
-   * from another disk never counts.
+   * A leader ignores a learner until the membership records the ID of the learner's disk. While it is ignored, the
+   * learner cannot catch up, and so is not promoted. As a result, the disk of every added voter is on record, and a
+   * voter that returns with an empty disk is recognized before its acknowledgements can count.
    *
    * Followers skip the check: their membership may be stale, and the "learner" may be the current leader.
    */
   acceptsMessagesFrom(from: NodeId): boolean {
-    // The learners of a Byzantine engine publish their disks only after they have caught up.
+    // A Byzantine cluster is exempt, because its learners publish their disks only after they have caught up.
     return !this.learnersWithoutDisk.has(from) || !this.core.status.leading || this.core.faultModel.isByzantine
   }
 
@@ -84,11 +89,12 @@ export class PeerSet {
   /** Called after anything that may have changed the latest or the committed membership. */
   refresh(): void {
     const { membership, committedMembership, repairing } = this.core.status
-    // When a repair at startup ends, `decided` must be set even if neither membership has changed.
-    const isUpToDate = repairing || this.decided !== undefined
-    if (membership === this.newest && committedMembership === this.committed && isUpToDate) return
+    // There is nothing to do if neither membership has changed, with one exception: a repair at startup has just ended,
+    // and `removalBaseline` has yet to get its first value.
+    const hasBaselineIfPossible = repairing || this.removalBaseline !== undefined
+    if (membership === this.newest && committedMembership === this.committed && hasBaselineIfPossible) return
 
-    const previous = this.decided
+    const previousBaseline = this.removalBaseline
     const formerContacts = { ...this.committed?.contacts, ...this.newest?.contacts }
     this.newest = membership
     this.committed = committedMembership
@@ -109,8 +115,9 @@ export class PeerSet {
       return
     }
 
-    if (!repairing) this.decided = committedMembership
-    if (previous !== undefined && this.decided !== previous) this.reportRemovals(previous, committedMembership)
+    if (!repairing) this.removalBaseline = committedMembership
+    if (previousBaseline !== undefined && this.removalBaseline !== previousBaseline)
+      this.reportRemovals(previousBaseline, committedMembership)
     this.events.membershipChanged()
   }
 
@@ -134,13 +141,14 @@ export class PeerSet {
       return
     }
 
-    // Until the removal is durable, a power loss could make the engine need their votes again.
+    // The removal is recorded only once it is durable. Until then, a power loss could undo it, and the engine would
+    // need the votes of these members again.
     if (gone.length > 0) this.core.effects.onceDurable(() => this.knownDisks.membersRemoved(gone))
   }
 
   /** Starts the grace period of the peers that have just left the membership, and ends it for any that are back. */
   private keepRemovedPeers(formerContacts: Readonly<Record<NodeId, string>>): void {
-    const current = this.contacts()
+    const current = this.memberContacts()
     for (const [id, contact] of Object.entries(formerContacts)) {
       if (id in current) continue
       this.removedPeers.set(id, { contact, until: this.core.ports.clock.now() + this.core.options.farewell })
@@ -150,8 +158,8 @@ export class PeerSet {
     for (const id of this.removedPeers.keys()) if (id in current) this.removedPeers.delete(id)
   }
 
-  /** The contacts of the latest membership, plus those of the committed one, which returns if the latest is lost. */
-  private contacts(): Record<NodeId, string> {
+  /** The contacts of all members of the newest and the committed membership. The newest may still be rolled back. */
+  private memberContacts(): Record<NodeId, string> {
     const contacts: Record<NodeId, string> = {}
     for (const membership of [this.committed, this.newest]) {
       if (membership === undefined) continue
@@ -164,12 +172,13 @@ export class PeerSet {
 
   /** Tells the links which peers to connect to. */
   private connect(): void {
+    // A peer with an empty contact has given no address.
     const temporary = [...this.unknownPeers, ...this.removedPeers].filter(([, { contact }]) => contact !== '')
     const reachable = Object.fromEntries(temporary.map(([id, { contact }]) => [id, contact]))
-    this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.contacts() })
+    this.core.ports.links.reconfigure({ ...this.introducersInUse(), ...reachable, ...this.memberContacts() })
   }
 
-  /** The contacts of the seed peers, until this member has a membership. */
+  /** The introducers are used only until this member has learned a membership. */
   private introducersInUse(): Readonly<Record<NodeId, string>> {
     return hasMembers(this.newest) || hasMembers(this.committed) ? {} : this.introducers
   }
@@ -209,7 +218,10 @@ export class PeerSet {
     this.connect()
   }
 
-  /** Closes the links to removed peers that were notified or have timed out. Returns true if any are left. */
+  /**
+   * Closes the link to each removed peer whose grace period is over, unless the engine has yet to tell that peer of its
+   * removal. Returns true if any removed peers are left.
+   */
   dropRemovedPeers(now: Milliseconds): boolean {
     const notYetNotified = this.core.status.removedPeers
     const expired = [...this.removedPeers].filter(([id, { until }]) => until <= now && !notYetNotified.includes(id))
@@ -226,6 +238,7 @@ export class PeerSet {
     this.core.timers.ensure('removed-peers', this.core.options.farewell)
   }
 
+  /** Makes the peer repeat its handshake, in which it is checked again and may be refused. */
   private requireHandshake(peer: NodeId): void {
     const { links } = this.core.ports
     assert(links.requireHandshake !== undefined, 'links can require a handshake')

@@ -5,9 +5,11 @@ import type { MemberCore } from '../member-core.ts'
 type Core = Pick<MemberCore, 'ports' | 'timers' | 'diskFailed' | 'halt'>
 
 /**
- * Stops a member that was removed. The member first saves the reason in its directory, so that every later start
- * reports it. It halts only after its last messages were sent, because peers may learn from them that the removal is
- * committed.
+ * Stops a member that was removed from the cluster. The member halts once two things have happened, in either order:
+ *
+ * - The reason is saved in the data directory, so that every later start can report it.
+ * - A grace period has passed, in which the member sends its last messages. Its peers may need those to learn that the
+ *   removal is committed.
  */
 export class Removal {
   private readonly core: Core
@@ -30,7 +32,7 @@ export class Removal {
     return this.reason !== undefined
   }
 
-  /** Called when the member learns of its removal. It halts after `delay`, or later if its disk is slow. */
+  /** Called when the member learns of its removal. `delay` is the length of the grace period. */
   begin(reason: string, delay: Milliseconds): void {
     if (this.begun) return
 
@@ -46,7 +48,7 @@ export class Removal {
     })
   }
 
-  /** Called when the grace period for the last messages is over. The member halts once the reason is saved too. */
+  /** Ends the grace period. The member halts now if the reason is saved, and otherwise as soon as it is. */
   halt(): void {
     this.isGraceOver = true
     this.haltIfReady()

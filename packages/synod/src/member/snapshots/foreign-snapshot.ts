@@ -2,15 +2,20 @@ import { membersOf, type Membership, type NodeId } from '../../core/index.ts'
 import { isContact, readContact } from '../membership/contact.ts'
 
 /**
- * Whether a snapshot file comes from another cluster than the journal that names it. Both have the membership at the
- * snapshot's index. The members' random disk IDs tell even two clusters apart that were created with the same settings.
+ * Detects a snapshot file that comes from another cluster, for example because an operator copied the wrong file.
  *
- * A snapshot may consist of a chain of files, and `isLast` says whether this is the newest. An older file may share no
- * member with the journal and still be genuine, because all members may have been replaced since.
+ * Both the file and this member's journal record the membership at the snapshot's index, and the two are compared.
+ * Member IDs are not enough for that, because two clusters that were created with the same settings have the same ones.
+ * But each member also has a random disk ID, which differs even then.
+ *
+ * A snapshot may consist of a chain of files, each of which builds on the one before. `isLast` is true for the newest.
  */
 export function isForeignSnapshot(inFile: Membership, inJournal: Membership, isLast: boolean): boolean {
   const expected = membersOf(inJournal)
   const shared = membersOf(inFile).filter((id) => expected.includes(id))
+
+  // Without a common member, the newest file is foreign, unless the journal names no members to compare with. An older
+  // file may still be genuine, because all members may have been replaced since it was written.
   if (shared.length === 0) return isLast && expected.length > 0
 
   return shared.some((id) => {
@@ -20,6 +25,7 @@ export function isForeignSnapshot(inFile: Membership, inJournal: Membership, isL
   })
 }
 
+/** The disk ID in a member's contact (its metadata), or undefined if it has none or the contact cannot be read. */
 function diskOf(id: NodeId, { contacts }: Membership): string | undefined {
   const contact = contacts[id] ?? ''
   return isContact(contact) ? readContact(contact).disk : undefined

@@ -29,9 +29,9 @@ export interface SnapshotParts {
 }
 
 /**
- * Loads a snapshot into a state machine: passes the contents of its files to the sink, one after the other, and then
- * finishes the sink. The first file is a full snapshot, and any others are incremental. After a problem, the sink is
- * not finished, so the state machine keeps its old state.
+ * Loads a snapshot into a state machine. A snapshot is one full file, followed by any number of incremental ones. Their
+ * contents are written to `sink` in that order, and `sink.finish` then replaces the machine's state. If anything goes
+ * wrong before that, `finish` is not called, so the machine keeps its old state.
  */
 export function loadFiles(
   disk: Disk,
@@ -46,7 +46,7 @@ export function loadFiles(
 
   const writePiece = (part: Uint8Array): void => {
     bytes += part.length
-    problem ??= attempt(() => sink.write(part))
+    problem ??= dataErrorOf(() => sink.write(part))
   }
 
   const readFile = (fileIndex: number): void => {
@@ -54,6 +54,7 @@ export function loadFiles(
     readSnapshot(disk, name, checksum, writePiece, (snapshot) => {
       if (snapshot instanceof Malformed) return done(new Malformed(`${name}: ${snapshot.message}`, { cause: snapshot }))
       if (isError(snapshot)) return done(snapshot)
+      // A file's name includes the log position of the state that the file leads to.
       if (!leadsTo(name, snapshot)) problem ??= new Malformed(`${name}: its contents do not match its name`)
 
       const isLast = fileIndex === names.length - 1
@@ -66,19 +67,20 @@ export function loadFiles(
   }
 
   const finish = (snapshot: SnapshotId): void => {
-    // `prepare` returns true while the sink needs another step. Between steps, a disk call yields to the event loop, as
-    // the reads did. The size that it returns is irrelevant.
+    // The sink may have lengthy work to do before it can finish. Each call of `prepare` does one step of it, and
+    // returns true if more remain. The event loop must run between two steps. The only asynchronous service available
+    // here is the disk, so the next step waits for a cheap disk call, whose result is ignored.
     if (problem === undefined && sink.prepare?.() === true) return disk.size(names[0] ?? '', () => finish(snapshot))
 
-    problem ??= attempt(() => sink.finish())
+    problem ??= dataErrorOf(() => sink.finish())
     done(problem ?? { snapshot, bytes, files: names.length })
   }
 
   readFile(0)
 }
 
-/** Runs a call into the sink, and returns its complaint about the data instead of throwing it. */
-function attempt(step: () => void): Malformed | Incompatible | undefined {
+/** Makes a call to the sink. If the sink rejects the data, returns that error instead of throwing it. */
+function dataErrorOf(step: () => void): Malformed | Incompatible | undefined {
   try {
     step()
     return undefined

@@ -17,16 +17,21 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'state' | 'engine' | 'machine
 
 export type CompactedJournal = Pick<Journal<never>, 'position' | 'segments' | 'cut'>
 
-/** Every member keeps this fraction of `keepBytes`, because the next leader needs it for slightly lagging peers. */
+/**
+ * The option `keepBytes` limits how much of the log before a snapshot is kept for lagging peers. Every member keeps at
+ * least this fraction of that, even if no peer lags now, because it may become the leader of peers that do.
+ */
 const recentShare = 1 / 16
 
 /**
- * Bounds the size of log and journal: decides when to take a snapshot, and what to delete once it is durable.
+ * Keeps the log from growing without end, both in memory and in the journal on disk. One cycle has these steps:
  *
- * `Snapshots` calls `takeSnapshotIfDue` in each tick. When `SnapshotTaker` has written the file, `snapshotTaken` lets
- * the engine compact its log. Once the journal has recorded that, older snapshot files and journal segments are
- * deleted. In a Byzantine cluster, the engine chooses the positions instead, and calls for each snapshot through
- * `takeSnapshot`.
+ * 1. `takeSnapshotIfDue` is called in each tick, and starts a snapshot once enough has happened since the last one.
+ * 2. When the file is written, `snapshotTaken` lets the engine discard the entries that the snapshot covers.
+ * 3. When the journal has durably recorded that, older snapshot files and journal segments are deleted.
+ *
+ * In a Byzantine cluster, all members must take identical snapshots. So the engine chooses when, and calls
+ * `takeSnapshot`. It adopts a snapshot only once its peers have confirmed it, and step 3 waits for that.
  */
 export class LogCompaction {
   private readonly core: Core
@@ -34,15 +39,15 @@ export class LogCompaction {
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
   /** Position of the journal when the last snapshot began. */
-  private snapshotPosition = 0
+  private journalPositionAtSnapshot = 0
   /** When the last snapshot began, and how long the member had spent on applying entries by then. */
   private began = { at: 0, applyTime: 0 }
   /** How long the last snapshot took. */
-  private duration: Milliseconds = 0
-  /** The fraction of the limits at which the next snapshot is due. */
+  private lastDuration: Milliseconds = 0
+  /** The next snapshot is due at this fraction of the configured limits. See `staggeredShare`. */
   private limitShare = 1
   /** The index of the snapshot for which older files were deleted last. */
-  private cleared: Index = 0
+  private lastCleanupIndex: Index = 0
   private readonly waiting = new WaitingSnapshots()
 
   constructor(core: Core, journal: CompactedJournal, store: SnapshotStore, taker: SnapshotTaker) {
@@ -55,50 +60,57 @@ export class LogCompaction {
   /** Called when a snapshot begins. It covers the whole journal so far. */
   snapshotBegan(): void {
     const { options, state, ports, applyTime } = this.core
-    this.snapshotPosition = this.journal.position
+    this.journalPositionAtSnapshot = this.journal.position
     this.began = { at: ports.clock.now(), applyTime: applyTime.total }
-    this.limitShare = shareOf(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
+    this.limitShare = staggeredShare(ports.checksum(encodeUtf8(`${options.self} ${state.applied}`)))
   }
 
   /** Begins a snapshot if the entries, the journal bytes or the replay time since the last one have reached a limit. */
   takeSnapshotIfDue(): void {
     const { engine, state } = this.core
-    // The members must take identical snapshots, so the engine chooses when.
+    // A Byzantine engine asks for its snapshots itself, so only the cleanup is left to do here.
     if (isByzantineEngine(engine)) {
       this.deleteIfSuperseded()
       return
     }
     if (this.taker.busy) {
-      this.taker.journalGrew(this.journal.position - this.snapshotPosition)
+      this.taker.journalGrew(this.journal.position - this.journalPositionAtSnapshot)
       return
     }
-    // The state machine's own files are ahead of the replay, so it does not hold the state at this index.
+    // A state machine with files of its own, such as SQLite, may be ahead of the log that is replayed after a restart.
+    // Until the replay has caught up, the machine does not hold the state at the applied index.
     if (this.store.storedIndex > state.applied) return
 
     const lastSnapshotIndex = engine.status.snapshot?.index ?? 0
     const entries = state.applied - lastSnapshotIndex
-    // The log still has entries that future code may be unable to apply.
+    // After a migration, future code may be unable to apply the entries up to `obsoleteThrough`.
     const predatesMigration = (this.core.machine.obsoleteThrough ?? 0) > lastSnapshotIndex
-    // With a share of 0, any new entry makes a snapshot due.
+    // If a snapshot is urgent, the limits are scaled to 0, which makes it due at once.
     const share = entries > 0 && (predatesMigration || this.isReplayLong()) ? 0 : this.limitShare
-    if (!this.taker.due(entries, this.journal.position - this.snapshotPosition, share)) return
+    if (!this.taker.due(entries, this.journal.position - this.journalPositionAtSnapshot, share)) return
 
     this.take(engine.snapshotAt(state.applied))
   }
 
-  /** A large state is saved less often, so that its member does not spend most of its time on snapshots. */
+  /**
+   * Whether a restart would take too long to replay the entries since the last snapshot, judging by the time that it
+   * took to apply them. The limit is at least twice the duration of the last snapshot, so that a member with a large
+   * state does not spend most of its time on snapshots.
+   */
   private isReplayLong(): boolean {
     const { applyTime, options } = this.core
-    const limit = Math.max(options.snapshots.replayTime ?? Infinity, 2 * this.duration)
+    const limit = Math.max(options.snapshots.replayTime ?? Infinity, 2 * this.lastDuration)
     return applyTime.total - this.began.applyTime >= this.limitShare * limit
   }
 
-  /** Takes the snapshot that the engine has requested. If one is already in progress, the request is skipped. */
+  /**
+   * Takes the snapshot that a Byzantine engine has requested, unless one is in progress or too many are unconfirmed.
+   */
   takeSnapshot(snapshot: SnapshotId): void {
     const { engine, options, ports } = this.core
     if (this.taker.busy) return
 
-    // These are the snapshots on disk that the peers have not confirmed yet. See `WaitingSnapshots`.
+    // The files that are newer than the engine's adopted snapshot are still waiting for the peers' confirmation.
     const unconfirmed = this.store.files.between(engine.status.snapshot?.index ?? 0, snapshot.index)
     // A hash serves as a random number that differs between members.
     const chance = ports.checksum(encodeUtf8(`${options.self} ${snapshot.index}`))
@@ -130,17 +142,18 @@ export class LogCompaction {
   }
 
   /**
-   * Called once everything read at startup is durable. After a process crash, some of it may have been only in the page
-   * cache. Superseded files must not be deleted earlier, because a power loss could bring back older records that need
-   * them.
+   * Deletes the snapshot files and journal segments that were left over from before a restart.
    *
-   * Released segments keep their names until they are reused, so startup has read them as if they were live. A member
-   * under repair keeps them, since it may need them at its next start.
+   * It is called only once everything that was read at startup is durable. After a process crash, some of that may have
+   * been only in the page cache, and a power loss could bring back older records that still need the old files.
    */
   removeSuperseded(snapshot: SnapshotId | undefined): void {
     const { engine } = this.core
     const { compacted, repairing } = engine.status
     if (snapshot !== undefined) this.store.clear(snapshot)
+
+    // A segment that was released before the restart keeps its file name until it is reused, so startup has read it as
+    // if it were live. It is released again here, except during a repair, when the next start may still need it.
     if (!repairing) this.journal.cut(compacted)
   }
 
@@ -151,7 +164,7 @@ export class LogCompaction {
   snapshotTaken(snapshot: SnapshotId): void {
     const { engine, ports } = this.core
     const { snapshot: newest, compacted } = engine.status
-    this.duration = ports.clock.now() - this.began.at
+    this.lastDuration = ports.clock.now() - this.began.at
     if (newest !== undefined && newest.index >= snapshot.index) return
 
     // The log is discarded up to this index, including any entries that a migration has made obsolete.
@@ -165,29 +178,31 @@ export class LogCompaction {
     this.deleteSuperseded(engine.status.snapshot ?? snapshot)
   }
 
-  /** Returns the index after which the log is kept. Entries take memory, so few are kept if all peers have them. */
+  /**
+   * Returns the index after which the log is kept for lagging peers. Entries take memory, so only the recent ones and
+   * those that some peer lacks are kept, and never more than `keepEntries` and `keepBytes` allow.
+   */
   private keptAfter(snapshot: SnapshotId): Index {
     const { options } = this.core
     const { keepEntries, keepBytes } = options.snapshots
-    const oldest = Math.max(
+    const oldestAllowed = Math.max(
       snapshot.index - keepEntries,
       this.journal.segments.indexWithin(keepBytes, this.journal.position),
     )
 
     const recent = this.journal.segments.indexBefore(recentShare * keepBytes, this.journal.position)
-    return Math.max(oldest, Math.min(recent, this.reachedByAll()))
+    return Math.max(oldestAllowed, Math.min(recent, this.reachedByAll()))
   }
 
-  /**
-   * Returns the index that all peers are known to have. On a follower it is Infinity, so nothing is kept for them: it
-   * does not know its peers' progress, and serves them only if it is elected.
-   */
+  /** Returns the index up to which no peer needs entries from this member. */
   private reachedByAll(): Index {
     const { engine, options } = this.core
     const { status } = engine
-    // A lagging member may ask any member for entries, so 0 keeps as many as the limits allow.
+    // In a Byzantine cluster, a lagging member may ask any member for any entry.
     if (isByzantineEngine(engine)) return 0
+    // A follower sends no entries, and does not know how far its peers are.
     if (!status.leading) return Infinity
+
     const peers = membersOf(status.membership).filter((id) => id !== options.self)
     return Math.min(...peers.map((id) => status.reached?.(id) ?? 0))
   }
@@ -195,17 +210,17 @@ export class LogCompaction {
   /** In a Byzantine cluster: deletes older files once the engine has adopted a newer snapshot. */
   private deleteIfSuperseded(): void {
     const { snapshot } = this.core.engine.status
-    if (snapshot === undefined || snapshot.index <= this.cleared) return
+    if (snapshot === undefined || snapshot.index <= this.lastCleanupIndex) return
 
     this.waiting.adopted()
     this.deleteSuperseded(snapshot)
   }
 
-  /** Files are deleted only when the record that supersedes them is durable. */
+  /** Deletes the files and journal segments that `snapshot` replaces, once the journal's record of it is durable. */
   deleteSuperseded(snapshot: SnapshotId): void {
     const { engine, effects } = this.core
     const { compacted } = engine.status
-    this.cleared = snapshot.index
+    this.lastCleanupIndex = snapshot.index
     effects.onceDurable(() => {
       this.store.clear(snapshot)
       this.journal.cut(compacted)
@@ -214,11 +229,12 @@ export class LogCompaction {
 }
 
 /**
- * All members apply the same commands, but should not take snapshots at the same time: while one is busy, the others
- * should form a fast majority. Each snapshot is therefore due at between 75% and 100% of the limits, chosen by a hash
- * of the member and the index.
+ * Turns a 32-bit hash into a fraction between 0.75 and 1, at which the next snapshot is due.
+ *
+ * All members apply the same commands, so they would all reach the limits at the same moment. But while one member is
+ * busy with a snapshot, the others should form a fast majority. So each hashes its own ID, and gets another fraction.
  */
-function shareOf(hash: number): number {
+function staggeredShare(hash: number): number {
   return 0.75 + 0.25 * (hash / 2 ** 32)
 }
 
@@ -228,14 +244,17 @@ const skipLimitMin = 2
 const skipLimitMax = 16
 
 /**
- * In a Byzantine cluster, the engine relies on a snapshot only once its peers have written the same one, and the file
- * waits until then. A fast member may be several snapshots ahead of a slow peer, and a slow member may write exactly
- * those that its peers skip. A member with too many waiting files therefore skips a random number of snapshots, and
- * then starts over.
+ * Limits the number of unconfirmed snapshot files in a Byzantine cluster.
+ *
+ * A snapshot is confirmed once enough peers have written the same one. A fast member may be several snapshots ahead of
+ * a slow peer, so it cannot simply delete its unconfirmed files. When it has too many, it skips some snapshots, to let
+ * the peer catch up. If still none is confirmed, it replaces all of them with a new one. The number of skips is random,
+ * or else a slow member might forever write exactly those snapshots that its peers skip.
  */
 class WaitingSnapshots {
   /** Maximum number of snapshots to skip. It doubles each time skipping did not help. */
   private skipLimit = skipLimitMin
+  /** How many more snapshots to skip. It is undefined unless the member is skipping. */
   private skipsLeft: number | undefined
 
   /** Decides what to do when a snapshot is due and `waiting` others are unconfirmed. `chance` is a random integer. */
@@ -254,6 +273,7 @@ class WaitingSnapshots {
     return 'replace'
   }
 
+  /** Called when a snapshot was confirmed, and the engine has adopted it. */
   adopted(): void {
     this.skipsLeft = undefined
     this.skipLimit = Math.max(skipLimitMin, this.skipLimit - 1)

@@ -17,15 +17,22 @@ export interface RestoredMember<Durable> {
   readonly checksum: Checksum
   /** Returns a random number in [0, 1). */
   readonly random: () => number
+  /** The size of each of the journal's files. */
   readonly segmentBytes: number
-  /** It must name a new cluster, since the restored members cannot know what the old cluster's members have decided. */
+  /**
+   * The IDs of the member and its cluster. The cluster ID must be new. The restored members cannot know what the old
+   * cluster has decided since the backup, so they must never talk to its members.
+   */
   readonly identity: Identity
   /** The result of `restoredSnapshot`. */
   readonly snapshot: SnapshotId
   /** The data with which the cluster begins. */
   readonly state: SnapshotSource
+  /** Encodes the engine's journal records, whose type is `Durable`. */
   readonly codec: Pick<Codec<unknown, Durable>, 'record' | 'readRecord'>
-  /** The engine's record of a log that begins after the snapshot, with no vote or promise given since. */
+  /**
+   * The journal's first record. It tells the engine that the log begins after the snapshot, and that no vote is cast.
+   */
   readonly checkpoint: Durable
 }
 
@@ -43,13 +50,13 @@ export function writeRestored<Durable>(
   member: RestoredMember<Durable>,
   done: (error: DiskError | undefined) => void,
 ): void {
-  writeState(member, (error) => {
+  writeSnapshotFile(member, (error) => {
     if (error === undefined) formatRestored(member, done)
     else done(error)
   })
 }
 
-/** Writes the journal and the identity. This is the rest of `writeRestored`, once the snapshot's file is synced. */
+/** The second half of `writeRestored`: writes the journal and the identity. The snapshot's file must be synced. */
 export function formatRestored<Durable>(
   member: Omit<RestoredMember<Durable>, 'state'>,
   done: (error: DiskError | undefined) => void,
@@ -72,7 +79,7 @@ function ignoredEvents<Durable>(record: Durable): ConstructorParameters<typeof J
 }
 
 /** Writes and syncs the snapshot's file. */
-function writeState(
+function writeSnapshotFile(
   { disk, checksum, snapshot, state }: RestoredMember<unknown>,
   done: (error: DiskError | undefined) => void,
 ): void {

@@ -1,10 +1,11 @@
 import type { Increments, Milliseconds } from '../../core/index.ts'
 import type { Position } from './snapshot-files.ts'
 
-/** The latest durable state, which an incremental snapshot can follow. */
+/** A state that is durable in snapshot files. */
 interface SavedState {
+  /** The index and term of the last log entry that the state includes. */
   readonly position: Position
-  /** The state machine's own counter for that state. See `Increments`. */
+  /** The state machine's own number for that state, such as the store's revision. */
   readonly version: number
   /** The total size of its files. */
   readonly bytes: number
@@ -12,27 +13,32 @@ interface SavedState {
   readonly files: number
 }
 
-/** After a full snapshot did not fit on the disk, incremental ones are preferred for this long. */
-const lacksSpaceFor: Milliseconds = 600_000
+/** After a whole snapshot did not fit on the disk, incremental ones are preferred for this long. */
+const preferIncrementsFor: Milliseconds = 600_000
 /** An incremental snapshot is due when the journal has grown by this fraction of the state's size. */
 const incrementShare = 1 / 32
-/** Startup opens every file. A store that only grows stays below this limit up to 8 GiB, so it is never rewritten. */
-const filesMax = 256
 /**
- * Peers can fetch only full snapshots. After a request, snapshots stay full for this long, in case it needs another.
+ * The maximum number of files in one snapshot, because startup opens them all. A store that only grows reaches 8 GiB
+ * before it has this many, so until then it is never rewritten.
  */
-const wholeFor: Milliseconds = 30_000
+const filesMax = 256
+/** Peers can fetch only whole snapshots. After a peer has asked, all are whole for this long, in case it asks again. */
+const preferWholeFor: Milliseconds = 30_000
 
 /**
- * Remembers the latest saved state, so that `SnapshotTaker` can ask whether the next snapshot may be incremental, and
- * so contain only the changes. A full snapshot is called whole here. Once the files are twice the size of a full
- * snapshot, a full one is written. Over time, each byte that a client writes therefore costs at most two bytes of
- * snapshots.
+ * Decides whether the next snapshot is whole or incremental. A whole snapshot is one file with the entire state. An
+ * incremental one has only the changes since the last saved state, its base, and so needs the base's files too.
+ *
+ * Snapshots are incremental until their files add up to twice the size of a whole one, and then a whole one replaces
+ * them. Over time, each byte that a client writes therefore costs at most two bytes of snapshots.
  */
 export class SavedStates {
+  /** The state machine's support for incremental snapshots, or undefined if it has none. */
   readonly increments: Increments | undefined
   private newest: SavedState | undefined
+  /** Until this time, snapshots are whole, because a peer has asked for one. */
   private wholeUntil: Milliseconds = 0
+  /** Until this time, snapshots stay incremental however large their files grow, because a whole one did not fit. */
   private lacksSpaceUntil: Milliseconds = 0
 
   constructor(increments: Increments | undefined) {
@@ -43,10 +49,12 @@ export class SavedStates {
     return this.newest?.position
   }
 
-  /** Returns the base for the next incremental snapshot, or undefined if a full snapshot is needed. */
+  /** Returns the base for the next snapshot, or undefined if that snapshot must be whole. */
   base(now: Milliseconds): SavedState | undefined {
     const { increments, newest } = this
     if (increments === undefined || newest === undefined || now < this.wholeUntil) return undefined
+
+    // `oldest` is the earliest version since which the machine still knows all changes.
     if (newest.version < increments.oldest || newest.files >= filesMax) return undefined
 
     const isCompact = newest.bytes <= 2 * increments.wholeBytes
@@ -54,8 +62,11 @@ export class SavedStates {
   }
 
   /**
-   * Returns how much the journal may grow before the next snapshot. An incremental snapshot costs no more than that
-   * part of the journal, so the only reason to wait is the number of files.
+   * Returns by how many bytes the journal may grow before the next snapshot is due. A whole snapshot is expensive, so
+   * it waits until the journal has grown by half the state's size. An incremental one costs no more than the part of
+   * the journal that it replaces, so it is taken much sooner, and waits only to keep the number of files down.
+   *
+   * Without support for increments, the size of the state is unknown, and the result is Infinity.
    */
   intervalBytes(now: Milliseconds): number {
     const wholeBytes = this.increments?.wholeBytes ?? Infinity
@@ -63,14 +74,17 @@ export class SavedStates {
   }
 
   /**
-   * Called when a full snapshot does not fit on the disk. Incremental ones are used for a while, so that the journal
-   * can still be truncated.
+   * Called when a whole snapshot does not fit on the disk. Incremental ones are used for a while, so that the journal
+   * can still be shortened.
    */
   noRoomForWhole(now: Milliseconds): void {
-    this.lacksSpaceUntil = now + lacksSpaceFor
+    this.lacksSpaceUntil = now + preferIncrementsFor
   }
 
-  /** Must be called while the machine still tracks all changes since this state. */
+  /**
+   * Makes this state the base for the next snapshot, and tells the machine to keep track of the changes since. The
+   * machine must not have discarded any of them yet.
+   */
   save(state: SavedState): void {
     this.newest = state
     this.increments?.keepFrom(state.version)
@@ -81,12 +95,12 @@ export class SavedStates {
   }
 
   /**
-   * Called when a peer asks for a state that is not here as one file. Returns true if that is the latest state, which
-   * must then be written as a full snapshot. Later snapshots then stay full for a while.
+   * Called when a peer asks for a state that is not on this disk as a whole snapshot. Returns true if it is the newest
+   * saved state, in which case the caller must write a whole snapshot. Older states are not worth writing.
    */
   askWhole({ index, term }: Position, now: Milliseconds): boolean {
     if (this.newest?.position.index !== index || this.newest.position.term !== term) return false
-    this.wholeUntil = now + wholeFor
+    this.wholeUntil = now + preferWholeFor
     return true
   }
 }

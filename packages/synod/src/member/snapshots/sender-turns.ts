@@ -1,6 +1,6 @@
 import type { Milliseconds, NodeId } from '../../core/index.ts'
 
-/** A turn is the time that one peer gets to send the whole snapshot. */
+/** The initial length of a turn, which is the time that one peer gets to send the whole snapshot. */
 const firstTurn: Milliseconds = 10_000
 const stallFactorMax = 8
 
@@ -10,9 +10,9 @@ const stallFactorMax = 8
  * have failed least often.
  */
 export class SenderTurns {
-  /** The length of a turn. `SnapshotFetcher` doubles it on each timeout, so an honest peer eventually has enough. */
+  /** The length of a turn. It doubles each time a turn runs out, so that an honest peer eventually has enough time. */
   length: Milliseconds = firstTurn
-  /** A multiplier for how long a sender may stall. It doubles with each stall, up to `stallFactorMax`. */
+  /** Multiplies the time for which a sender may be silent before it is replaced. It doubles with each such stall. */
   stallFactor = 1
   private readonly offerLasts: Milliseconds
   private readonly offeredAt = new Map<NodeId, Milliseconds>()
@@ -39,6 +39,10 @@ export class SenderTurns {
 
   failed(peer: NodeId): void {
     this.failures.set(peer, (this.failures.get(peer) ?? 0) + 1)
+  }
+
+  ranOutOfTime(): void {
+    this.length *= 2
   }
 
   stalled(): void {

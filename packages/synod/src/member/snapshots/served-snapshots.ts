@@ -21,8 +21,8 @@ const slowestBytesPerMs = 1000
  */
 export class ServedSnapshots {
   /**
-   * Set in a Byzantine cluster, where a faulty peer could keep asking forever. A superseded snapshot is then kept only
-   * for `servedFor` plus the time that the slowest link needs to carry it.
+   * Whether there is a limit to how long a peer can keep an old snapshot alive. It is needed in a Byzantine cluster,
+   * where a faulty peer could ask forever, and so keep the log from being compacted.
    */
   private readonly isBounded: boolean
   private readonly served = new Map<string, Served>()
@@ -53,7 +53,10 @@ export class ServedSnapshots {
     return least
   }
 
-  /** Called when the engine relies on the snapshot at index `newest`. Returns the files that peers still need. */
+  /**
+   * Called when the snapshot at index `newest` has replaced the older ones. Forgets the snapshots that no peer needs
+   * any more, and returns the file names of the rest, which must not be deleted.
+   */
   supersede(newest: Index, now: Milliseconds): ReadonlySet<string> {
     for (const [name, served] of this.served) {
       if (served.index < newest) served.supersededAt = Math.min(served.supersededAt, now)
@@ -64,7 +67,10 @@ export class ServedSnapshots {
 
   /** Whether the snapshot must still be kept for a peer. */
   private isHeld({ askedAt, supersededAt, bytes }: Served, now: Milliseconds): boolean {
-    const from = this.isBounded ? Math.min(askedAt, supersededAt + bytes / slowestBytesPerMs) : askedAt
-    return now < from + servedFor
+    if (!this.isBounded) return now < askedAt + servedFor
+
+    // Once a snapshot is superseded, requests count only for as long as the slowest link needs to carry the file.
+    const lastCountedRequest = Math.min(askedAt, supersededAt + bytes / slowestBytesPerMs)
+    return now < lastCountedRequest + servedFor
   }
 }

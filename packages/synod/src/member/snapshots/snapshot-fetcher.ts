@@ -12,20 +12,32 @@ import { StateDigest } from './state-digest.ts'
 
 type Core = SnapshotHost & Pick<MemberCore, 'links'>
 
+/** A request for chunks that has not been fully answered yet. */
+interface ChunkRequest {
+  /** The file offset at which the requested bytes end. */
+  readonly end: number
+  /** When the request was sent. */
+  readonly at: Milliseconds
+  /** How many requests were in flight at that time, including this one. */
+  readonly inFlight: number
+}
+
+/** The fetch in progress. */
 interface Fetching {
   readonly snapshot: SnapshotId
+  /** The peer that is sending the file. */
   from: NodeId
   /** The number of bytes that have arrived. */
   offset: number
-  /** The size of the file, or -1 until the first chunk has arrived. */
+  /** The size of the file, or `unknownSize` until the first chunk has arrived. */
   total: number
-  /** The requests in flight: where each ends, when it was sent, and how many were then in flight. */
-  requests: { readonly end: number; readonly at: Milliseconds; readonly inFlight: number }[]
+  /** The requests in flight, oldest first. */
+  requests: ChunkRequest[]
   /** When the last chunk arrived. */
-  progress: Milliseconds
+  progressAt: Milliseconds
   /** When a chunk last arrived for a second time. */
-  duplicated: Milliseconds
-  /** If transfers are limited, another peer may replace the sender from this time on. */
+  duplicatedAt: Milliseconds
+  /** In a Byzantine cluster, another peer may replace the sender from this time on. Otherwise it is Infinity. */
   readonly turnEnds: Milliseconds
   /** The last chunk has arrived, and the file is being verified and synced. */
   complete: boolean
@@ -33,6 +45,7 @@ interface Fetching {
   ready: boolean
 }
 
+const unknownSize = -1
 /** The file of the snapshot that is being fetched from a peer. */
 export const fetchingFile = 'snapshot-incoming'
 const defaultFetchBytesMax = 64 * 2 ** 30
@@ -70,7 +83,10 @@ export class SnapshotFetcher {
     return this.fetching !== undefined
   }
 
-  /** A peer offers a snapshot that is not here. A fetch in progress is finished first, since it may be enough. */
+  /**
+   * Called when a peer offers a snapshot that this member lacks. Starts to fetch it, unless a fetch is in progress:
+   * that one is finished first, since it may be enough. Peers repeat their offers, so an offer can safely be ignored.
+   */
   fetch(from: NodeId, snapshot: SnapshotId): void {
     const { ports, timers } = this.core
     const now = ports.clock.now()
@@ -85,10 +101,10 @@ export class SnapshotFetcher {
       snapshot,
       from,
       offset: 0,
-      total: -1,
+      total: unknownSize,
       requests: [],
-      progress: now,
-      duplicated: -Infinity,
+      progressAt: now,
+      duplicatedAt: -Infinity,
       turnEnds,
       complete: false,
       ready: false,
@@ -103,20 +119,22 @@ export class SnapshotFetcher {
     timers.ensure('fetch', this.limits.retry)
   }
 
-  /** A peer other than the sender offers a snapshot. */
+  /** Called when `other`, which is not the current sender, offers a snapshot. Drops the sender if it is too slow. */
   private reconsiderSender(fetching: Fetching, other: NodeId, now: Milliseconds): void {
-    const isStalled = now - fetching.progress >= 2 * this.limits.retry * (this.turns?.stallFactor ?? 1)
+    const isStalled = now - fetching.progressAt >= 2 * this.limits.retry * (this.turns?.stallFactor ?? 1)
     if (this.turns === undefined) {
-      // The new leader may have the old snapshot too. If not, it responds with `gone`, and the next offer is fetched.
+      // The offer comes from a new leader, which may have the same snapshot, so the fetch continues from there. If the
+      // new leader lacks the file, it responds with `gone`, and its next offer starts a new fetch.
       if (isStalled) fetching.from = other
       return
     }
 
-    // The next sender starts over. If it continued the bytes of a faulty peer, it would be blamed for them.
+    // In a Byzantine cluster, the next sender starts from the beginning. If it continued a file to which a faulty peer
+    // had sent wrong bytes, it would get the blame for them.
     const isTurnOver = now >= fetching.turnEnds
     if (fetching.complete || !(isStalled || isTurnOver)) return
 
-    if (isTurnOver) this.turns.length *= 2
+    if (isTurnOver) this.turns.ranOutOfTime()
     else this.turns.stalled()
     this.giveUp(fetching)
   }
@@ -131,7 +149,8 @@ export class SnapshotFetcher {
     const offset = requests.at(-1)?.end ?? arrived
     const { chunkBytes } = this.limits
 
-    // A repeated request may begin at any chunk. The next one is aligned again.
+    // Requests normally begin and end at multiples of the request size. One that is repeated after a loss may begin at
+    // any chunk, so its end is rounded to the next multiple.
     const requestNumber = Math.floor(offset / chunkBytes / chunksPerRequest)
     const end = (requestNumber + 1) * chunksPerRequest * chunkBytes
     requests.push({ end, at: this.core.ports.clock.now(), inFlight: requests.length + 1 })
@@ -144,10 +163,10 @@ export class SnapshotFetcher {
     const { from, requests, total } = fetching
     const { at, inFlight } = present(requests.shift(), 'chunks arrive only after a request')
 
-    // Two requests more than the measured window, which is what the link delivers in its round trips.
+    // `windowAfter` estimates how many requests keep the link busy, from how long this one took. Two more are a margin.
     const needed = 2 + windowAfter(inFlight, ports.clock.now() - at, links.roundTrip(from))
 
-    // A release that predates pipelined requests ignores a request while it serves another.
+    // A peer with an earlier release ignores a request while it serves another, so it gets only one at a time.
     const window = links.releaseOf(from) === 'current' ? Math.min(Math.round(needed), requestsMax) : 1
     while (requests.length < window && (requests.at(-1)?.end ?? 0) < total) this.requestNext(fetching)
   }
@@ -159,9 +178,9 @@ export class SnapshotFetcher {
     if (fetching === undefined) return
 
     const timeout = this.limits.retry + 2 * this.core.links.roundTrip(fetching.from)
-    // Duplicates count as activity. New chunks are queued behind the duplicates that the last repetition caused, and
-    // repeating again would only cause more of them, forever.
-    const silence = ports.clock.now() - Math.max(fetching.progress, fetching.duplicated)
+    // A repeated request can cause duplicate chunks, and new chunks then queue behind those. Repeating again would only
+    // add more duplicates, forever. So the link counts as silent only if not even duplicates arrive.
+    const silence = ports.clock.now() - Math.max(fetching.progressAt, fetching.duplicatedAt)
     if (!fetching.complete && silence >= timeout) this.restartRequests(fetching)
     timers.ensure('fetch', this.limits.retry)
   }
@@ -175,7 +194,7 @@ export class SnapshotFetcher {
 
     // The sender contradicts the file size that it gave earlier.
     if (fetching.total >= 0 && fetching.total !== total) return this.giveUp(fetching)
-    if (offset < fetching.offset) fetching.duplicated = clock.now()
+    if (offset < fetching.offset) fetching.duplicatedAt = clock.now()
     if (offset !== fetching.offset) return
 
     if (total > this.bytesMax) {
@@ -196,7 +215,7 @@ export class SnapshotFetcher {
 
     fetching.total = total
     fetching.offset += bytes.length
-    fetching.progress = clock.now()
+    fetching.progressAt = clock.now()
 
     if (fetching.offset >= total) this.verify(fetching)
     else if (fetching.offset >= (fetching.requests[0]?.end ?? 0)) this.requestMore(fetching)
@@ -220,6 +239,8 @@ export class SnapshotFetcher {
     const { disk, checksum, log } = this.core.ports
     fetching.complete = true
 
+    // In a Byzantine cluster, the offer includes a cryptographic digest of the state, which the file must match.
+    // Otherwise, there is no digest on either side of the comparison below.
     const { digests } = this.core
     const digest = digests === undefined ? undefined : new StateDigest(digests)
     const addPiece = (piece: Uint8Array): void => digest?.add(piece)

@@ -1,17 +1,21 @@
 /**
  * Writes and reads the file of a snapshot. The state machine's data is stored as a series of pieces, each with a
- * checksum, so that neither side has to hold all of it in memory. Error messages call a piece a "chunk", and the head
- * the "header".
+ * checksum, so that neither the writer nor the reader has to hold all of it in memory. All numbers are little-endian.
  *
- * | bytes | what |
- * |---|---|
- * | 8 | magic, "SYNODSNP" |
- * | 4 | format version |
- * | 4 | CRC-32 of the head's fields |
- * | 4 | length of the head's fields |
- * | | the fields: index, term, membership |
- * | 4 + 4 + n | pieces: length (not 0), CRC-32 continued from the piece before, bytes |
- * | 4 + 4 | the end: 0, and the CRC-32 of the last piece |
+ * | part | bytes | contents |
+ * |---|---|---|
+ * | head | 8 | the text "SYNODSNP" |
+ * | | 4 | format version |
+ * | | 4 | CRC-32 of the fields |
+ * | | 4 | length of the fields |
+ * | | varies | the fields: the snapshot's index, term and membership |
+ * | each piece | 4 | length of the data, never 0 |
+ * | | 4 | CRC-32 of the data, continued from the previous checksum in the file |
+ * | | varies | the data |
+ * | end | 4 | 0, in place of a length |
+ * | | 4 | the previous checksum again |
+ *
+ * Error messages use other words: "header" for the head, and "chunk" for a piece.
  */
 import {
   DiskError,
@@ -32,12 +36,12 @@ const checksumOffset = 12
 const fieldsLengthOffset = 16
 /** The length of the head without its fields. */
 const headLength = 20
-const longestFields = 1024 * 1024
+const fieldsLengthMax = 1024 * 1024
 /** The length and the checksum that precede each piece. */
 const pieceHeadLength = 8
-const readBytes = 1024 * 1024
+const readBlockBytes = 1024 * 1024
 /** Maximum length of a piece, so that a corrupt length cannot make a reader buffer the rest of the file. */
-const longestPiece = 16 * 1024 * 1024
+const pieceLengthMax = 16 * 1024 * 1024
 
 /** Writes a snapshot's file. Call `head`, then `piece` any number of times, and then `end`. */
 export class SnapshotWriter {
@@ -58,14 +62,14 @@ export class SnapshotWriter {
   }
 
   head(snapshot: SnapshotId): DiskError | undefined {
+    // The fixed part of the head depends on the fields that follow it. So leave room for it, and fill it in afterward.
     const { out } = this
     out.reset(headLength)
     writeSnapshotId(snapshot, out)
 
-    // `control` is the writer's buffer. `reset` has left room at its start for the fixed part of the head.
-    const { control, view, length } = out
-    this.crc = this.checksum(control.subarray(headLength, length))
-    for (let i = 0; i < magic.length; i++) control[i] = magic.charCodeAt(i)
+    const { control: buffer, view, length } = out
+    this.crc = this.checksum(buffer.subarray(headLength, length))
+    for (let i = 0; i < magic.length; i++) buffer[i] = magic.charCodeAt(i)
     view.setUint32(versionOffset, snapshotVersion, true)
     view.setUint32(checksumOffset, this.crc, true)
     view.setUint32(fieldsLengthOffset, length - headLength, true)
@@ -92,9 +96,10 @@ export class SnapshotWriter {
     return this.append()
   }
 
+  /** Appends the contents of `out` to the file. */
   private append(): DiskError | undefined {
-    const { control, length } = this.out
-    const error = this.disk.write(this.name, this.length, control.subarray(0, length))
+    const { control: buffer, length } = this.out
+    const error = this.disk.write(this.name, this.length, buffer.subarray(0, length))
     this.length += length
     return error
   }
@@ -103,86 +108,93 @@ export class SnapshotWriter {
 /** Accepts a file in blocks of any size, verifies each piece and passes it on. Throws `Malformed`. */
 class Parser {
   private readonly checksum: Checksum
-  private readonly piece: (bytes: Uint8Array) => void
+  private readonly onPiece: (bytes: Uint8Array) => void
   /** The beginning of the head or of a piece, whose end has not arrived yet. */
-  private rest: Uint8Array = new Uint8Array(0)
+  private unparsed: Uint8Array = new Uint8Array(0)
+  /** The last checksum that was verified, which the next piece continues. */
   private crc = 0
+  /** Whether the end marker has been read. */
   private ended = false
+  /** The fields of the file's head, once they have been read. */
   head: SnapshotId | undefined
 
-  constructor(checksum: Checksum, piece: (bytes: Uint8Array) => void) {
+  constructor(checksum: Checksum, onPiece: (bytes: Uint8Array) => void) {
     this.checksum = checksum
-    this.piece = piece
+    this.onPiece = onPiece
   }
 
   /** Takes the next block of the file. Only a piece that spans two blocks is copied. */
   push(bytes: Uint8Array): void {
-    const { rest } = this
-    if (rest.length === 0) {
+    const { unparsed } = this
+    if (unparsed.length === 0) {
       this.parse(bytes)
       return
     }
 
-    // Complete the unfinished piece. If its length is not known yet, take the whole block.
-    const isLengthKnown = this.head !== undefined && rest.length >= pieceHeadLength
-    const missing = isLengthKnown ? pieceHeadLength + viewOf(rest).getUint32(0, true) - rest.length : bytes.length
-    const joined = new Uint8Array(rest.length + Math.min(missing, bytes.length))
-    joined.set(rest)
-    joined.set(bytes.subarray(0, missing), rest.length)
+    // The previous block ended in the middle of something. If that is a piece whose length has been read, copy only its
+    // missing bytes, and parse the remainder of this block in place. Otherwise, copy the whole block.
+    const isLengthKnown = this.head !== undefined && unparsed.length >= pieceHeadLength
+    const missing = isLengthKnown
+      ? pieceHeadLength + viewOf(unparsed).getUint32(0, true) - unparsed.length
+      : bytes.length
+    const joined = new Uint8Array(unparsed.length + Math.min(missing, bytes.length))
+    joined.set(unparsed)
+    joined.set(bytes.subarray(0, missing), unparsed.length)
     this.parse(joined)
 
     if (missing < bytes.length) this.parse(bytes.subarray(missing))
   }
 
-  /** Passes on all complete pieces, and leaves the remaining bytes in `rest`. */
-  private parse(all: Uint8Array): void {
+  /** Passes on all complete pieces, and leaves the remaining bytes in `unparsed`. */
+  private parse(bytes: Uint8Array): void {
     let at = 0
-    const view = viewOf(all)
+    const view = viewOf(bytes)
     if (this.head === undefined) {
-      at = this.readHead(all, view)
+      at = this.readHead(bytes, view)
     }
 
-    while (this.head !== undefined && all.length - at >= pieceHeadLength) {
+    while (this.head !== undefined && bytes.length - at >= pieceHeadLength) {
       if (this.ended) throw new Malformed('bytes after the end')
       const length = view.getUint32(at, true)
       const crc = view.getUint32(at + 4, true)
-      if (length > longestPiece) throw new Malformed(`a chunk of ${length} bytes exceeds the limit`)
+      if (length > pieceLengthMax) throw new Malformed(`a chunk of ${length} bytes exceeds the limit`)
 
       const start = at + pieceHeadLength
-      if (all.length - start < length) break
+      const isComplete = bytes.length - start >= length
+      if (!isComplete) break
 
       // A length of 0 marks the end, which repeats the last checksum.
-      const piece = all.subarray(start, start + length)
+      const piece = bytes.subarray(start, start + length)
       const expected = length === 0 ? this.crc : this.checksum(piece, this.crc)
       if (expected !== crc) throw new Malformed('checksum mismatch in a chunk')
 
       this.crc = crc
       at = start + length
       if (length === 0) this.ended = true
-      else this.piece(piece)
+      else this.onPiece(piece)
     }
-    this.rest = all.subarray(at)
+    this.unparsed = bytes.subarray(at)
   }
 
   finish(): void {
-    if (!this.ended || this.rest.length > 0) throw new Malformed('the file is truncated')
+    if (!this.ended || this.unparsed.length > 0) throw new Malformed('the file is truncated')
   }
 
   /** Returns the head's length, or 0 while the head is incomplete. */
-  private readHead(all: Uint8Array, view: DataView): number {
-    if (all.length < headLength) return 0
+  private readHead(bytes: Uint8Array, view: DataView): number {
+    if (bytes.length < headLength) return 0
 
     for (let i = 0; i < magic.length; i++)
-      if (all[i] !== magic.charCodeAt(i)) throw new Malformed(`it does not begin with ${magic}`)
+      if (bytes[i] !== magic.charCodeAt(i)) throw new Malformed(`it does not begin with ${magic}`)
     const version = view.getUint32(versionOffset, true)
     if (version !== snapshotVersion)
       throw new Malformed(`it has format version ${version}, but this release supports version ${snapshotVersion}`)
 
     const length = view.getUint32(fieldsLengthOffset, true)
-    if (length > longestFields) throw new Malformed(`a header of ${length} bytes exceeds the limit`)
-    if (all.length < headLength + length) return 0
+    if (length > fieldsLengthMax) throw new Malformed(`a header of ${length} bytes exceeds the limit`)
+    if (bytes.length < headLength + length) return 0
 
-    const fields = all.subarray(headLength, headLength + length)
+    const fields = bytes.subarray(headLength, headLength + length)
     this.crc = this.checksum(fields)
     if (this.crc !== view.getUint32(checksumOffset, true)) throw new Malformed('checksum mismatch in the header')
 
@@ -207,7 +219,7 @@ export function readSnapshot(
 ): void {
   const parser = new Parser(checksum, piece)
   const readFrom = (offset: number): void => {
-    disk.read(name, offset, readBytes, (bytes) => {
+    disk.read(name, offset, readBlockBytes, (bytes) => {
       if (bytes instanceof DiskError) return done(bytes)
       try {
         // An empty read is the end of the file.

@@ -1,6 +1,9 @@
 /**
- * The names of snapshot files, and how the files combine. A name has the index and term of the state that the file
- * produces. An incremental file also names the state that it starts from, so the files form a chain:
+ * The names of snapshot files, and how the files combine.
+ *
+ * A full (or whole) file holds an entire state, and its name has the log index and term of that state. An incremental
+ * file holds only the changes since an earlier state. Its name has the index and term of the state that it produces,
+ * followed by those of the state that it starts from. So the files form a chain:
  *
  *     snapshot-100-2, increment-180-2-100-2, increment-250-3-180-2
  *
@@ -23,25 +26,28 @@ export function incrementName({ index, term }: Position, before: Position): stri
   return `increment-${index}-${term}-${before.index}-${before.term}`
 }
 
-const wholeFile = /^snapshot-(\d+)-(\d+)$/
-const incrementFile = /^increment-(\d+-\d+)-(\d+-\d+)$/
+const wholeFilePattern = /^snapshot-(\d+)-(\d+)$/
+const incrementFilePattern = /^increment-(\d+-\d+)-(\d+-\d+)$/
 
 /** Whether this is the name of a full snapshot's file, as opposed to an incremental one or any other file. */
 export function isSnapshot(name: string): boolean {
-  return wholeFile.test(name)
+  return wholeFilePattern.test(name)
 }
 
-/** An incremental snapshot's file. A state is identified by the name that its full snapshot would have. */
+/**
+ * An incremental file. Here and below, a state is identified by the name that a full file of that state would have,
+ * whether or not there is such a file. The examples are for `increment-180-2-100-2`.
+ */
 interface Increment {
   readonly name: string
-  /** The state that the file produces. */
+  /** The state that the file produces: `snapshot-180-2`. */
   readonly state: string
-  /** The state that the file starts from. */
+  /** The state that the file starts from: `snapshot-100-2`. */
   readonly before: string
 }
 
 function incrementIn(name: string): Increment | undefined {
-  const [, state, before] = incrementFile.exec(name) ?? []
+  const [, state, before] = incrementFilePattern.exec(name) ?? []
   if (state === undefined || before === undefined) return undefined
   return { name, state: `snapshot-${state}`, before: `snapshot-${before}` }
 }
@@ -51,21 +57,22 @@ function incrementIn(name: string): Increment | undefined {
  * an earlier snapshot's files followed by an incremental one.
  */
 export class SnapshotFiles {
-  private readonly all = new Set<string>()
-  readonly names: ReadonlySet<string> = this.all
+  private readonly fileNames = new Set<string>()
+  /** The names of all full and incremental files, as a read-only view. */
+  readonly names: ReadonlySet<string> = this.fileNames
   /**
-   * The incremental snapshots, by the name that a full snapshot of the same state would have. There may be two for one
-   * state: one from before a crash, and a later one with a different base.
+   * The incremental files, by the state that they produce. There may be two for one state: one from before a crash, and
+   * a later one that starts from another state.
    */
   private readonly increments = new Map<string, readonly Increment[]>()
 
   /** Adds the snapshot files among these names, and ignores the others. */
   add(names: readonly string[]): void {
     for (const name of names) {
-      if (this.all.has(name)) continue
+      if (this.fileNames.has(name)) continue
 
       const increment = incrementIn(name)
-      if (increment !== undefined || wholeFile.test(name)) this.all.add(name)
+      if (increment !== undefined || wholeFilePattern.test(name)) this.fileNames.add(name)
       if (increment === undefined) continue
 
       const others = this.increments.get(increment.state) ?? []
@@ -74,7 +81,7 @@ export class SnapshotFiles {
   }
 
   delete(name: string): void {
-    this.all.delete(name)
+    this.fileNames.delete(name)
     const state = incrementIn(name)?.state
     if (state === undefined) return
 
@@ -84,7 +91,7 @@ export class SnapshotFiles {
   }
 
   clear(): void {
-    this.all.clear()
+    this.fileNames.clear()
     this.increments.clear()
   }
 
@@ -103,7 +110,10 @@ export class SnapshotFiles {
     return this.filesOf(snapshotName(snapshot))
   }
 
-  /** Says which file an incremental snapshot lacks. Returns undefined if it is complete, or has no file at all. */
+  /**
+   * Explains, for an error message, where the chain of a snapshot's files is broken. Returns undefined if the chain is
+   * complete, or if there is no file at all for this snapshot.
+   */
   describeGap(snapshot: Position): string | undefined {
     return this.of(snapshot) === undefined ? this.gapBefore(snapshotName(snapshot)) : undefined
   }
@@ -139,8 +149,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Returns the files that may be deleted. It keeps the files of `newest`, all files with a later index, and the files
-   * of `saved`, on which the next incremental snapshot will build.
+   * Returns the files that may be deleted, now that the engine relies on the snapshot `newest`. That is all files
+   * except those of `newest`, those with a later index, and those of `saved`, the base of the next incremental
+   * snapshot.
    */
   superseded(newest: Position, saved: Position | undefined): string[] {
     const newestFiles = this.of(newest) ?? []

@@ -9,8 +9,17 @@ import type { SnapshotTaker } from './snapshot-taker.ts'
 /** The number of chunks that answer one `fetch` request. */
 export const chunksPerRequest = 4
 
-/** Maximum number of one peer's requests in flight. Their chunks fit in the transport's queue. */
+/** The most requests that one peer may have in flight. The chunks for that many still fit in the transport's queue. */
 export const requestsMax = 64
+
+/** A read of a snapshot file for one peer. */
+interface Reading {
+  readonly name: string
+  /** Where the part that is being read begins. */
+  readonly offset: number
+  /** Where the bytes that the peer has requested so far end. Further requests move it ahead. */
+  end: number
+}
 
 /**
  * Sends snapshot files to the peers that request them. A peer's `SnapshotFetcher` sends `fetch` with an offset, and
@@ -20,15 +29,12 @@ export class SnapshotServer {
   private readonly core: SnapshotHost
   private readonly store: SnapshotStore
   private readonly taker: SnapshotTaker
-  /** For each peer, the file whose last byte it was sent. */
+  /** For each peer, the name of the file that it was last sent to the end. */
   private readonly lastFileSent = new Map<NodeId, string>()
-  /**
-   * The read in progress for each peer, and where the requested bytes end. A request for the next bytes waits its turn.
-   * Other requests are ignored, since each would cost a buffer.
-   */
-  private readonly readingFor = new Map<NodeId, { readonly name: string; readonly offset: number; end: number }>()
+  /** The read in progress for each peer. A peer gets only one at a time, because each read needs a buffer. */
+  private readonly readingFor = new Map<NodeId, Reading>()
   /** Whether `verifyAndResend` is reading a file. Only one is verified at a time. */
-  private isChecking = false
+  private isVerifying = false
 
   constructor(core: SnapshotHost, store: SnapshotStore, taker: SnapshotTaker) {
     this.core = core
@@ -41,14 +47,18 @@ export class SnapshotServer {
     const name = snapshotName(snapshot)
     const now = this.core.ports.clock.now()
 
+    // The snapshot may exist only as a chain of incremental files, which peers cannot fetch. If it is the newest one, a
+    // whole file is written, and the peer will be offered that.
     if (!this.store.files.isWhole(snapshot)) {
       this.taker.requestWhole(snapshot, now)
       this.sendGone(to, snapshot)
       return
     }
 
+    // Keep the file from being deleted while the peer fetches it.
     this.store.served.asked(name, index, now)
-    // A peer that starts over after the last byte has found the file damaged, on its disk or on this one.
+
+    // A peer that starts over after the last byte has found its copy damaged. The damage may be on this member's disk.
     if (offset === 0 && this.lastFileSent.get(to) === name) this.verifyAndResend(to, snapshot)
     else this.sendChunks(to, snapshot, offset)
   }
@@ -61,7 +71,8 @@ export class SnapshotServer {
       return
     }
 
-    // A read for this peer is in progress. Extend it if the request continues it, and the peer is within its limit.
+    // A read for this peer is in progress. If the request asks for the next bytes, and the peer is within its limit,
+    // that read goes on to serve it. Any other request is ignored, and the peer will repeat it.
     const isNext = reading.name === snapshotName(snapshot) && reading.end === offset
     if (isNext && offset - reading.offset < requestsMax * requestBytes) reading.end += requestBytes
   }
@@ -116,13 +127,13 @@ export class SnapshotServer {
 
   /** Verifies the whole file before it is sent to a peer again. The peer's requests are ignored meanwhile. */
   private verifyAndResend(to: NodeId, snapshot: Position): void {
-    if (this.isChecking) return
+    if (this.isVerifying) return
 
-    this.isChecking = true
+    this.isVerifying = true
     const { disk, checksum } = this.core.ports
-    const ignore = (): void => undefined
-    readSnapshot(disk, snapshotName(snapshot), checksum, ignore, (outcome) => {
-      this.isChecking = false
+    const discardPiece = (): void => undefined
+    readSnapshot(disk, snapshotName(snapshot), checksum, discardPiece, (outcome) => {
+      this.isVerifying = false
       this.lastFileSent.delete(to)
 
       const isDamaged = outcome instanceof Malformed || (outcome instanceof DiskError && outcome.code === 'unreadable')

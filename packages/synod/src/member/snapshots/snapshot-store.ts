@@ -9,7 +9,7 @@ import { SavedStates } from './saved-state.ts'
 import { ServedSnapshots } from './served-snapshots.ts'
 import { SnapshotFiles, snapshotName } from './snapshot-files.ts'
 
-/** What is needed to store, take, serve and fetch snapshots. None of this involves the engine. */
+/** The parts of a member that are needed to store, take, serve and fetch snapshots. The engine is not among them. */
 export interface SnapshotHost extends Pick<
   MemberCore,
   'machine' | 'faultModel' | 'digests' | 'transmit' | 'diskFailed' | 'halt'
@@ -29,8 +29,9 @@ export const pauseAfterFailure: Milliseconds = 10_000
 /**
  * The snapshots on this member's disk: adds finished files, loads them, and deletes those that nobody needs.
  *
- * Some state machines, such as SQLite's, keep their own files (`machine.stored`). Those files stand for the snapshot,
- * and a snapshot file is written only when a peer needs a copy.
+ * Some state machines, such as SQLite's, keep their state in files of their own, and then `machine.stored` is set. For
+ * such a machine, taking a snapshot only means syncing its files. A snapshot file is written only if a peer needs a
+ * copy.
  */
 export class SnapshotStore {
   readonly files: SnapshotFiles = new SnapshotFiles()
@@ -45,7 +46,8 @@ export class SnapshotStore {
   constructor(core: SnapshotHost) {
     const { faultModel, digests, machine } = core
     this.core = core
-    // With `digests`, a snapshot is identified by the digest of the whole state, so it cannot be incremental.
+    // `digests` is set in a Byzantine cluster. Its members identify a snapshot by a hash of the whole state, so they
+    // cannot use incremental snapshots.
     this.saved = new SavedStates(digests === undefined ? machine.increments : undefined)
     this.served = new ServedSnapshots(faultModel.isByzantine)
   }
@@ -64,7 +66,10 @@ export class SnapshotStore {
     return this.files.of(snapshot) !== undefined
   }
 
-  /** Called if the newest file is unusable. The others were not checked, so any offered snapshot is now fetched. */
+  /**
+   * Forgets all files, without deleting them. It is called if the newest snapshot is unusable. The older files were
+   * never checked, so from now on any snapshot that a peer offers is fetched.
+   */
   forget(): void {
     this.files.clear()
     this.saved.forget()
@@ -79,8 +84,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Replaces the contents of the state machine with the snapshot. After `Malformed`, nothing was replaced. If the
-   * snapshot needs a later release, the member halts instead.
+   * Replaces the contents of the state machine with the snapshot. If `done` gets `Malformed`, the machine is unchanged.
+   * If the snapshot needs a later release, the member halts, and `done` is not called.
    */
   load(snapshot: SnapshotId, done: (outcome: SnapshotId | Malformed | DiskError) => void): void {
     const { ports, machine } = this.core
@@ -89,12 +94,14 @@ export class SnapshotStore {
       return
     }
 
+    // If no complete set of files is known, try the name of a whole one, so that the disk reports what is wrong.
     const names = this.files.of(snapshot) ?? [snapshotName(snapshot)]
     const parts = { names, membership: snapshot.membership }
     loadFiles(ports.disk, ports.checksum, parts, machine.install(snapshot.index), (outcome) => {
       if (outcome instanceof Incompatible) return this.core.halt({ code: 'incompatible', message: outcome.message })
       if (isError(outcome)) return done(outcome)
 
+      // The loaded state becomes the base for the next incremental snapshot.
       const { snapshot: position, bytes, files } = outcome
       this.saved.save({ position, version: this.saved.increments?.version ?? 0, bytes, files })
       done(position)
@@ -102,15 +109,15 @@ export class SnapshotStore {
   }
 
   /**
-   * Lets the state machine's own files, which have reached the snapshot's index, stand for that snapshot. They are
-   * durable when `done` is called.
+   * For a state machine whose own files have reached the snapshot's index: syncs those files, which then serve as the
+   * snapshot.
    */
   adoptStored(snapshot: SnapshotId, done: (outcome: SnapshotId | DiskError) => void): void {
     const { ports, machine } = this.core
     const stored = present(machine.stored, 'the state machine keeps its own files')
-    stored.sync((failure) =>
+    stored.sync((machineError) =>
       ports.disk.syncDirectory((error) => {
-        if (failure !== undefined) return done(new DiskError('io', failure.message, failure))
+        if (machineError !== undefined) return done(new DiskError('io', machineError.message, machineError))
 
         // No snapshot file was written, so there are no bytes or files to count.
         if (error === undefined) this.saved.save({ position: snapshot, version: 0, bytes: 0, files: 0 })
@@ -119,7 +126,10 @@ export class SnapshotStore {
     )
   }
 
-  /** Removes the files that `newest` supersedes, unless a peer is fetching them. The engine must durably rely on it. */
+  /**
+   * Deletes the files that the snapshot `newest` replaces, except those that a peer is fetching. Call it only once the
+   * journal has durably recorded `newest`, or else a restart could still need those files.
+   */
   clear(newest: SnapshotId): void {
     const served = this.served.supersede(newest.index, this.core.ports.clock.now())
     for (const name of this.files.superseded(newest, this.saved.position)) {

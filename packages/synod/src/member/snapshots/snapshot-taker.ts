@@ -16,33 +16,37 @@ interface TakerEvents {
 interface Taking {
   readonly snapshot: SnapshotId
   readonly name: string
-  /** The state machine's own counter for the state that is being saved. See `Increments`. */
+  /** The state machine's own number for the state that is being saved, such as the store's revision. */
   readonly version: number
-  /** The total length and the number of the files that an incremental snapshot follows. */
+  /** The size and the number of the earlier files that this one builds on. Both are 0 for a whole snapshot. */
   readonly before: { readonly bytes: number; readonly files: number }
   /** How much of the file is synced, or is being synced. */
   synced: number
   /** By how much the journal has grown since the snapshot began. */
   journalBytes: number
+  /** Supplies the state machine's data, piece by piece. */
   readonly source: SnapshotSource
   readonly writer: SnapshotWriter
+  /** Only in a Byzantine cluster, whose members compare snapshots by a hash of the state. */
   readonly digest: StateDigest | undefined
 }
 
-const takingFile = 'snapshot-aside'
-/** However small the state is, the byte threshold for a snapshot is at least this fraction of the limit. */
-const leastShare = 1 / 16
-/**
- * A snapshot is synced in steps of this fraction of the byte limit, because one large sync would delay the journal's.
- */
+const temporaryFile = 'snapshot-aside'
+
+// The option `snapshots.bytes` is the most that the journal may grow between two snapshots. These are fractions of it.
+
+/** However small the state is, the journal may grow by this much before its size makes a snapshot due. */
+const smallestIntervalShare = 1 / 16
+/** The file is synced each time it has grown by this much, because one large sync would hold up the journal's syncs. */
 const syncShare = 1 / 64
 
 /**
  * Writes the state machine to a snapshot file in small steps, while writes go on. `LogCompaction` calls `take`. Each
  * `step` then copies a few pieces to a temporary file, which is renamed when it is complete.
  *
- * The snapshot is incremental if `SavedStates` allows that, and otherwise full (whole). A state machine that keeps its
- * own files (`machine.stored`) is only synced, unless a peer needs a copy.
+ * A snapshot is either whole, or incremental: it then has only the changes since an earlier one. Some state machines,
+ * such as SQLite's, keep their state in files of their own (`machine.stored`). For those, taking a snapshot only means
+ * syncing their files, unless a peer needs a copy.
  */
 export class SnapshotTaker {
   /** The last attempt failed for lack of space. */
@@ -57,7 +61,10 @@ export class SnapshotTaker {
   private publishing = false
   /** The state machine was replaced while its own files were being synced. */
   private isCancelled = false
-  /** A file is damaged, or a peer needs a full snapshot. One is due even if nothing was decided since the last one. */
+  /**
+   * Set when a file is damaged, or a peer needs a whole snapshot. The next snapshot is then whole, and is due at once,
+   * even if nothing was decided since the last one.
+   */
   private wantsWhole = false
   /** Further reports of a damaged file are ignored until this time, so that each does not cause a rewrite. */
   private damageIgnoredUntil: Milliseconds = 0
@@ -73,29 +80,38 @@ export class SnapshotTaker {
     return this.taking !== undefined || this.publishing
   }
 
-  /** Whether a snapshot is due, `entries` and `bytes` after the last one, with the limits scaled by `share`. */
+  /**
+   * Whether a snapshot is due. `entries` and `bytes` say how much the log has grown since the last one. Each is
+   * compared with its limit, multiplied by `share`.
+   */
   due(entries: number, bytes: number, share: number): boolean {
     const now = this.core.ports.clock.now()
     if (this.busy || now < this.store.pausedUntil) return false
     if (this.wantsWhole) return true
 
     if (this.core.machine.stored !== undefined && this.store.files.names.size > 0) {
-      // The state machine keeps its own files, so the snapshot file is only a copy for peers. Wait until nobody fetches
-      // it: a newer snapshot would be offered in its place, and could not shorten the log yet.
-      return entries > 0 && this.store.served.least(now) === Infinity
+      // This machine has files of its own, so a snapshot file can only be a copy that was written for a peer. The next
+      // snapshot gets rid of that copy, and is due as soon as nobody fetches it. Any earlier, the peer would be offered
+      // the new snapshot in its place, and the log could not be shortened yet anyway.
+      const isNobodyFetching = this.store.served.least(now) === Infinity
+      return entries > 0 && isNobodyFetching
     }
 
     const limits = this.core.options.snapshots
     return entries >= share * limits.entries || (bytes >= share * this.bytesMax(now) && entries > 0)
   }
 
-  /** The limit follows the size of the state, because the log stays in memory and is replayed until it is covered. */
+  /**
+   * Returns by how many bytes the journal may grow before a snapshot is due. The log stays in memory, and is replayed
+   * at startup, until a snapshot covers it. So a small state, which is cheap to save, is saved sooner than a large one.
+   */
   private bytesMax(now: Milliseconds): number {
     const { bytes } = this.core.options.snapshots
-    if (this.core.machine.stored !== undefined) return leastShare * bytes
-    return Math.min(bytes, Math.max(leastShare * bytes, this.store.saved.intervalBytes(now)))
+    if (this.core.machine.stored !== undefined) return smallestIntervalShare * bytes
+    return Math.min(bytes, Math.max(smallestIntervalShare * bytes, this.store.saved.intervalBytes(now)))
   }
 
+  /** Begins a snapshot of the state machine as it is now. */
   take(snapshot: SnapshotId): void {
     const { ports, machine, digests } = this.core
     const { increments } = this.store.saved
@@ -110,7 +126,7 @@ export class SnapshotTaker {
     const base = this.wantsWhole ? undefined : this.store.saved.base(ports.clock.now())
     const version = increments?.version ?? 0
     const changes = base === undefined ? undefined : increments?.since(base.version)
-    const writer = new SnapshotWriter(ports.disk, takingFile, ports.checksum)
+    const writer = new SnapshotWriter(ports.disk, temporaryFile, ports.checksum)
     const taking: Taking = {
       snapshot,
       name: base === undefined ? snapshotName(snapshot) : incrementName(snapshot, base.position),
@@ -127,7 +143,7 @@ export class SnapshotTaker {
     this.wantsWhole = false
     this.lackedSpace = false
 
-    ports.disk.remove(takingFile, (error) => {
+    ports.disk.remove(temporaryFile, (error) => {
       if (this.taking !== taking) return
       if (error !== undefined && error.code !== 'not-found') return this.abandon(error)
 
@@ -159,8 +175,10 @@ export class SnapshotTaker {
   }
 
   /**
-   * Writes a few pieces, so that other work goes on between the steps. It writes more, up to the next sync, if the
-   * journal grows faster than that. Otherwise each snapshot would have more to cover than the one before.
+   * Writes a few pieces, and schedules the next step, so that other work can go on in between.
+   *
+   * Under heavy load, the journal may grow faster than that, and each snapshot would have more to cover than the one
+   * before. So a step also goes on until the file has kept up with the journal's growth, or the next sync is due.
    */
   step(): void {
     const { taking } = this
@@ -173,14 +191,16 @@ export class SnapshotTaker {
     const catchUpTo = Math.min(taking.journalBytes, syncAt)
 
     for (let i = 0; i < limits.piecesPerTurn || taking.writer.length < catchUpTo; i++) {
+      // `true` lets the source reuse its buffer, since each piece is written before the next is requested.
       const piece = taking.source.next(true)
       // A state machine that has failed returns empty pieces without end.
       if (this.core.state?.isHalted === true) return
 
-      if (piece !== undefined) taking.digest?.add(piece)
-      const failure = piece === undefined ? taking.writer.end() : taking.writer.piece(piece)
+      if (piece === undefined) return this.endFile(taking)
+
+      taking.digest?.add(piece)
+      const failure = taking.writer.piece(piece)
       if (failure !== undefined) return this.abandon(failure)
-      if (piece === undefined) return this.publish(taking)
     }
 
     if (taking.writer.length < syncAt) this.scheduleStep()
@@ -189,7 +209,7 @@ export class SnapshotTaker {
 
   private syncAndContinue(taking: Taking): void {
     taking.synced = taking.writer.length
-    this.core.ports.disk.sync(takingFile, (error) => {
+    this.core.ports.disk.sync(temporaryFile, (error) => {
       if (this.taking !== taking) return
       if (error === undefined) this.scheduleStep()
       else this.abandon(error)
@@ -200,9 +220,16 @@ export class SnapshotTaker {
     this.core.timers.set('snapshot', 1)
   }
 
+  private endFile(taking: Taking): void {
+    const failure = taking.writer.end()
+    if (failure === undefined) this.publish(taking)
+    else this.abandon(failure)
+  }
+
+  /** Makes the complete file durable under its final name, and reports the snapshot. */
   private publish(taking: Taking): void {
     this.publishing = true
-    this.store.publish(takingFile, taking.name, (error) => {
+    this.store.publish(temporaryFile, taking.name, (error) => {
       this.publishing = false
       if (this.taking !== taking) return
       if (error !== undefined) return this.abandon(error)
@@ -210,7 +237,8 @@ export class SnapshotTaker {
       const { snapshot, version, before, writer, digest } = taking
       const bytes = before.bytes + writer.length
       this.store.saved.save({ position: snapshot, version, bytes, files: before.files + 1 })
-      // The peer that needs this copy has yet to ask for it.
+      // For a machine with files of its own, this copy was written for a peer that has yet to ask for it. Count it as
+      // requested, so that it is not deleted before the peer does.
       if (this.core.machine.stored !== undefined)
         this.store.served.asked(taking.name, snapshot.index, this.core.ports.clock.now())
 
@@ -235,7 +263,7 @@ export class SnapshotTaker {
     log.warn(`cannot save a snapshot (no ${error.lacks} available): ${this.remedy('will retry')}`, {
       error: error.message,
     })
-    this.store.remove(takingFile)
+    this.store.remove(temporaryFile)
     this.events.postponed()
   }
 
@@ -272,7 +300,10 @@ export class SnapshotTaker {
     log.warn(`a snapshot is damaged: ${this.remedy('it will be rewritten')}`, { error: error.message })
   }
 
-  /** Returns what happens next, for the log. Byzantine members cannot retry: they take snapshots only where all do. */
+  /**
+   * Returns the part of a warning that says what happens next. `usual` promises another attempt. A Byzantine member
+   * cannot make one, because it takes snapshots only at the positions where all members do.
+   */
   private remedy(usual: string): string {
     return this.core.faultModel.isByzantine ? 'the next one will replace it' : usual
   }

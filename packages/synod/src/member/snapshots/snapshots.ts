@@ -24,18 +24,20 @@ interface Offer<Message> {
 /** Maximum number of offers that are held. A leader repeats its offer, and the last one for each snapshot is enough. */
 const offersMax = 4
 /**
- * A state machine with its own files saves the entries of this period in one transaction. After a crash, the journal
- * replays those that were not saved.
+ * Some state machines, such as SQLite's, keep their state in files of their own (`machine.stored`). Such a machine
+ * collects the applied entries for this long, and then saves them in one transaction. After a crash, the entries that
+ * were not saved are replayed from the journal.
  */
 const saveAfter: Milliseconds = 50
 const loadRetryAfter: Milliseconds = 1000
 
 /**
- * A member's snapshots. `compaction` decides when the `taker` writes one to the `store`. The `server` sends it to a
- * lagging peer, where the `fetcher` receives it.
+ * Connects the parts that handle a member's snapshots. `compaction` decides when a snapshot is due, `taker` writes it,
+ * and `store` keeps track of the files. `server` sends a file to a lagging peer, whose `fetcher` receives it.
  *
- * An engine's message carries only a snapshot's ID. The receiver holds such an offer back, fetches the file, and then
- * passes the message to its engine, which asks for the snapshot to be installed.
+ * Engines never handle the files. To offer a snapshot, the leader's engine sends a message with only the snapshot's ID.
+ * The receiving member holds that message back, fetches the file, and only then passes the message to its own engine.
+ * That engine then calls for the snapshot to be installed.
  */
 export class Snapshots<Message> {
   readonly store: SnapshotStore
@@ -80,13 +82,17 @@ export class Snapshots<Message> {
 
   // Saving the state
 
-  /** Called at the end of each tick, and between two entries that are applied in different ticks. */
+  /**
+   * Saves the state or starts a snapshot, if either is due. It is called at the end of each tick, and between two
+   * entries that are applied in different ticks.
+   */
   advance(): void {
     const { state, status, timers } = this.core
     if (this.isSaveDue) this.saveStored()
     else if (this.hasUnsavedEntries) timers.ensure('save', saveAfter)
 
-    // The engine may have moved on to a peer's snapshot, whose installation waits in the backlog.
+    // A snapshot can begin only between two entries, which is the stage `idle`. And if the engine's snapshot is ahead
+    // of the applied index, it has come from a peer and is about to be installed, so there is no point in taking one.
     if (state.runsEngine && state.stage.type === 'idle' && state.applied >= (status.snapshot?.index ?? 0))
       this.compaction.takeSnapshotIfDue()
   }
@@ -94,6 +100,7 @@ export class Snapshots<Message> {
   /** Makes a state machine that keeps its own files save them. */
   saveStored(): void {
     const { state, machine, hooks } = this.core
+    // The application may put off saving, for a state that it wants the next start to compute again.
     if (!state.runsEngine || !state.allows.saving || hooks.defersSaving?.() === true) return
 
     this.isSaveDue = false
@@ -103,7 +110,8 @@ export class Snapshots<Message> {
   /** Whether the state machine keeps its own files, and has applied entries that they lack. */
   private get hasUnsavedEntries(): boolean {
     const { state, machine } = this.core
-    return state.applied > (machine.stored?.index ?? Infinity)
+    const storedIndex = machine.stored?.index
+    return storedIndex !== undefined && state.applied > storedIndex
   }
 
   // Replacing the state
@@ -111,6 +119,8 @@ export class Snapshots<Message> {
   /** Passes a message that offers a snapshot to the engine. If the snapshot is needed, it is fetched first. */
   handleOffer(from: NodeId, message: Message, snapshot: SnapshotId): void {
     const { engine, state } = this.core
+    // There is nothing to fetch if the file is here, or if this member is already past the snapshot. Nor is there if a
+    // Byzantine engine does not expect this snapshot, which a faulty peer may have made up.
     const needsNoFetch =
       this.store.has(snapshot) ||
       snapshot.index <= state.applied ||
@@ -122,7 +132,8 @@ export class Snapshots<Message> {
 
     this.offers = this.offers.filter((offer) => offer.snapshot.index !== snapshot.index)
     this.offers.push({ snapshot, message, from })
-    // Drop the second oldest. The oldest is for the snapshot that is being fetched, whose bytes are useless without it.
+    // If there are too many, drop the second oldest. The oldest offer is for the snapshot that is being fetched, and
+    // the engine needs that message to make use of the file.
     if (this.offers.length > offersMax) this.offers.splice(1, 1)
 
     this.fetcher.fetch(from, snapshot)
@@ -156,7 +167,8 @@ export class Snapshots<Message> {
         return
       }
 
-      // A snapshot that the disk cannot read counts as damaged: the next start fetches another one.
+      // If the disk cannot read this particular file, the snapshot counts as corrupt, and the next start fetches
+      // another one. Any other disk error is a failure of the disk itself.
       const code = outcome instanceof DiskError && outcome.code !== 'unreadable' ? 'disk' : 'corrupt'
       const message = `the snapshot at index ${snapshot.index} cannot be read: ${outcome.message}`
       core.halt({ code, message, cause: outcome })

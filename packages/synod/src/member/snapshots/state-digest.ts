@@ -3,14 +3,16 @@ import { encodeUtf8, type Digest, type Digests } from '../../core/index.ts'
 const blockBytes = 256 * 1024
 
 /**
- * Computes a state's digest as the digest of the digests of its fixed-size blocks. The result does not depend on how
- * the bytes are chunked, and the host can hash each block in one native call.
+ * Computes a cryptographic hash (a digest) of a state that arrives in pieces.
+ *
+ * The bytes are collected into blocks of a fixed size, and each block is hashed. The result is the hash of all those
+ * hashes. It therefore does not depend on where the pieces begin and end, and each block takes only one native call.
  */
 export class StateDigest {
   private readonly digests: Digests
   private readonly block = new Uint8Array(blockBytes)
-  /** How much of `block` is filled. */
-  private length = 0
+  /** How many bytes of `block` are in use. */
+  private filled = 0
   private readonly blockDigests: string[] = []
 
   constructor(digests: Digests) {
@@ -18,18 +20,20 @@ export class StateDigest {
   }
 
   add(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length;) {
-      const part = bytes.subarray(at, at + blockBytes - this.length)
-      this.block.set(part, this.length)
-      this.length += part.length
-      at += part.length
-      if (this.length === blockBytes) this.endBlock()
+    let copied = 0
+    while (copied < bytes.length) {
+      const room = blockBytes - this.filled
+      const part = bytes.subarray(copied, copied + room)
+      this.block.set(part, this.filled)
+      this.filled += part.length
+      copied += part.length
+      if (this.filled === blockBytes) this.endBlock()
     }
   }
 
   private endBlock(): void {
-    this.blockDigests.push(this.digests.digest(this.block.subarray(0, this.length)))
-    this.length = 0
+    this.blockDigests.push(this.digests.digest(this.block.subarray(0, this.filled)))
+    this.filled = 0
   }
 
   finish(): Digest {

@@ -21,7 +21,7 @@ export interface FinalSaveParts {
 /** `stalled` means that the member has stopped waiting for its disk, which may still have operations in progress. */
 export type StopOutcome = 'stopped' | 'stalled'
 
-/** The stages follow each other in this order. */
+/** The stages of the stop, in the order in which they happen. */
 type Stage =
   /** For at most the grace period, the member completes its requests and catches up with the cluster. */
   | 'draining'
@@ -29,20 +29,25 @@ type Stage =
   | 'ending'
   /** The last snapshot is being written. */
   | 'writing'
-  /** There is nothing more to save, and the journal records that. */
+  /** There is nothing more to save. `GracefulStop` now writes the commit index to the journal. */
   | 'recording'
   | 'finished'
 
 const checkInterval: Milliseconds = 1000
-/** Publishing a file takes three syncs, and a slow disk may need three seconds for each. */
+/**
+ * The stop is abandoned after this long without progress. Making a snapshot file durable takes three syncs, and a slow
+ * disk may need three seconds for each.
+ */
 const stallTime: Milliseconds = 10_000
 
 /**
- * Ends a graceful stop with a save of the state, after which nothing is applied. The next start then runs no command
- * a second time, which other code or another runtime might do with another result. `Member.stopAndSave` asks for it,
- * and `GracefulStop` calls `advance` in each tick to move it through the stages above.
+ * Ends a graceful stop by saving the state, after which nothing more is applied.
  *
- * Saving a large state may take any time, so only a lack of progress ends the wait.
+ * Without this, the next start would replay the commands since the last snapshot. If the application's code or the
+ * runtime has changed in between, a replayed command might have another result than it had the first time.
+ *
+ * `Member.stopAndSave` asks for the save, and `GracefulStop` calls `advance` in each tick to move it through the stages
+ * above. Saving a large state may take any amount of time, so there is no timeout, except for a lack of progress.
  */
 export class FinalSave {
   private readonly core: FinalSaveCore
@@ -52,22 +57,26 @@ export class FinalSave {
   private outcome: StopOutcome = 'stopped'
   private isGraceOver = false
   /** The end of the log when the stop began. */
-  private readonly lastIndex: Index
+  private readonly lastIndexAtStop: Index
   /**
-   * The number of read indexes that a follower had received when the stop began. It waits for one more, which tells it
-   * the leader's commit index. Undefined on a leader, which needs none.
+   * A follower asks the leader for its commit index, as it would for a linearizable read. The response is called a read
+   * index. This is how many of those had arrived when the stop began, so a higher count means that a fresh one is here.
+   * It is undefined on the leader, which knows the commit index.
    */
   private readonly confirmationsBefore: number | undefined
-  /** A summary of all progress counters at the last check. It is only compared. */
+  /** The stage and the progress counters at the last check, as one text. Any difference from it is progress. */
   private lastProgress = ''
-  /** How long there has been no progress. It is counted in checks, so that a pause of the process counts once. */
+  /**
+   * How long there has been no progress. Each check adds `checkInterval` instead of reading the clock, so that a long
+   * pause of the whole process is not mistaken for a stalled disk.
+   */
   private stalledFor: Milliseconds = 0
 
   constructor(core: FinalSaveCore, parts: FinalSaveParts, grace: Milliseconds) {
     const { status, timers } = core
     this.core = core
     this.parts = parts
-    this.lastIndex = status.lastIndex
+    this.lastIndexAtStop = status.lastIndex
     this.confirmationsBefore = status.leading ? undefined : parts.reads.confirmations.count
 
     timers.on('stop-grace', () => this.endGrace())
@@ -105,6 +114,7 @@ export class FinalSave {
     }
 
     if (this.stage === 'ending') {
+      // `state.stage` belongs to the loop that applies entries. While it is `inEntry`, the next tick tries again.
       if (state.stage.type === 'blocked') this.skipSave('the state machine is blocked in the middle of a log entry')
       else if (state.stage.type !== 'inEntry') this.beginSnapshot()
     }
@@ -123,14 +133,19 @@ export class FinalSave {
     this.watchProgress()
   }
 
-  // Catching up. When all members stop together, a follower may not have heard of the last commit. It would apply that
-  // entry only after its next start, with code that may differ from the code that has responded to the caller.
+  // Catching up
 
+  /**
+   * Whether the member should wait for more entries before it saves. When all members stop together, a follower may not
+   * have heard of the last commit. It would apply that entry only after its next start, perhaps with other code than
+   * the code that has responded to the caller. Without a quorum, nothing more can be learned, so there is no waiting.
+   */
   private get isCatchingUp(): boolean {
     const { state, status, faultModel } = this.core
     if (faultModel.isByzantine || !this.reachesQuorum) return false
 
-    const ownEntries = Math.min(this.lastIndex, status.lastIndex)
+    // The log may have become shorter since the stop began, if a new leader has discarded some of its entries.
+    const ownEntries = Math.min(this.lastIndexAtStop, status.lastIndex)
     const target = Math.max(ownEntries, this.parts.reads.confirmations.index)
     return state.applied < target || (this.awaitsReadIndex && status.leader !== undefined)
   }
@@ -138,7 +153,8 @@ export class FinalSave {
   private get reachesQuorum(): boolean {
     const { health } = this.parts
     const isReachable = (id: NodeId): boolean => !['unreachable', 'unknown'].includes(health.conditionOf(id))
-    return health.spare(this.core.status.membership, isReachable) >= 0
+    const votersBeyondQuorum = health.spare(this.core.status.membership, isReachable)
+    return votersBeyondQuorum >= 0
   }
 
   private get awaitsReadIndex(): boolean {
@@ -169,6 +185,7 @@ export class FinalSave {
 
   private beginSnapshot(): void {
     const { taker, compaction } = this.parts.snapshots
+    // The application may put off saving, for a state that it wants the next start to compute again.
     if (!this.needsSnapshot || this.core.hooks.defersSaving?.() === true) {
       this.stage = 'recording'
       return
@@ -211,6 +228,8 @@ export class FinalSave {
     const progress = `${this.stage} ${this.parts.snapshots.taker.steps} ${applyTime.total}`
     this.stalledFor = progress === this.lastProgress ? this.stalledFor + checkInterval : 0
     this.lastProgress = progress
+
+    // `extraPatience` is the time that is added to every timeout while the disks are known to be slow.
     if (this.stalledFor < stallTime + syncTimes.extraPatience) {
       this.watchProgress()
       return

@@ -14,13 +14,16 @@ interface Parts extends FinalSaveParts {
   readonly requests: Pick<Requests, 'areOutstanding'>
   readonly snapshots: Pick<Snapshots<never>, 'saveStored' | 'taker' | 'compaction'>
   readonly disk: Pick<DiskManager<unknown>, 'journal'>
-  /** Returns undefined until the directory has been read, or if watermarks are turned off. */
+  /**
+   * Watermarks record how far the members' journals have got, which exposes a data directory that was replaced by an
+   * older copy. Returns undefined until the directory has been read, or if watermarks are turned off.
+   */
   watermarks(): Watermarks | undefined
 }
 
 /**
- * Decides when the process of a stopping member may end: once it has a successor, has responded to its requests, and
- * has recorded how far it got.
+ * Decides when the process of a stopping member may end. By then, the member must have handed over its leadership,
+ * responded to its requests, and recorded on disk how far it got.
  */
 export class GracefulStop {
   private readonly core: Core
@@ -39,7 +42,10 @@ export class GracefulStop {
     this.callbacks.push(done)
   }
 
-  /** Makes the stop end with a save of the state. It is complete when `FinalSave.finish` is called. */
+  /**
+   * Makes the stop also save the whole state, so that the next start replays no command. The member gets `grace` to
+   * finish its requests first. The caller must call `finish` on the result when the stop is complete.
+   */
   saveAtEnd(grace: Milliseconds): FinalSave {
     this.finalSave ??= new FinalSave(this.core, this.parts, grace)
     return this.finalSave
@@ -51,22 +57,25 @@ export class GracefulStop {
     this.finalSave?.finish('stopped')
   }
 
-  /** Called at the end of each tick. */
+  /** Called at the end of each tick. Completes the stop if the member is ready for that. */
   flush(): void {
     const { state } = this.core
     if (this.callbacks.length === 0) return
 
-    // The data directory has proved to be an older copy. The process must not end before that is recorded. The member
-    // then halts, and `halted` calls the callbacks.
+    // `reverted` means that the data directory has turned out to be an older copy. The process must not end before that
+    // is recorded on disk. The member then halts, and `halted` completes the stop.
     if (state.lifecycle.type === 'reverted') return
 
     if (state.runsEngine) {
+      // With a final save, being drained is only the first of several stages.
       const isReady = this.finalSave?.advance(this.isDrained) ?? this.isDrained
       if (!isReady) return
     }
 
     const callbacks = this.callbacks.splice(0)
     const done = (): void => callbacks.forEach((callback) => callback())
+
+    // A member whose engine is not running has no progress to record, and one with a full disk cannot record any.
     if (state.runsEngine && this.parts.space.hasSpaceHere) this.recordProgress(done)
     else done()
   }
@@ -95,6 +104,8 @@ export class GracefulStop {
       watermarks.report()
       watermarks.save(done)
     })
+
+    // Start the journal's write now, instead of leaving it to a later tick.
     disk.journal.flush()
   }
 }

@@ -21,9 +21,10 @@ export class KeyRanges {
 
   /** Whether every key from `start` (inclusive) to `end` (exclusive) is in the set. */
   has({ start, end }: Interval): boolean {
-    const found = this.lastFrom(start)
+    const found = this.lastStartingAtOrBefore(start)
     if (found === undefined) return false
     if (found.end === undefined) return true
+    // A range without an upper bound cannot fit into an interval that has one.
     return start < found.end && end !== undefined && end <= found.end
   }
 
@@ -34,31 +35,32 @@ export class KeyRanges {
 
   /** Returns the interval that contains the key, or undefined if the key is not in the set. */
   around(key: KeyText): Interval | undefined {
-    const found = this.lastFrom(key)
+    const found = this.lastStartingAtOrBefore(key)
     if (found === undefined) return undefined
     return found.end === undefined || key < found.end ? found : undefined
   }
 
   /**
-   * Returns this set if it has the key, and otherwise the smallest single interval that contains both.
+   * Widens the set to include the key. If it has the key already, the set itself is returned. Otherwise the result is
+   * one interval from the lowest key to the highest, including all gaps: [a, c) and the key x give a to x inclusive.
    *
-   * That interval includes the gaps, so it is no union and must not be used to grant permissions. It serves a lease,
-   * which caches an outer bound of its keys so that a permission check need not visit each one. A bound that is too
-   * wide only makes the lease scan its keys.
+   * Because of those gaps, the result must never be used to grant permissions. It is meant as an outer bound. A lease
+   * keeps such a bound of its keys, and a user who may write all of the bound need not be checked against each key.
    *
    * @internal
    */
   reaching(key: KeyText): KeyRanges {
     if (this.around(key) !== undefined) return this
 
+    // Appending a zero byte gives the very next key, so this interval contains nothing but `key`.
     const onlyKey = { start: key, end: `${key}\0` }
     const { start } = this.intervals[0] ?? onlyKey
     const { end } = this.intervals.at(-1) ?? onlyKey
     return new KeyRanges([{ start: key < start ? key : start, end: laterEnd(end, onlyKey.end) }])
   }
 
-  /** The last interval that starts at or before the key. */
-  private lastFrom(key: KeyText): Interval | undefined {
+  /** Finds the last interval that starts at or before the key, by binary search. */
+  private lastStartingAtOrBefore(key: KeyText): Interval | undefined {
     let from = 0
     let to = this.intervals.length
     while (from < to) {

@@ -7,9 +7,16 @@ import type { Caller } from '../operations/operation-types.ts'
 import type { User } from './user-records.ts'
 import type { Users } from './users.ts'
 
-// Permission checks. They depend on the state, so every member runs them when it applies an operation, and the member
-// that serves a read runs them for that read. An operation that was allowed when proposed may be forbidden by then.
-// Each `refuse…` function returns the error to reject the request with, or undefined if it is allowed.
+// The store's permission checks. Each exported `refuse…` function returns the error with which to reject a request, or
+// undefined if the request is allowed.
+//
+// Permissions can change between the time when an operation is proposed and the time when it is applied. So every
+// member checks an operation as it applies it. A read is checked by the member that serves it.
+
+/** An empty range end, which selects only the key itself. */
+const singleKey = new Uint8Array(0)
+
+type Access = 'read' | 'write'
 
 /** The parts of the store that permission checks use. */
 export interface Guarded {
@@ -26,7 +33,7 @@ export function refuseRequest(
   caller: Caller | undefined,
   request: Exclude<RequestOp, undefined>,
 ): StoreError | undefined {
-  return refuse(store, caller, (user) => refuseOp(store, user, request))
+  return checkAsUser(store, caller, (user) => refuseOp(store, user, request))
 }
 
 /** Returns an error if the caller may not read these keys. */
@@ -35,22 +42,23 @@ export function refuseReading(
   caller: Caller | undefined,
   { key, rangeEnd }: Pick<RangeRequest, 'key' | 'rangeEnd'>,
 ): StoreError | undefined {
-  return refuse(store, caller, (user) => refuseKeys(store, user, 'read', key, rangeEnd))
+  return checkAsUser(store, caller, (user) => refuseKeys(store, user, 'read', key, rangeEnd))
 }
 
 /** Returns an error if the caller may not list a lease's keys. */
 export function refuseLeaseKeys(store: Guarded, caller: Caller | undefined, id: bigint): StoreError | undefined {
-  return refuse(store, caller, (user) => refuseLease(store, user, id, 'read'))
+  return checkAsUser(store, caller, (user) => refuseLease(store, user, id, 'read'))
 }
 
 /** Returns an error if the caller may not revoke or renew a lease. Both affect when its keys are deleted. */
 export function refuseLeaseChange(store: Guarded, caller: Caller | undefined, id: bigint): StoreError | undefined {
-  return refuse(store, caller, (user) => refuseLease(store, user, id, 'write'))
+  return checkAsUser(store, caller, (user) => refuseLease(store, user, id, 'write'))
 }
 
 /** Returns an error unless the caller has the root role. */
 export function refuseRoot(store: Guarded, caller: Caller | undefined): StoreError | undefined {
-  return refuse(store, caller, () => errors.permissionDenied)
+  // Root never reaches the check, so it can deny everyone who does.
+  return checkAsUser(store, caller, () => errors.permissionDenied)
 }
 
 /** Returns an error unless the caller is authenticated as an existing user. */
@@ -61,7 +69,8 @@ export function refuseCaller({ users }: Guarded, caller: Caller | undefined): St
   const user = users.users.get(caller.user)
   if (user === undefined) return errors.permissionDenied
 
-  // A login ends when the password changes: it is invalid if the password was set after the login's auth revision.
+  // A login ends when the password changes. Both times are auth revisions, which count the changes to users and roles:
+  // `user.since` is when the password was set, and `caller.revision` is when the caller logged in.
   return user.since > caller.revision ? errors.invalidToken : undefined
 }
 
@@ -69,12 +78,12 @@ export function refuseCaller({ users }: Guarded, caller: Caller | undefined): St
  * Checks the caller, and then runs `check` for that user. Everything is allowed while authentication is disabled, and
  * the root role passes every check.
  */
-function refuse(store: Guarded, caller: Caller | undefined, check: Check): StoreError | undefined {
+function checkAsUser(store: Guarded, caller: Caller | undefined, check: Check): StoreError | undefined {
   const { users } = store
   const refused = refuseCaller(store, caller)
   if (refused !== undefined || !users.enabled) return refused
 
-  // `refuseCaller` has already established that the user exists.
+  // `refuseCaller` has established that the caller and the user exist. The checks for undefined only satisfy the types.
   const user = caller === undefined ? undefined : users.users.get(caller.user)
   if (user === undefined) return undefined
   return users.isRoot(user) ? undefined : check(user)
@@ -90,7 +99,7 @@ function refuseOp(store: Guarded, user: User, op: RequestOp): StoreError | undef
       const refused = refuseKeys(store, user, 'write', op.key, op.rangeEnd)
       if (refused !== undefined || !op.prevKv) return refused
 
-      // The response contains the deleted pairs.
+      // With `prevKv`, the response contains the deleted keys and values, so the user must be allowed to read them too.
       return refuseKeys(store, user, 'read', op.key, op.rangeEnd)
     }
     case 'txn':
@@ -101,11 +110,12 @@ function refuseOp(store: Guarded, user: User, op: RequestOp): StoreError | undef
 }
 
 function refusePut(store: Guarded, user: User, put: PutRequest): StoreError | undefined {
-  // An empty range end selects the single key.
-  let refused = refuseKeys(store, user, 'write', put.key, noBytes)
-  if (put.prevKv) refused ??= refuseKeys(store, user, 'read', put.key, noBytes)
+  let refused = refuseKeys(store, user, 'write', put.key, singleKey)
+  // With `prevKv`, the response contains the key's previous value.
+  if (put.prevKv) refused ??= refuseKeys(store, user, 'read', put.key, singleKey)
 
-  // Without this check, the user could attach a key to another user's lease, and so prevent that user from revoking it.
+  // Revoking a lease needs write permission on all its keys. If a user could attach a key to another user's lease, that
+  // other user could no longer revoke it. So attaching a key needs the same permission as revoking.
   return refused ?? refuseLease(store, user, put.lease, 'write')
 }
 
@@ -122,10 +132,6 @@ function refuseTxn(store: Guarded, user: User, txn: TxnRequest): StoreError | un
   }
   return undefined
 }
-
-const noBytes = new Uint8Array(0)
-
-type Access = 'read' | 'write'
 
 function refuseKeys(
   { users }: Guarded,

@@ -2,7 +2,7 @@
 
 /** A permission on one key or on a range of keys. */
 export interface Permission {
-  /** One of `permissionTypes`. */
+  /** Whether it allows reading, writing or both, as one of the numbers in `permissionTypes`. */
   readonly type: number
   readonly key: Uint8Array
   /** The end of the range (exclusive). Empty selects only `key`, and `\0` means no upper bound. */
@@ -12,7 +12,7 @@ export interface Permission {
 /** A user. Records are replaced, never modified, so readers may keep them. */
 export interface User {
   readonly name: string
-  /** The slow hash of the password, as computed by the proposer. If it is empty, no password matches. */
+  /** A hash of the password, never the password itself. If it is empty, no password matches. */
   readonly password: Uint8Array
   /** Whether the user authenticates with a certificate instead. */
   readonly noPassword: boolean

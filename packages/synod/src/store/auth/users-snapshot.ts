@@ -3,8 +3,9 @@ import type { Permission, Role, Session, User } from './user-records.ts'
 import type { Users } from './users.ts'
 
 /*
- * Writes and reads the body of the `users` part of a store snapshot. It has the flag `enabled`, the auth revision
- * (u53), and then three lists. Every list begins with its length (u32).
+ * Writes and reads the part of a store snapshot that holds the users. It begins with a flag that says whether
+ * authentication is enabled, and the auth revision, which counts the changes to users and roles. Three lists follow,
+ * each preceded by its length (u32). A u53 is an unsigned integer that fits in a JavaScript number.
  *
  *     users      sorted by name. Each has its name, the hash of its password, the flag `noPassword`, the auth revision
  *                at which the password was set (`since`, u53), and a list of role names.
@@ -66,6 +67,8 @@ function add<Value>(into: Map<string, Value>, name: string, value: Value): void 
   if (into.has(name)) throw new Malformed(`invalid store snapshot: duplicate user, role or session`)
   into.set(name, value)
 }
+
+// `input.bytes()` returns a view into the snapshot's buffer. The records outlive that buffer, so they take copies.
 
 function readUser(input: Reader): User {
   return {

@@ -4,8 +4,8 @@ import type { Lease } from './leases.ts'
 import type { LessorMember, LessorPorts } from './lessor-ports.ts'
 
 /**
- * How long the leader may renew a lease after it has recorded a renewal. The next leader must assume that it did, so
- * this is also the most that a leader change adds to a lease.
+ * Once a renewal of a lease is recorded in the log, the leader may go on renewing that lease for this long without
+ * recording it. The next leader must assume that it did, so this is also the most that a leader change adds to a lease.
  */
 export const renewalWindowMs = 60_000
 /** The longest interval between checkpoints while a lease is running out. */
@@ -16,50 +16,56 @@ const renewalsMax = 10_000
 const ignore = (): void => {}
 
 /**
- * A reading of the lease clock (`time`), and the number of the last grant before it (`grantedThrough`). Grants are
- * numbered by a counter that rises with each grant and end, and a lease's `grantedAt` is such a number.
+ * A reading of the lease clock. `time` is what the clock showed, and `grantedThrough` says which leases existed then.
+ * Grants are numbered in order, so those are the leases whose own number, `grantedAt`, is at most `grantedThrough`.
  */
 type Reading = Pick<LeaseCheckpointOperation, 'time' | 'grantedThrough'>
 
 /**
- * Writes the lease checkpoints for one leader's term, so that leases expire even if no leader lasts as long as their
- * TTL. The leader's `Lessor` creates it after the takeover (the log entry with which a new leader claims the leases),
- * ticks it, and consults it before it acknowledges a renewal.
+ * Writes the lease checkpoints during one leader's term.
  *
- * Checkpoints advance one clock for all leases (`Leases.time`). The next leader shortens a lease by as much as that
- * clock is ahead of the lease's `renewedBy`. A checkpoint that lists a lease moves `renewedBy` a whole window ahead, so
- * a lease that is renewed constantly appears in the log only twice per window.
+ * Only the leader counts leases down. If each new leader gave every lease its full TTL again, a lease would never
+ * expire while leaders change often. So the leader records in the log, in checkpoints, how much time has passed.
  *
- * The next leader may have any subset of this term's checkpoints that includes the applied ones. Two rules make sure
- * that no such subset charges a lease for time before an acknowledged renewal:
+ * There is one clock for all leases, the lease clock, and a checkpoint advances it. Each lease has a `renewedBy`: the
+ * latest time on that clock at which it may have been renewed. If the clock is at 100 s and `renewedBy` is 70 s, the
+ * next leader takes 30 s off the lease. A checkpoint also lists renewed leases, which moves their `renewedBy` a whole
+ * window into the future. So even a lease that is renewed constantly appears in the log only twice per window.
+ *
+ * A lease must never lose time from before a renewal that the client saw acknowledged. That must hold whichever of the
+ * checkpoints in flight survive a leader change. Two rules ensure it:
  *
  * 1. A renewal is acknowledged only if no checkpoint proposed so far has a time beyond the lease's `renewedBy`.
  *    Otherwise it waits until a checkpoint that lists the lease is applied.
  * 2. A renewal near or past the end of its window stays queued until a checkpoint that lists it is applied, and a
  *    checkpoint advances the clock only if it lists the whole queue.
+ *
+ * The leader's `Lessor` creates this object after its takeover, the log entry with which a new leader claims the
+ * leases.
  */
 export class Checkpointer {
   private readonly member: LessorMember
   private readonly ports: LessorPorts
   private readonly term: number
-  /** The local time and the lease time at the takeover. */
-  private readonly startedAt: Milliseconds
-  private readonly startTime: Milliseconds
-  /** The reading in the latest checkpoint, which may not be applied yet, and the local time at which it was taken. */
+  private readonly localTimeAtTakeover: Milliseconds
+  private readonly leaseTimeAtTakeover: Milliseconds
+  /** The reading in the latest checkpoint, which may not be applied yet. */
   private reading: Reading
+  /** The local time at which that reading was taken. */
   private readAt: Milliseconds
   /** `grantedThrough` of the reading before that one. */
-  private grantedEarlier = 0
+  private previousGrantedThrough = 0
   /** Whether a checkpoint has been proposed, and has neither been applied nor failed yet. */
   private isInFlight = false
-  /** The renewals for the next checkpoint, each with the callbacks that wait for it. */
+  /** The queue of renewals for the next checkpoint: each lease's ID, with the callbacks that wait for its renewal. */
   private readonly renewals = new Map<bigint, (() => void)[]>()
-  /** Whether another checkpoint is to be proposed as soon as possible, without waiting for a tick. */
-  private isScheduled = false
+  /** Whether the next checkpoint is to be proposed as soon as possible, without waiting for a tick. */
+  private isNextUrgent = false
 
   /**
-   * Accompanies the takeover with an empty checkpoint. It shows that this leader records its renewals, even if it is
-   * replaced before it writes another one.
+   * Proposes an empty checkpoint right after the takeover. Leaders of earlier releases renew leases without recording
+   * it, so after a term without any checkpoint, the older ones are discarded. This one prevents that, even if the
+   * leader is replaced before it writes another.
    */
   static announce(member: LessorMember, term: number): void {
     // Checkpoints are written only once the cluster level guarantees that every member understands them.
@@ -74,15 +80,18 @@ export class Checkpointer {
     this.member = member
     this.ports = ports
     this.term = term
-    this.startedAt = ports.now()
-    this.startTime = member.store.leases.time
-    this.reading = { time: this.startTime, grantedThrough: 0 }
-    this.readAt = this.startedAt
+    this.localTimeAtTakeover = ports.now()
+    this.leaseTimeAtTakeover = member.store.leases.time
+    this.reading = { time: this.leaseTimeAtTakeover, grantedThrough: 0 }
+    this.readAt = this.localTimeAtTakeover
   }
 
-  /** The current lease time. A faulty PBFT member may have set it to the largest number that can be encoded. */
+  /**
+   * The current time on the lease clock. A faulty PBFT member may have set that clock to the largest number that can be
+   * encoded, so the result is capped, with room to add a window.
+   */
   private get time(): Milliseconds {
-    const time = this.startTime + Math.floor(this.ports.now() - this.startedAt)
+    const time = this.leaseTimeAtTakeover + Math.floor(this.ports.now() - this.localTimeAtTakeover)
     return Math.min(time, Number.MAX_SAFE_INTEGER - renewalWindowMs)
   }
 
@@ -93,11 +102,12 @@ export class Checkpointer {
   allowsRenewal({ id, grantedAt, renewedBy }: Lease): boolean {
     if (!this.member.store.hasRule('lease-checkpoints')) return true
 
-    const left = (renewedBy ?? 0) - this.time
-    if (left < renewalWindowMs / 2) this.enqueue(id)
+    const windowLeft = (renewedBy ?? 0) - this.time
+    if (windowLeft < renewalWindowMs / 2) this.enqueue(id)
 
-    // A new lease gets its `renewedBy` from the first reading after its grant, so only a second one can charge it.
-    if (renewedBy === undefined) return grantedAt > this.grantedEarlier
+    // This is rule 1. A new lease has no `renewedBy` yet, and will get the time of the first reading after its grant.
+    // Only a second reading can go beyond that, so the lease is safe if it was granted after the previous reading.
+    if (renewedBy === undefined) return grantedAt > this.previousGrantedThrough
     return renewedBy >= this.reading.time
   }
 
@@ -110,8 +120,8 @@ export class Checkpointer {
     const waiting = this.renewals.get(id) ?? []
     this.renewals.set(id, [...waiting, recorded])
 
-    if (this.isScheduled) return
-    this.isScheduled = true
+    if (this.isNextUrgent) return
+    this.isNextUrgent = true
     this.ports.later(() => this.propose())
   }
 
@@ -121,14 +131,17 @@ export class Checkpointer {
   }
 
   /**
-   * A checkpoint is needed only while some lease is running out. The time since the last one is lost at a leader change,
-   * so the interval is a fraction of both the shortest TTL and the age of this term.
+   * Whether it is time to advance the lease clock. That is needed only while some lease is running out, which means
+   * that its window has passed without a renewal.
+   *
+   * A leader change loses the time since the last checkpoint. To keep that loss small, the interval is at most a tenth
+   * of such a lease's TTL. It is also at most a third of this term's age, so that even short terms make progress.
    */
   private isDue(): boolean {
     const { time } = this
     const now = this.ports.now()
     const waited = now - this.readAt
-    const isDueForAll = waited >= Math.min(intervalMaxMs, (now - this.startedAt) / 3)
+    const isDueForAll = waited >= Math.min(intervalMaxMs, (now - this.localTimeAtTakeover) / 3)
 
     for (const { renewedBy = 0, ttlSeconds } of this.member.store.leases.values()) {
       const isRunningOut = renewedBy < time
@@ -143,32 +156,33 @@ export class Checkpointer {
     this.isInFlight = true
 
     const { renewed, waiting } = this.takeRenewals()
+    // By rule 2, the clock may advance only if no renewal is left in the queue.
     const listsWholeQueue = this.renewals.size === 0
     if (listsWholeQueue && this.needsReading(renewed)) this.readClock()
 
-    const finish = (recorded: readonly (() => void)[]): void =>
+    const settle = (recorded: readonly (() => void)[]): void =>
       this.ports.later(() => {
         this.isInFlight = false
         for (const call of recorded) call()
-        if (this.isScheduled) this.propose()
+        if (this.isNextUrgent) this.propose()
       })
     const failed = (): void => {
       // Some of these renewals may have been acknowledged, so the next checkpoint must list them again (rule 2).
       for (const id of renewed) this.enqueue(id)
-      finish([])
+      settle([])
     }
 
     const renewableUntil = this.time + renewalWindowMs
     this.member.submit(
       { type: 'leaseCheckpoint', term: this.term, ...this.reading, renewed, renewableUntil },
-      { applied: () => finish(waiting), readable: ignore, failed },
+      { applied: () => settle(waiting), readable: ignore, failed },
     )
   }
 
   /**
-   * Whether this checkpoint needs a new reading of the clock. A checkpoint repeats the last reading if it can, because
-   * a new one makes the next renewal of every idle lease wait. But listing a lease has no effect until a reading has
-   * followed its grant.
+   * Whether this checkpoint needs a new reading of the clock. By rule 1, a new reading makes the next renewal of every
+   * idle lease wait for the log, so a checkpoint repeats the last reading if it can. It cannot if a reading is due, or
+   * if it lists a lease that was granted after the last reading: listing such a lease would have no effect.
    */
   private needsReading(renewed: readonly bigint[]): boolean {
     const { leases } = this.member.store
@@ -177,8 +191,8 @@ export class Checkpointer {
   }
 
   private readClock(): void {
-    this.grantedEarlier = this.reading.grantedThrough
-    // `leases.clock` is not a time. It is the logical clock that counts grants and ends.
+    this.previousGrantedThrough = this.reading.grantedThrough
+    // Despite its name, `leases.clock` is not the lease clock. It is the counter that numbers the grants.
     this.reading = { time: this.time, grantedThrough: this.member.store.leases.clock }
     this.readAt = this.ports.now()
   }
@@ -194,7 +208,7 @@ export class Checkpointer {
       waiting.push(...callbacks)
     }
 
-    this.isScheduled = this.renewals.size > 0
+    this.isNextUrgent = this.renewals.size > 0
     return { renewed, waiting }
   }
 }

@@ -9,8 +9,8 @@ import type { KeyId } from '../key.ts'
 import type { LeaseCheckpointOperation } from '../operations/operation-types.ts'
 
 /**
- * A lease with at most this many keys has no `cover`. Checking so few keys is fast, and there may be a million such
- * leases.
+ * A lease with at most this many keys keeps no bounds for them (`keyBounds`). Checking so few keys one by one is fast,
+ * and saves memory, since there may be a million such leases.
  */
 const fewKeys = 16
 
@@ -20,18 +20,19 @@ export class Lease {
   /** The TTL as granted. Only the leader counts it down. */
   readonly ttlSeconds: number
   /**
-   * The sequence number of this grant (see `Leases.clock`). It distinguishes the lease from a later one with the same
-   * ID.
+   * Grants and ends of leases are numbered in order, and this is the number of this grant. It is not a time. It tells
+   * the lease apart from a later one with the same ID.
    */
   readonly grantedAt: number
-  /** The sequence number of the lease's end, or undefined while it is active. */
+  /** The number of the lease's end, in the same sequence, or undefined while the lease is active. */
   endedAt: number | undefined
   /**
-   * The latest lease time (see `Leases.time`) at which the lease may have been renewed. A new leader counts it as idle
-   * from then on. A time in the future allows the current leader to renew it without writing to the log. It is
-   * undefined until the first checkpoint after the grant.
+   * The latest time at which the lease may have been renewed, on the clock that the leaders record in the log
+   * (`Leases.time`). A new leader counts the lease as idle from then on. The time may be in the future, which lets the
+   * current leader renew the lease without writing to the log. It is undefined until that clock is next recorded.
    */
   renewedBy: number | undefined = undefined
+  /** The keys that are deleted when the lease ends. */
   readonly attached: Set<KeyId>
   /** The total length of the attached keys. */
   keyBytes: number
@@ -39,15 +40,15 @@ export class Lease {
    * Intervals that contain all attached keys, so that `isWithin` need not visit each key. It is a cache, which is not
    * replicated, and is undefined until there are more than `fewKeys` keys.
    */
-  private cover: KeyRanges | undefined
+  private keyBounds: KeyRanges | undefined
   private readonly table: KeyTable
 
-  /** The new lease takes over the keys of `former`. */
+  /** `table` holds the store's keys. If this grant replaces a `former` one, it takes over that lease's keys. */
   constructor(id: bigint, ttlSeconds: number, grantedAt: number, table: KeyTable = new KeyTable(), former?: Lease) {
     this.table = table
     this.attached = former?.attached ?? new Set()
     this.keyBytes = former?.keyBytes ?? 0
-    this.cover = former?.cover
+    this.keyBounds = former?.keyBounds
     this.id = id
     this.ttlSeconds = ttlSeconds
     this.grantedAt = grantedAt
@@ -60,8 +61,8 @@ export class Lease {
 
   attach(key: KeyId): void {
     this.attached.add(key)
-    if (this.cover !== undefined) this.cover = this.cover.reaching(this.table.text(key))
-    else if (this.attached.size > fewKeys) this.cover = this.spanOfKeys()
+    if (this.keyBounds !== undefined) this.keyBounds = this.keyBounds.reaching(this.table.text(key))
+    else if (this.attached.size > fewKeys) this.keyBounds = this.spanOfKeys()
   }
 
   /** The smallest interval that contains all attached keys. */
@@ -72,11 +73,12 @@ export class Lease {
   }
 
   /**
-   * Whether all attached keys are in `ranges`, the keys that a user may write. Every put by a user calls this. The keys
-   * are scanned only if `cover` extends beyond the ranges, and a successful scan narrows it.
+   * Whether all attached keys are in `ranges`, such as the keys that a user may write. It is called for every put that
+   * names this lease, so it first tries `keyBounds`. If those reach beyond the ranges, it checks each key. After a
+   * success, the ranges that held the keys become the new bounds, so that the next check for this user is fast.
    */
   isWithin(ranges: KeyRanges): boolean {
-    if (this.cover !== undefined && ranges.hasAll(this.cover)) return true
+    if (this.keyBounds !== undefined && ranges.hasAll(this.keyBounds)) return true
 
     const used = new Set<Interval>()
     for (const key of this.attached) {
@@ -85,7 +87,7 @@ export class Lease {
       used.add(found)
     }
 
-    if (this.attached.size > fewKeys) this.cover = new KeyRanges([...used])
+    if (this.attached.size > fewKeys) this.keyBounds = new KeyRanges([...used])
     return true
   }
 
@@ -111,17 +113,17 @@ export class Lease {
  * The active leases, as part of the store's replicated state. The `Store` calls these methods when it applies lease
  * operations. They never read the real time: the leader's `Lessor` times the leases, and proposes their expiration.
  *
- * Two counters are involved. `clock` orders the grants and ends. `time` is advanced by the leader's checkpoints, and
- * tells the next leader how long each lease has gone without a renewal (see `Checkpointer`).
+ * Despite its name, `clock` is only a counter, which numbers the grants and ends. `time` is the lease clock. The leader
+ * advances it through log entries called checkpoints, which tell the next leader how long each lease has been idle.
  */
 export class Leases {
   private readonly table: KeyTable
   private readonly active = new Map<bigint, Lease>()
   /**
-   * The leases in grant order, including some that have ended. Once most have ended, the array is replaced instead of
-   * modified, because readers hold on to it.
+   * The leases in grant order, including some that have ended. A `LeaseReader` may still be reading this array, so
+   * nothing is ever removed from it. Once most of its leases have ended, it is replaced with a filtered copy.
    */
-  private granted: Lease[] = []
+  private inGrantOrder: Lease[] = []
   /** A logical clock that all members share: the number of lease grants and ends so far. */
   clock = 0
   /** Only the leader of this term or a later one may expire leases. */
@@ -133,8 +135,9 @@ export class Leases {
   time = 0
   /** The term of the last checkpoint, or undefined if no checkpoint is in effect. */
   checkpointTerm: number | undefined = undefined
-  /** The number of keys attached to active leases, and their total length. */
+  /** The number of keys that are attached to active leases. */
   keyCount = 0
+  /** The total length of those keys. */
   keyBytes = 0
 
   constructor(table: KeyTable = new KeyTable()) {
@@ -146,7 +149,7 @@ export class Leases {
   }
 
   get lastGrantedAt(): number {
-    return this.granted.at(-1)?.grantedAt ?? 0
+    return this.inGrantOrder.at(-1)?.grantedAt ?? 0
   }
 
   get(id: bigint): Lease | undefined {
@@ -183,14 +186,14 @@ export class Leases {
     this.term = term
     if (this.checkpointTerm === undefined) return
 
-    // The predecessor's permission to renew without the log ends now.
+    // The predecessor may have had permission to renew some leases until a future time. That permission ends now.
     for (const lease of this.active.values()) lease.renewedBy = Math.min(lease.renewedBy ?? Infinity, this.time)
   }
 
   /**
-   * Forgets all checkpoints unless the leader of `term` has written one. A leader that has written none may run an
-   * earlier release, which renews leases without recording it. The older checkpoints would then overstate their idle
-   * time.
+   * Forgets all checkpoints, unless the leader of `this.term` has written one. A leader that has written none may run
+   * an earlier release, which renews leases without recording it. Going by the older checkpoints, those leases would
+   * seem idle, and would expire too early.
    */
   discardStaleCheckpoints(): void {
     if (this.checkpointTerm === undefined || this.checkpointTerm === this.term) return
@@ -212,13 +215,7 @@ export class Leases {
     this.checkpointTerm = term
     this.time = Math.max(this.time, time)
 
-    // Give a time to the leases that have none yet. They are the newest ones, so stop at the first that has one.
-    for (let at = this.granted.length - 1; at >= 0; at--) {
-      const lease = this.granted[at]
-      if (lease === undefined || lease.endedAt !== undefined || lease.grantedAt > grantedThrough) continue
-      if (lease.renewedBy !== undefined) break
-      lease.renewedBy = time
-    }
+    this.setFirstRenewalTimes(time, grantedThrough)
 
     for (const id of renewed) {
       const lease = this.active.get(id)
@@ -226,9 +223,21 @@ export class Leases {
     }
   }
 
+  /** Sets `renewedBy` to `time` for the leases up to the grant `grantedThrough` that have no such time yet. */
+  private setFirstRenewalTimes(time: number, grantedThrough: number): void {
+    // The leases without a time are the newest ones. So go backward, and stop at the first that has one.
+    for (let at = this.inGrantOrder.length - 1; at >= 0; at--) {
+      const lease = this.inGrantOrder[at]
+      if (lease === undefined || lease.endedAt !== undefined || lease.grantedAt > grantedThrough) continue
+      if (lease.renewedBy !== undefined) break
+      lease.renewedBy = time
+    }
+  }
+
   /** The milliseconds for which the lease has certainly gone without a renewal, according to the checkpoints. */
   idleTime({ renewedBy }: Lease): number {
-    return Math.max(0, this.time - (renewedBy ?? Infinity))
+    if (renewedBy === undefined) return 0
+    return Math.max(0, this.time - renewedBy)
   }
 
   /** Adds a lease, for example from a snapshot. Leases must be added in grant order. */
@@ -239,7 +248,7 @@ export class Leases {
     this.active.set(id, lease)
     this.keyCount += lease.attached.size
     this.keyBytes += lease.keyBytes
-    this.granted.push(lease)
+    this.inGrantOrder.push(lease)
     return lease
   }
 
@@ -247,7 +256,7 @@ export class Leases {
   clear(): ReadonlyMap<bigint, Lease> {
     const before = new Map(this.active)
     this.active.clear()
-    this.granted = []
+    this.inGrantOrder = []
     this.keyCount = 0
     this.keyBytes = 0
     return before
@@ -266,9 +275,10 @@ export class Leases {
     this.clock++
     lease.endedAt = this.clock
 
-    const haveMostEnded = this.granted.length > 2 * this.active.size + 64
+    // The 64 keeps a short array from being copied again and again.
+    const haveMostEnded = this.inGrantOrder.length > 2 * this.active.size + 64
     if (haveMostEnded) {
-      this.granted = this.granted.filter((candidate) => candidate.endedAt === undefined)
+      this.inGrantOrder = this.inGrantOrder.filter((candidate) => candidate.endedAt === undefined)
     }
   }
 
@@ -276,14 +286,14 @@ export class Leases {
   move(key: KeyId, from: bigint, to: bigint): void {
     if (from === to) return
 
-    const left = this.active.get(from)
-    const wasAttached = left !== undefined && left.attached.delete(key)
-    if (wasAttached) this.countKey(left, key, -1)
+    const oldLease = this.active.get(from)
+    const wasAttached = oldLease !== undefined && oldLease.attached.delete(key)
+    if (wasAttached) this.countKey(oldLease, key, -1)
 
-    const joined = this.active.get(to)
-    if (joined === undefined || joined.attached.has(key)) return
-    joined.attach(key)
-    this.countKey(joined, key, 1)
+    const newLease = this.active.get(to)
+    if (newLease === undefined || newLease.attached.has(key)) return
+    newLease.attach(key)
+    this.countKey(newLease, key, 1)
   }
 
   private countKey(lease: Lease, key: KeyId, by: 1 | -1): void {
@@ -295,23 +305,23 @@ export class Leases {
 
   /** Returns a reader for the leases that are active now, in grant order. Later changes do not affect it. */
   read(): LeaseReader {
-    return new LeaseReader(this.granted, this.clock)
+    return new LeaseReader(this.inGrantOrder, this.clock)
   }
 }
 
-/** Iterates over the leases that were active at one instant. */
+/** Iterates over the leases that were active at one instant, when `Leases.clock` had the value `clock`. */
 export class LeaseReader {
-  private readonly granted: readonly Lease[]
+  private readonly inGrantOrder: readonly Lease[]
   private readonly clock: number
   private index = 0
 
-  constructor(granted: readonly Lease[], clock: number) {
-    this.granted = granted
+  constructor(inGrantOrder: readonly Lease[], clock: number) {
+    this.inGrantOrder = inGrantOrder
     this.clock = clock
   }
 
   next(): Lease | undefined {
-    for (let lease = this.granted[this.index]; lease !== undefined; lease = this.granted[this.index]) {
+    for (let lease = this.inGrantOrder[this.index]; lease !== undefined; lease = this.inGrantOrder[this.index]) {
       if (lease.grantedAt > this.clock) return undefined
 
       this.index++

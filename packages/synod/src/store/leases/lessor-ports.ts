@@ -11,22 +11,25 @@ export interface LeaseQuery {
   readonly lease: bigint
   /** False if the query only asks for the remaining time. */
   readonly renews: boolean
-  /** True if, since the client's request, the sender has completed a linearizable read and checked its permissions. */
+  /**
+   * True if the sender has completed a linearizable read since the client's request, and has then checked the client's
+   * permissions. Such a read proves that the leader had not been replaced at the time of the request.
+   */
   readonly followsRead: boolean
 }
 
 /** Carries lease queries to the leader, without the log. */
 export interface LeaseQueryLink {
-  /** On the leader: returns the lease's TTL in seconds, or undefined to decline. */
+  /** The lessor sets this, to answer queries while it leads. It returns the TTL in seconds, or undefined to decline. */
   responder: ((query: LeaseQuery) => number | undefined) | undefined
   /**
-   * On the leader: takes a renewal that `responder` has declined, and calls `renewed` once it is recorded in the log.
-   * That may never happen. Returns false to decline it too.
+   * The lessor sets this too, for the renewals that `responder` has declined because they must first be recorded in the
+   * log. It returns false to decline as well. Otherwise it calls `renewed` once the record is applied, if it ever is.
    */
   recorder?: ((query: LeaseQuery, renewed: (seconds: number) => void) => boolean) | undefined
   /**
-   * Returns false if the query cannot be sent. Otherwise `responded` is called once, after the call returns, and with
-   * undefined if the leader declined or did not respond.
+   * Sends a query to the leader. Returns false if that is impossible. Otherwise `responded` is called once, after
+   * `send` has returned: with the TTL in seconds, or with undefined if the leader has declined or did not respond.
    */
   send(query: LeaseQuery, responded: (seconds: number | undefined) => void): boolean
 }
@@ -35,6 +38,7 @@ export interface LeaseQueryLink {
 export interface LessorMember {
   /** The current store. A snapshot may replace it. */
   readonly store: Store
+  /** The part of the member that runs the consensus protocol. */
   readonly replica: {
     readonly status: Pick<EngineStatus, 'leader' | 'leading' | 'term' | 'decided'>
     /** Undefined if queries can reach the leader only through the log. */
@@ -54,6 +58,6 @@ export interface LessorPorts {
   every(interval: Milliseconds, run: () => void): () => void
   /** Calls `run` soon, after the current call stack has unwound. */
   later(run: () => void): void
-  /** Returns a signed 64-bit request ID that no member has used before. */
+  /** Returns an ID for a request to the leader: a signed 64-bit number that no member has used before. */
   newQuestion(): bigint
 }

@@ -21,16 +21,21 @@ interface Countdown {
 }
 
 /**
- * Expires leases. Every member has a lessor, but only the leader's times the leases, on its own clock. When one runs
- * out, it proposes an expiration, and the lease ends once that operation is applied.
+ * Renews and expires leases. Every member has a lessor, but only the leader's counts the leases down, on its own clock.
+ * When a lease runs out, the leader proposes its expiration, and the lease ends once that operation is applied.
  *
- * A new leader first claims the leases with a `leaseLead` operation in the log, called its takeover. After it, an
- * earlier leader can no longer expire a lease, and only then does the new leader acknowledge renewals. It gives each
- * lease its full TTL, less the time that the checkpoints prove to have passed without a renewal (see `Checkpointer`).
+ * A new leader first claims the leases with a `leaseLead` operation in the log, which is called its takeover. From then
+ * on, an earlier leader's expirations have no effect, so only then may the new leader acknowledge renewals. It gives
+ * each lease its full TTL, less the time for which the lease is known to have been idle. That is known from
+ * checkpoints, the log entries in which leaders record the passing of time (see `Checkpointer`).
  *
- * The other members pass renewals and TTL requests on to the leader. They use a lease query, which is a direct message,
- * or else a pair of operations in the log: `leaseAsk` or `leaseRenew`, and the leader's `leaseTell`. A `question` is
- * the ID that matches such a response to its request.
+ * The other members pass renewals and TTL requests on to the leader, in one of two ways:
+ *
+ * - A lease query is a direct message. It is fast, but not always available.
+ * - A question goes through the log, as a `leaseAsk` (for the TTL) or a `leaseRenew`. The leader responds through the
+ *   log too, with a `leaseTell` that repeats the question's ID.
+ *
+ * The store calls `granted`, `ended`, `restored`, `asked`, `renewalAsked` and `told` as it applies operations.
  */
 export class Lessor implements StoreObserver {
   protected readonly member: LessorMember
@@ -39,15 +44,15 @@ export class Lessor implements StoreObserver {
   private stopTicking: (() => void) | undefined
   /** The term in which this member leads and times leases, or undefined. It can be 0, which is PBFT's first view. */
   private term: number | undefined
-  /** Set once this member's takeover has been applied. */
+  /** Set once this member's takeover has been applied, and undefined before. */
   private checkpointer: Checkpointer | undefined
   private readonly countdowns = new Map<bigint, Countdown>()
   /** Leases whose expiration has been proposed, but not yet decided or rejected. */
-  private readonly ending = new Set<bigint>()
-  /** This member's pending requests to the leader, with the callbacks for their responses. */
+  private readonly expirationsInFlight = new Set<bigint>()
+  /** This member's open questions to the leader, by ID, with the callbacks for their responses. */
   private readonly questions = new Map<bigint, (seconds: number) => void>()
 
-  /** `graceMs` is the extra time that a holder gets to reach a new leader. */
+  /** `graceMs` is the extra time that a lease's holder gets after a leader change, to find the new leader. */
   constructor(member: LessorMember, ports: LessorPorts, graceMs: Milliseconds = 2000) {
     this.graceMs = graceMs
     this.member = member
@@ -74,17 +79,17 @@ export class Lessor implements StoreObserver {
 
   /** On the leader, writes a checkpoint if one is due, and proposes the expiration of leases that have run out. */
   tick(): void {
-    if (!this.leads()) return
+    if (!this.ensureLeadership()) return
 
     this.checkpointer?.tick()
 
-    // No lease expires while this alarm is active.
+    // No lease expires while the members' data is known to differ, which is what this alarm reports.
     if (this.member.store.alarms.corrupt) return
 
     const now = this.ports.now()
     let expirations = 0
     for (const countdown of this.countdowns.values()) {
-      if (countdown.endsAt > now || this.ending.has(countdown.lease.id)) continue
+      if (countdown.endsAt > now || this.expirationsInFlight.has(countdown.lease.id)) continue
       if (expirations === endsPerTick) return
 
       expirations++
@@ -92,8 +97,11 @@ export class Lessor implements StoreObserver {
     }
   }
 
-  /** Whether this member may renew and expire leases. Starts the takeover if it has just become the leader. */
-  private leads(): boolean {
+  /**
+   * Follows the member's role: steps down if it no longer leads, and starts the takeover if it has just been elected.
+   * Returns true if the takeover is complete, so that this member may renew and expire leases.
+   */
+  private ensureLeadership(): boolean {
     const { leading, term } = this.member.replica.status
     if (!leading) this.stepDown()
     else if (term !== this.term) this.takeOver(term)
@@ -142,7 +150,7 @@ export class Lessor implements StoreObserver {
     this.term = undefined
     this.checkpointer = undefined
     this.countdowns.clear()
-    this.ending.clear()
+    this.expirationsInFlight.clear()
   }
 
   /** The milliseconds for which the lease has certainly gone without a renewal. */
@@ -150,7 +158,10 @@ export class Lessor implements StoreObserver {
     return this.member.store.leases.idleTime(lease)
   }
 
-  /** The time that a lease has after a leader change. The grace period does not add up over several changes. */
+  /**
+   * The time that a lease has left after a leader change. The grace period is taken off the idle time instead of being
+   * added to the TTL, so a lease never has more than its TTL, however often the leader changes.
+   */
   protected timeLeft({ ttlSeconds }: Lease, idleTime: Milliseconds): Milliseconds {
     return ttlSeconds * 1000 - Math.max(0, idleTime - this.graceMs)
   }
@@ -180,12 +191,12 @@ export class Lessor implements StoreObserver {
   }
 
   /**
-   * Resets a lease to its full TTL, and returns the TTL in seconds. Returns undefined if another member times the
-   * leases, if the lease has expired, or if the renewal must first be recorded in the log. `ask` handles all three
-   * cases.
+   * Resets a lease to its full TTL, and returns the TTL in seconds. Returns undefined if the renewal cannot be
+   * acknowledged now: another member times the leases, the lease has expired, or the renewal must first be recorded in
+   * the log. The caller should then use `ask`.
    */
   renew(id: bigint): number | undefined {
-    const lease = this.restart(id)
+    const lease = this.restartCountdown(id)
     if (lease === undefined) return undefined
     return this.checkpointer?.allowsRenewal(lease) === true ? lease.ttlSeconds : undefined
   }
@@ -194,8 +205,8 @@ export class Lessor implements StoreObserver {
    * Restarts the countdown, and returns the lease. Returns undefined if this member is not timing it, or if it has run
    * out: its expiration may then already be in the log.
    */
-  private restart(id: bigint): Lease | undefined {
-    const countdown = this.leads() ? this.countdowns.get(id) : undefined
+  private restartCountdown(id: bigint): Lease | undefined {
+    const countdown = this.ensureLeadership() ? this.countdowns.get(id) : undefined
     if (countdown === undefined) return undefined
 
     const now = this.ports.now()
@@ -205,9 +216,12 @@ export class Lessor implements StoreObserver {
     return countdown.lease
   }
 
-  /** Renews a lease with the next checkpoint. Returns false if this member cannot renew it. */
+  /**
+   * Records a renewal in the next checkpoint, and then calls `renewed` with the TTL, if the renewal still holds.
+   * Returns false if this member cannot renew the lease.
+   */
   private renewInLog(id: bigint, renewed: (seconds: number) => void): boolean {
-    if (this.restart(id) === undefined) return false
+    if (this.restartCountdown(id) === undefined) return false
 
     this.checkpointer?.recordRenewal(id, () => {
       const seconds = this.renew(id)
@@ -216,7 +230,7 @@ export class Lessor implements StoreObserver {
     return true
   }
 
-  /** Like `renew`, for a client that is connected to this member. It is separate so that `WatchedLessor` can refuse. */
+  /** Like `renew`, for a client of this member. The lessor for Byzantine mode overrides it, to always use the log. */
   renewHere(id: bigint): number | undefined {
     return this.renew(id)
   }
@@ -231,10 +245,12 @@ export class Lessor implements StoreObserver {
   /** Like {@link leases}, for the leases that are active at the first step. */
   *leasesInSteps(): Steps<Lease[]> {
     const isTiming = this.hasTakenOver
+    // The sort key is the lease's end if that is known, and otherwise its TTL.
     const endOf = ({ id, ttlSeconds }: Lease): number =>
       isTiming ? (this.countdowns.get(id)?.endsAt ?? Number.MAX_VALUE) : ttlSeconds
 
     const reader = this.member.store.leases.read()
+    // There may be a million leases, so `pace` counts the work, and says when to pause for other tasks.
     const pace = new Pace()
     const ends: { readonly lease: Lease; readonly end: number }[] = []
     for (let lease = reader.next(); lease !== undefined; lease = reader.next()) {
@@ -256,6 +272,8 @@ export class Lessor implements StoreObserver {
     const { replica, store } = this.member
     if (store.users.enabled) return false
 
+    // Responses arrive only after this function has returned, so `sent` is final by then. If only some of the queries
+    // could be sent, fewer leases are renewed than were asked for, and `done` gets undefined.
     const ttls: number[] = []
     let sent = 0
     let responses = 0
@@ -276,8 +294,8 @@ export class Lessor implements StoreObserver {
   }
 
   /**
-   * Like `ask`, but by a lease query, which the leader's release must know. Call it only after a linearizable read. The
-   * request still goes through the log if the query fails.
+   * Like `ask`, but tries a lease query first, and goes through the log only if that fails. Call it only after a
+   * linearizable read, which proves that the leader was still current when the client made its request.
    */
   askAfterRead(type: 'leaseAsk' | 'leaseRenew', id: bigint, told: (seconds: number) => void): () => void {
     let isAwaited = true
@@ -305,10 +323,10 @@ export class Lessor implements StoreObserver {
   }
 
   private mayServe({ followsRead }: LeaseQuery): boolean {
-    // With authentication, a query must follow a linearizable read. A sender that skipped the read may not know yet
-    // that authentication is enabled.
+    // With authentication, the sender must have checked the client's permissions after a linearizable read. A sender
+    // that has skipped the read may not even know yet that authentication is enabled.
     if (!followsRead && this.member.store.users.enabled) return false
-    return this.leads()
+    return this.ensureLeadership()
   }
 
   /**
@@ -330,16 +348,14 @@ export class Lessor implements StoreObserver {
     }
   }
 
-  /**
-   * Called by the store when it applies a `leaseAsk`. The store must not be modified during the call, so the response
-   * is proposed later. A restarted leader replays thousands of old requests from its log. It ignores those from before
-   * its takeover, which either got a response then or are repeated.
-   */
+  /** Called by the store when it applies a `leaseAsk`. The leader responds with the lease's remaining TTL. */
   asked(id: bigint, question: bigint): void {
-    this.respondLater(question, () => (this.leads() ? this.remaining(id) : undefined))
+    this.respondLater(question, () => (this.ensureLeadership() ? this.remaining(id) : undefined))
   }
 
-  /** Like `asked`, for a `leaseRenew`. */
+  /**
+   * Called by the store when it applies a `leaseRenew`. The leader responds at once, or after recording the renewal.
+   */
   renewalAsked(id: bigint, question: bigint): void {
     this.respondLater(question, () => {
       const seconds = this.renew(id)
@@ -348,7 +364,10 @@ export class Lessor implements StoreObserver {
     })
   }
 
+  /** The store must not be modified while it notifies its observers, so the response is computed and proposed later. */
   private respondLater(question: bigint, secondsLeft: () => number | undefined): void {
+    // Only the leader responds, and only to questions after its takeover. A restarted leader replays thousands of older
+    // ones from its log, and each of those has either had its response or been asked again.
     const { leading, term } = this.member.replica.status
     if (!leading || this.member.store.leases.term !== term) return
 
@@ -367,10 +386,10 @@ export class Lessor implements StoreObserver {
 
   private proposeExpiration({ id, grantedAt }: Lease): void {
     const { term } = this.member.replica.status
-    this.ending.add(id)
+    this.expirationsInFlight.add(id)
 
     const done = (): void => {
-      this.ending.delete(id)
+      this.expirationsInFlight.delete(id)
     }
     this.member.submit({ type: 'leaseExpire', id, grantedAt, term }, { applied: done, readable: done, failed: done })
   }

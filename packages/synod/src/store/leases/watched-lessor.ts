@@ -15,14 +15,16 @@ interface Watched {
 }
 
 /**
- * Expires leases in Byzantine mode. The leader times them, as with the other engines, and all other members monitor it.
- * Every renewal regrants the lease through the log, and any member expires a lease that the leader has left active long
- * past its TTL. An expiration names the grant, so it has no effect after a renewal that its proposer had not seen.
+ * The lessor (the part of a member that renews and expires leases) for Byzantine mode. It uses PBFT's terms: the leader
+ * is the primary, its term is a view, and an election is a view change.
  *
- * The terms are PBFT's: the leader is the primary, its term is a view, and an election is a view change.
+ * The primary times the leases, as with the other engines. But it may be faulty and never expire them, so every member
+ * watches it. For that, every renewal goes through the log, as a new grant of the same lease. Each member thus knows
+ * from its own clock how long a lease has been idle, and itself proposes the expiration of one that is long overdue. An
+ * expiration names the grant that it ends, so it has no effect if the lease was renewed in the meantime.
  *
- * Each member therefore knows from its own clock how long a lease has gone without a renewal, and a view change needs
- * no checkpoints. Checkpoints come from the primary, which may be faulty, so a member reads them only once, at startup.
+ * The primary also records the leases' idle times in the log, in checkpoints. Since those could be false, a member
+ * reads them only once, at startup, when it has no observations of its own.
  */
 export class WatchedLessor extends Lessor {
   private readonly clock: QuorumClock
@@ -32,22 +34,22 @@ export class WatchedLessor extends Lessor {
   /** The view whose primary this member monitors, or undefined during a view change. */
   private view: number | undefined
   /**
-   * An empty write. Once it is applied, this member has applied everything decided before its startup. Undefined from
-   * then on.
+   * Sends an empty write through the log. Once that is applied, this member has caught up with everything that was
+   * decided before its startup, and reads the checkpoints. The field is undefined from then on.
    */
-  private startup: Probe | undefined
+  private startupProbe: Probe | undefined
 
   constructor(member: LessorMember, ports: LessorPorts, overdueAfterMs: number, graceMs?: number) {
     const clock = new QuorumClock(member, () => ports.now())
     super(member, { ...ports, now: () => clock.now() }, graceMs)
-    this.startup = new Probe(member)
+    this.startupProbe = new Probe(member)
     this.overdueAfterMs = overdueAfterMs
     this.clock = clock
   }
 
   override tick(): void {
     this.clock.tick()
-    this.startup?.send(() => this.readCheckpoints())
+    this.startupProbe?.send(() => this.readCheckpoints())
     super.tick()
 
     for (const lease of this.member.store.leases.values()) if (!this.watched.has(lease.id)) this.watch(lease)
@@ -59,15 +61,16 @@ export class WatchedLessor extends Lessor {
   private expireOverdue(view: number): void {
     const now = this.clock.now()
 
-    // The primary of a later view extends the lease, and this expiration must then have no effect. But if a faulty
-    // member has claimed a future term, only the highest possible term overrides it.
+    // An expiration names a term, and has no effect if a later term's primary has claimed the leases since. That is
+    // right, because the new primary extends them. But if a faulty member has claimed them for a term far in the
+    // future, no real term would ever do, so the highest possible one is used.
     const term = this.hasFutureClaim ? Number.MAX_SAFE_INTEGER : view
 
-    let left = endsPerTick
+    let expirationsLeft = endsPerTick
     for (const [id, watched] of this.watched) {
       if (watched.overdueAt > now) continue
-      if (left === 0) return
-      left--
+      if (expirationsLeft === 0) return
+      expirationsLeft--
 
       // Propose the expiration again later, in case this one is lost.
       watched.overdueAt = now + this.overdueAfterMs
@@ -76,8 +79,9 @@ export class WatchedLessor extends Lessor {
   }
 
   /**
-   * The former primary may have delayed renewals. So the first new view after a renewal extends the lease, as with the
-   * other engines, and later views do not.
+   * Notices a new view, and restarts the countdowns, because the former primary may have held back renewals. As with
+   * the other engines, that extends a lease only once after each renewal: its idle time counts from the first view
+   * change.
    */
   private followView(): void {
     const { leader, term } = this.member.replica.status
@@ -87,26 +91,26 @@ export class WatchedLessor extends Lessor {
     this.view = view
     if (view === undefined) return
     const provenIdleTime = 0
-    for (const watched of this.watched.values()) this.resume(watched, provenIdleTime)
+    for (const watched of this.watched.values()) this.resumeCountdown(watched, provenIdleTime)
   }
 
   /** Once, at startup, takes each lease's idle time from the checkpoints. */
   private readCheckpoints(): void {
-    if (this.startup === undefined) return
+    if (this.startupProbe === undefined) return
 
-    this.startup = undefined
+    this.startupProbe = undefined
     const { leases } = this.member.store
     for (const lease of leases.values()) {
       const idleTime = leases.idleTime(lease)
       if (idleTime > 0) {
         const watched = this.watched.get(lease.id) ?? this.watch(lease)
-        this.resume(watched, idleTime)
+        this.resumeCountdown(watched, idleTime)
       }
     }
   }
 
   /** Resumes the countdown of a lease that has not been renewed for at least `idleTime`. */
-  private resume(watched: Watched, idleTime: number): void {
+  private resumeCountdown(watched: Watched, idleTime: number): void {
     const now = this.clock.now()
     watched.renewedBy = Math.min(watched.renewedBy, now - idleTime)
     watched.overdueAt = now + this.timeLeft(watched.lease, now - watched.renewedBy) + this.overdueAfterMs
@@ -167,13 +171,16 @@ export class WatchedLessor extends Lessor {
     const watched = this.watched.get(id)
     if (watched === undefined || !this.hasFutureClaim) return
 
-    const left = watched.overdueAt - this.overdueAfterMs - this.clock.now()
-    this.told(question, Math.max(0, Math.floor(left / 1000)))
+    const expiresAt = watched.overdueAt - this.overdueAfterMs
+    const msLeft = expiresAt - this.clock.now()
+    this.told(question, Math.max(0, Math.floor(msLeft / 1000)))
   }
 
   private watch(lease: Lease): Watched {
     const now = this.clock.now()
     const overdueAt = now + lease.ttlSeconds * 1000 + this.overdueAfterMs
+    // `renewedBy` starts one renewal window ahead, as it does after a checkpoint with the other engines. A view change
+    // within that window moves it back to the time of the view change.
     const watched = { lease, overdueAt, renewedBy: now + renewalWindowMs }
     this.watched.set(lease.id, watched)
     return watched
@@ -181,28 +188,30 @@ export class WatchedLessor extends Lessor {
 }
 
 const ignore = (): void => {}
+/** The callbacks for an operation whose outcome nobody waits for. */
 const ignored = { applied: ignore, readable: ignore, failed: ignore }
 
 /** The minimum time that the clock runs after a decision: three ticks, enough for a write and its response. */
 const leewayMinMs = 1500
 
 /**
- * A clock that pauses while the cluster makes no progress, because clients cannot renew their leases then. PBFT needs
- * it because its primary, unlike a Raft leader, does not step down without a quorum.
+ * A clock that stops while the cluster makes no progress, because clients cannot renew their leases then. Raft needs no
+ * such clock, since a leader without a quorum steps down and stops counting. PBFT's primary does not step down.
  *
- * Leases do not restart after a pause, so a slow primary can slow the clock down but cannot set it back.
+ * Each decision in the log confirms that the cluster works, and the clock then runs for a limited time, the leeway.
+ * After a stop it continues where it was, so a slow primary can delay an expiration, but cannot reset a lease.
  */
 class QuorumClock {
   private readonly member: LessorMember
   private readonly realTime: () => number
   /** How far the log was decided at the last confirmation. A change shows progress. */
   private decided = 0
-  /** The real time at which this member last saw a decision, and this clock's reading at that moment. */
+  /** The real time of the last confirmation. */
   private confirmedAt: number
-  private counted = 0
-  /** How long the clock keeps running after that. */
+  private readingAtConfirmation = 0
+  /** How long the clock keeps running after a confirmation. */
   private leewayMs = leewayMinMs
-  /** Distinguishes an idle cluster from a stalled one. */
+  /** Sends an empty write. An idle cluster decides it, and so keeps the clock running, while a stalled one does not. */
   private readonly probe: Probe
 
   constructor(member: LessorMember, realTime: () => number) {
@@ -213,19 +222,21 @@ class QuorumClock {
   }
 
   now(): number {
-    return this.counted + Math.min(this.realTime() - this.confirmedAt, this.leewayMs)
+    return this.readingAtConfirmation + Math.min(this.realTime() - this.confirmedAt, this.leewayMs)
   }
 
   tick(): void {
     const { decided } = this.member.replica.status
-    // Without leases, nothing depends on the clock, so it needs no probes.
-    if (decided !== this.decided || this.member.store.leases.count === 0) this.confirm(decided)
+    const hasProgressed = decided !== this.decided
+    // Without leases, nothing depends on the clock, so it may run without proof.
+    if (hasProgressed || this.member.store.leases.count === 0) this.confirm(decided)
+    // Probe early, so that the decision arrives well before the leeway is used up.
     else if (this.realTime() - this.confirmedAt >= this.leewayMs / 4) this.probe.send()
   }
 
   private confirm(decided: number): void {
     this.decided = decided
-    this.counted = this.now()
+    this.readingAtConfirmation = this.now()
     this.confirmedAt = this.realTime()
 
     let shortestTtl = Infinity

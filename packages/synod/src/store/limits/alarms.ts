@@ -1,3 +1,6 @@
+// An alarm is part of etcd's API. While one is active, the store refuses some requests: for example, the alarm NOSPACE
+// stops the writes that add data. A member raises an alarm when it finds a problem, and an operator can raise one too.
+
 /** The alarm types, numbered as in etcd's API. There, 0 means no alarm, or all alarms in a query. */
 export const alarmTypes = { noSpace: 1, corrupt: 2 } as const
 
@@ -7,8 +10,8 @@ export interface Alarm {
   /** One of `alarmTypes`. */
   readonly alarm: number
   /**
-   * The quota that was exceeded, if the member raised the alarm itself. It is 0 for an alarm that was raised manually,
-   * which can only be cleared manually.
+   * If the member raised the alarm itself because the store was too large, this is the size limit that was exceeded.
+   * It is 0 for an alarm that was raised manually, which can only be cleared manually.
    */
   readonly quotaBytes: number
 }
@@ -17,8 +20,11 @@ export interface Alarm {
 export class Alarms {
   /** Sorted by type and member. The array is replaced, never modified, so readers may keep it. */
   list: readonly Alarm[] = []
-  /** Whether any member has an alarm of this type. These are kept beside the list because every write checks them. */
+  // Every write checks the following two flags, so they are kept up to date instead of being computed from the list.
+
+  /** Whether any member has a NOSPACE alarm. */
   noSpace = false
+  /** Whether any member has a CORRUPT alarm. */
   corrupt = false
 
   find(alarm: number, member: bigint): Alarm | undefined {
@@ -39,9 +45,11 @@ export class Alarms {
   }
 
   /**
-   * Returns the alarm that was cleared, or undefined if none was. A manual request (`quotaBytes` is 0) clears the
-   * member's alarm however it was raised. A request with a quota clears only an alarm that was raised for that quota,
-   * because the alarm may have been raised again, or manually, since the request was proposed.
+   * Clears an alarm and returns it, or returns undefined if nothing was cleared.
+   *
+   * A manual request (`quotaBytes` is 0) clears the member's alarm however it was raised. A member's own request names
+   * a quota, and clears only an alarm that was raised for that quota. While the request was on its way, the alarm may
+   * have been raised again, manually or for another quota, and that newer alarm must stay.
    */
   clear({ alarm, member, quotaBytes }: Alarm): Alarm | undefined {
     const known = this.find(alarm, member)

@@ -13,30 +13,39 @@ import { copiedBy, type StoreState } from './work.ts'
 
 const mebibyte = 1024 * 1024
 
+type LimitName =
+  | 'storeBytes'
+  | 'keyBytes'
+  | 'operations'
+  | 'leases'
+  | 'leasedKeys'
+  | 'alarms'
+  | 'usersBytes'
+  | 'sessionLength'
+
 /**
  * The limits of a store in Byzantine mode, where a faulty member may propose anything. They are not configurable:
  * members with different limits would apply different operations, and so would a member that replays its log after the
  * limits changed.
  */
-export const budgetLimits: Readonly<
-  Record<
-    'storeBytes' | 'keyBytes' | 'operations' | 'leases' | 'leasedKeys' | 'alarms' | 'usersBytes' | 'sessionLength',
-    number
-  >
-> = {
-  /** The total size of the readable changes. */
+export const budgetLimits: Readonly<Record<LimitName, number>> = {
+  /** The total size of all keys and values that can be read, including their past revisions. */
   storeBytes: 2048 * mebibyte,
-  /** The maximum key length. At startup, keys are sorted in steps with a fixed number of keys each. */
+  /**
+   * The length of a key. At startup, each step of sorting handles a fixed number of keys, so long keys make it slow.
+   */
   keyBytes: 16 * 1024,
-  /** The operations in one command, which is one log entry. An honest member batches at most half as many. */
+  /** The number of operations in one log entry. An honest member batches at most half as many. */
   operations: 10_000,
+  /** The number of leases. */
   leases: 1_000_000,
   /** The number of keys that are attached to leases. */
   leasedKeys: entriesMax,
+  /** The number of active alarms. */
   alarms: 256,
   /** The total size of all users, roles and permissions. */
   usersBytes: 4 * mebibyte,
-  /** The combined length of a session's ID and its user's name. */
+  /** The combined length of a login session's ID and its user's name. */
   sessionLength: 512,
 }
 
@@ -45,11 +54,13 @@ export type BudgetLimits = typeof budgetLimits
 /** The error that rejects an operation, or undefined if it is within the limits. */
 type Refusal = StoreError | undefined
 
-// Each `limit…` function is named in an operation's row in `operations/table.ts`. In Byzantine mode, `Budget` calls it
-// before the operation is applied. It returns an error if the operation would exceed one of the limits above.
+// Each function below checks one kind of operation, and returns an error if it would exceed one of the limits. In
+// Byzantine mode, every member makes that check just before it applies the operation.
 
 export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetLimits): Refusal {
   if (longestKey(request) > limits.keyBytes) return errors.keyTooLong
+
+  // `spaceOf` is the number of bytes that the request adds. A request that adds none, such as a deletion, must pass.
   if (store.leases.keyCount >= limits.leasedKeys && spaceOf(request) > 0) return errors.noSpace
 
   // A put with `ignore_value` also copies the key's existing value.
@@ -59,8 +70,9 @@ export function limitKeys(store: StoreState, request: RequestOp, limits: BudgetL
 
 function hasSpaceFor({ log, compacted }: StoreState, bytes: number, limits: BudgetLimits): boolean {
   const sizeAllowed = limits.storeBytes - bytes
-  // The limit applies to the readable size, which is equal on all members but slow to compute. `log.size` differs
-  // between members, but is an upper bound on it, so it settles most cases.
+  // The limit applies to the size of what can still be read after the last compaction. That is equal on all members,
+  // but slow to compute. `log.size` also counts what this member has not freed yet, so it is never smaller. If even
+  // `log.size` is within the limit, the slow computation can be skipped.
   return bytes === 0 || log.size <= sizeAllowed || log.readableSize(compacted) <= sizeAllowed
 }
 
@@ -75,6 +87,7 @@ export function limitLeases({ leases }: StoreState, grant: LeaseGrantOperation, 
 }
 
 export function limitAlarms({ alarms }: StoreState, operation: AlarmOperation, limits: BudgetLimits): Refusal {
+  // `on` is true to raise the alarm, and false to clear it.
   const isNew = operation.on && alarms.find(operation.alarm, operation.member) === undefined
   return isNew && alarms.list.length >= limits.alarms ? errors.noSpace : undefined
 }

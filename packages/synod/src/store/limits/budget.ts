@@ -8,26 +8,30 @@ import { budgetLimits } from './budget-limits.ts'
 import { workLimit, workOfPermissions } from './work.ts'
 
 /**
- * An operation may always use this much work, even after its command has used up `workLimit`. So most operations are
- * unaffected by the others in their command. The unit of work is one visit to a key (see work.ts).
+ * Each operation may use this much work, even after its command has used up `workLimit`. An ordinary operation is
+ * therefore not rejected just because it shares a command with expensive ones. The unit is one visit to a key.
  */
-const littleWork = 200
-/** How far the store may exceed its size limit, through changes that are not reclaimed yet, before commands wait. */
+const guaranteedWork = 200
+/**
+ * The memory of compacted revisions is freed gradually, so the store may be larger than its size limit for a while.
+ * Beyond this multiple of the limit, commands wait until that memory is freed.
+ */
 const unreclaimedFactor = 1.25
 
 /**
- * Limits the time and memory that one decided command can use. A command is one entry of the replicated log, and holds
- * many operations. `ReplicatedStore` calls `beginCommand` for each command, and `takesMore` and `refuse` for each of
- * its operations.
+ * Limits the time and memory that one command can use in Byzantine mode. A command is one entry of the replicated log,
+ * and holds many operations. `ReplicatedStore` calls `beginCommand` for each command, and then `takesMore` and `refuse`
+ * for each of its operations.
  *
- * A Byzantine member can skip the proposer's checks, so every member makes these checks before it applies an operation.
- * The checks that reject an operation read only state that is equal on all members, and never depend on caches or on
- * how much the store has reclaimed.
+ * Normally, a request is checked by the member that proposes it. A faulty member can skip those checks, so here every
+ * member checks each operation before applying it. All must reach the same verdict. So an operation is rejected only
+ * because of state that is equal on all members, and never because of a cache or of how much memory has been freed.
  */
 export class Budget {
   private readonly limits: typeof budgetLimits
-  /** The number of operations in the current command so far, and the work that they have used. */
+  /** The number of operations in the current command so far. */
   private operations = 0
+  /** The work that those operations have used. */
   private work = 0
   /** Some types of operation are allowed only once per command. These are the ones that this command has used. */
   private usedOnce: Operation['type'][] = []
@@ -37,9 +41,12 @@ export class Budget {
   }
 
   /**
-   * Resets the budget. Returns true if the command may be applied now, and false if it should wait for memory to be
-   * reclaimed. A Byzantine member can write and compact faster than incremental reclaiming frees memory, and nothing is
-   * freed while the log has readers.
+   * Resets the budget for a new command. Returns true if the command may be applied now, and false if it must wait for
+   * memory to be freed.
+   *
+   * A faulty member can write and compact faster than the store's gradual reclaiming frees the old revisions. If the
+   * store has grown too large, everything is therefore reclaimed at once. That fails only while a reader, such as a
+   * snapshot in progress, still uses the old revisions.
    */
   beginCommand(store: Store): boolean {
     this.operations = 0
@@ -58,27 +65,28 @@ export class Budget {
 
   /** Charges the command's next operation to the budget. Returns an error to reject it, or undefined to apply it. */
   refuse(store: Store, operation: Operation): StoreError | undefined {
-    // A `caller` operation wraps another one with the name of its user. The table of operations has a row for each
-    // type, with that type's budget rules.
-    const bare = withoutCaller(operation)
-    const { budget } = rowOf(bare)
-    const invalid = budget.validate?.(bare)
+    // An authenticated request is wrapped in a `caller` operation, which adds the name of the user.
+    const unwrapped = withoutCaller(operation)
+    // The table of operations has the budget rules for each type. A type has only the rules that it needs.
+    const { budget: rules } = rowOf(unwrapped)
+    const invalid = rules.validate?.(unwrapped)
     if (invalid !== undefined) return invalid
 
-    const allowedWork = Math.max(littleWork, workLimit - this.work)
-    let work = budget.work?.(store, bare) ?? 0
+    const allowedWork = Math.max(guaranteedWork, workLimit - this.work)
+    let work = rules.work?.(store, unwrapped) ?? 0
     if (operation.type === 'caller')
-      work += workOfPermissions(store, operation.user, budget.leases?.(bare) ?? [], allowedWork - work)
+      work += workOfPermissions(store, operation.user, rules.leases?.(unwrapped) ?? [], allowedWork - work)
 
-    // Estimating the work of a rejected operation takes time too, so it is charged an eighth of what was allowed.
+    // An operation that is rejected for too much work is not applied, but estimating its work has taken time too. So it
+    // is charged an eighth of what was allowed.
     this.work += work <= allowedWork ? work : allowedWork / 8
     if (work > allowedWork) return errors.overBudget
 
-    if (budget.isOncePerCommand === true) {
-      if (this.usedOnce.includes(bare.type)) return errors.overBudget
-      this.usedOnce.push(bare.type)
+    if (rules.isOncePerCommand === true) {
+      if (this.usedOnce.includes(unwrapped.type)) return errors.overBudget
+      this.usedOnce.push(unwrapped.type)
     }
 
-    return budget.limit?.(store, bare, this.limits)
+    return rules.limit?.(store, unwrapped, this.limits)
   }
 }

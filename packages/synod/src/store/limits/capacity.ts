@@ -13,20 +13,21 @@ interface Contents {
   readonly leases: Leases
 }
 
-/** The maximum number of keys, including deleted keys that are not yet reclaimed. Each needs a 32-bit ID. */
+/** The maximum number of keys. It includes deleted keys whose memory is not freed yet, because each still has an ID. */
 export const keysMax: number = 2 ** 25
 
 /**
- * The limit for each of these: leases, keys with a lease, and long keys (of more than 1 KiB). In V8, a `Map` or `Set`
- * with more than 2²³ entries may throw when it grows. The margin below that number is for writes in flight.
+ * The maximum number of leases. The same limit applies, separately, to keys with a lease and to long keys (of more than
+ * 1 KiB). All three are kept in a `Map` or `Set`, which in V8 may throw when it grows beyond 2²³ (about 8.4 million)
+ * entries. The margin is for the writes that are already in flight when the limit is reached.
  */
 export const entriesMax: number = 6_000_000
 
-/** The current count and the limit for each kind of item whose number is limited. */
-export function countsOf({
-  table,
-  leases,
-}: Contents): readonly (readonly [what: string, count: number, most: number])[] {
+/** How many items of one kind the store has, and how many it may have. */
+type ItemCount = readonly [what: string, count: number, most: number]
+
+/** Counts each kind of item whose number is limited. */
+export function countsOf({ table, leases }: Contents): readonly ItemCount[] {
   return [
     ['keys, deleted ones included', table.size, keysMax],
     ['keys of more than 1 KiB, deleted ones included', table.longCount, entriesMax],
@@ -39,8 +40,9 @@ export function countsOf({
 const heapBytesOf = { key: 8, change: 4, lease: 512, longKey: 64, leasedKey: 96 } as const
 
 /**
- * Estimates the bytes that the store uses on V8's heap. Values, revision metadata and short keys are off the heap. The
- * bytes of a key with a lease count even if it is short, because it is sorted as a string when the lease ends.
+ * Estimates the bytes that the store uses on V8's heap. Most data is off the heap, in typed arrays, so most items cost
+ * only the fixed amounts above. Two kinds of keys also count with their length: long keys, which are kept as strings,
+ * and keys with a lease, which are turned into strings to be sorted when the lease ends.
  */
 export function heapBytesFor({ table, log, leases }: Contents): number {
   const { key, change, lease, longKey, leasedKey } = heapBytesOf
@@ -50,8 +52,8 @@ export function heapBytesFor({ table, log, leases }: Contents): number {
 }
 
 /**
- * The largest fraction of the data's size that the key index can put on the heap. The index is a tree that holds the
- * first key of each leaf as a string, and in the worst case the data consists entirely of keys.
+ * The heap memory that the index of keys can need, as a fraction of the size of the data. The index is a tree that
+ * keeps the first key of each leaf as a string. This is the worst case, in which the data is all keys and no values.
  */
 export const indexShare: number = 1 / 32
 
@@ -64,9 +66,10 @@ export function keysThatFit(
   dataBytes: number,
   heapBytes: number,
 ): { readonly inData: number; readonly inHeap: number } {
-  const bytesPerKey = changeOverhead + keyValueBytes
+  const dataBytesPerKey = changeOverhead + keyValueBytes
+  const heapBytesPerKey = heapBytesOf.key + heapBytesOf.change + dataBytesPerKey * indexShare
   return {
-    inData: Math.floor(dataBytes / bytesPerKey),
-    inHeap: Math.floor(heapBytes / (heapBytesOf.key + heapBytesOf.change + bytesPerKey * indexShare)),
+    inData: Math.floor(dataBytes / dataBytesPerKey),
+    inHeap: Math.floor(heapBytes / heapBytesPerKey),
   }
 }

@@ -2,11 +2,14 @@ import type { UnreadPairs } from '../requests/range.ts'
 import type { ResponseOp } from '../../wire/requests.ts'
 
 /**
- * Reads the key-value pairs for the result of a range or a range deletion later, after the operation has been applied,
- * so that reading them delays no other operation.
+ * Reading the key-value pairs of a large range takes long, and would delay the operations that follow. If an operation
+ * is given a `LateReader`, it leaves the pairs out of its result, and the reader fills them in afterward.
  */
 export interface LateReader {
-  /** `result` is incomplete: it lacks its pairs, and for a range also `count` and `more`. `pairs` supplies them. */
+  /**
+   * Takes over an incomplete `result`, of a range or a range deletion. It lacks its pairs, and a range also lacks its
+   * fields `count` and `more`. `pairs` can supply all of these.
+   */
   readLater(result: ResponseOp, pairs: UnreadPairs): void
 }
 
@@ -14,12 +17,9 @@ export interface LateReader {
 export class PairBudget {
   /** How many more pairs fit. It is negative once too many have been requested. */
   left: number
-  /** Whether the result is incomplete, in which case nothing more is read for it. */
+  /** Whether pairs have been left out of the result. From then on, no more are read for it. */
   isExceeded: boolean
-  /**
-   * The alternative to holding pairs in the result. If it is set, an operation on a range of keys hands its pairs to
-   * this reader instead of calling `take`.
-   */
+  /** If this is set, an operation on a range of keys leaves its pairs to this reader, and does not call `take`. */
   readonly reader: LateReader | undefined
 
   /** `pairsMax` is 0 if no client of this member waits for the result. No pairs are then read at all. */

@@ -6,9 +6,11 @@ import type { Ranged } from '../requests/range-scan.ts'
 import { bytesOfPermissions, bytesOfUsers } from '../auth/users-size.ts'
 import type { Alarms } from './alarms.ts'
 
-// In Byzantine mode, `Budget` limits the work of each command. These functions estimate the work that an operation
-// causes beyond decoding: the part that depends on the state, which a small request can make large. The unit is one
-// visit to a key. Building the response does not count, because only the proposer does that.
+// In Byzantine mode, a faulty member could stall the others with small requests that are expensive to apply, such as a
+// comparison over a million keys. So `Budget` limits the work of each command, and these functions estimate it.
+//
+// The unit of work is one visit to a key. Only work that depends on the store's contents is counted. Decoding is not,
+// because the request's size limits it. Building the response is not, because only the proposer does that.
 
 /** The parts of the store that the checks of an operation may read. */
 export interface StoreState extends Ranged {
@@ -22,7 +24,10 @@ export interface StoreState extends Ranged {
 /** The most work that one command (one entry of the replicated log) may cause. This much takes about a second. */
 export const workLimit = 2_000_000
 
-/** The work of one pass over the revision log. Its length differs between members, so all charge this constant. */
+/**
+ * The work that is charged for one pass over the revision log, the history of all keys. It is a constant, because all
+ * members must charge the same, and the real length of the log differs between them.
+ */
 export const logPass: number = workLimit / 8
 
 /** Comparing this many bytes counts as one unit. */
@@ -31,7 +36,7 @@ const bytesComparedPerUnit = 64
  * Copying this many bytes counts as one unit. Copies stay in memory, so the rate is chosen such that a command cannot
  * copy more bytes than it could have contained itself.
  */
-const bytesCopied = 8
+const bytesCopiedPerUnit = 8
 
 /** The work of one pass over all users and their sessions. */
 export function workOfUsers({ users }: StoreState): number {
@@ -42,16 +47,17 @@ export function workOfUsers({ users }: StoreState): number {
 export function workOfRequest(store: StoreState, op: RequestOp): number {
   switch (op?.type) {
     case 'put':
-      return copiedBy(store, op) / bytesCopied
+      return copiedBy(store, op) / bytesCopiedPerUnit
     case 'deleteRange':
       return keysIn(store, op)
     case 'range': {
-      // Each member counts the range's keys (see `txnKeysMax`). For a past revision, that reads the log.
+      // Every member counts the keys in the range, to enforce the limit on the keys that a transaction reads. That is
+      // cheap for the current revision or a single key (an empty `rangeEnd`), and otherwise takes a pass over the log.
       const isPast = op.revision > 0 && op.revision < store.revision
       return isPast && op.rangeEnd.length > 0 ? logPass : 0
     }
     case 'txn':
-      return workOfComparisons(store, op) + ofLargerBranch(op, (nested) => workOfRequest(store, nested))
+      return workOfComparisons(store, op) + sumOfLargerBranch(op, (nested) => workOfRequest(store, nested))
     case undefined:
       return 0
   }
@@ -75,7 +81,7 @@ export function keysIn({ tree }: StoreState, { key, rangeEnd }: Pick<RangeReques
 
 /** How many bytes of existing values are copied by puts with `ignore_value`. */
 export function copiedBy(store: StoreState, op: RequestOp): number {
-  if (op?.type === 'txn') return ofLargerBranch(op, (nested) => copiedBy(store, nested))
+  if (op?.type === 'txn') return sumOfLargerBranch(op, (nested) => copiedBy(store, nested))
   if (op?.type !== 'put' || !op.ignoreValue) return 0
 
   // The position of the key's current value in the revision log, or 0 if the key does not exist.
@@ -84,26 +90,32 @@ export function copiedBy(store: StoreState, op: RequestOp): number {
 }
 
 /** Sums `amount` over each branch of a transaction, and returns the larger sum. Only one branch will run. */
-function ofLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp) => number): number {
+function sumOfLargerBranch({ success, failure }: TxnRequest, amount: (op: RequestOp) => number): number {
   const sumOf = (branch: readonly RequestOp[]): number => branch.reduce((sum, op) => sum + amount(op), 0)
   return Math.max(sumOf(success), sumOf(failure))
 }
 
 /**
- * The work of the checks in `permissions.ts` for the user `name`. A non-root user needs permission on every key of each
- * lease in `leaseIds`. Counting takes time too, so it stops as soon as the work exceeds `most`.
+ * The work of checking the permissions of the user `name`. The user needs permission on every key of each lease in
+ * `leaseIds`, so those keys count too. Counting takes time itself, so it stops once the work exceeds `allowedWork`.
  */
-export function workOfPermissions(store: StoreState, name: string, leaseIds: readonly bigint[], most: number): number {
+export function workOfPermissions(
+  store: StoreState,
+  name: string,
+  leaseIds: readonly bigint[],
+  allowedWork: number,
+): number {
   const { users, leases } = store
   const user = users.enabled ? users.users.get(name) : undefined
   if (user === undefined) return 0
+  // For root, the only work is to find that role among the user's roles.
   if (users.isRoot(user)) return user.roles.length
 
   let work = bytesOfPermissions(users, user) / bytesComparedPerUnit
   for (const id of leaseIds) {
     const lease = leases.get(id)
     work += lease?.attached.size ?? 0
-    if (work > most) break
+    if (work > allowedWork) break
 
     // Charge for all keys of the lease. A check may stop at the first forbidden key, but members may hold the keys in
     // different orders, and all must compute the same work.
