@@ -32,22 +32,25 @@ interface ComparisonParts {
 
 /**
  * How long a member whose state differs puts off its stop. Meanwhile its report may reach the log, and the members may
- * vote on a rejected command. Such a verdict names the command, and lets a restart repair the state.
+ * finish a vote on a command at which `apply` has thrown. If that command is the cause of the difference, the vote
+ * identifies it, and a restart is enough to repair the state.
  */
 const verdictTimeoutMs = 3000
-/** How long the leader leaves a state uncompared, at most. The others wait longer, so that usually only one asks. */
+/**
+ * The longest pause before the leader asks for a comparison. Followers pause twice as long, so usually only one asks.
+ */
 const intervalMs = 1000
-/** The interval grows with the size of the state: by one millisecond for this many characters that a digest reads. */
+/** A large state takes longer to digest, so the pause grows by a millisecond for this many characters of state. */
 const lengthPerMs = 250
 /** Replaces `lengthPerMs` while this member serves no calls. Its peers then compute their digests at full speed. */
 const urgentLengthPerMs = 10_000
 /**
- * A Byzantine member can displace the others' reports with its own. Under PBFT, a restarted member therefore waits only
- * this many election timeouts for its confirmation.
+ * Under PBFT, a faulty member can push the others' reports out of the state with its own, so a confirmation may never
+ * come. A restarted member therefore waits for one only this many election timeouts.
  */
 const byzantineElectionTimeouts = 5
 
-/** As a value of `neededSince`, it makes a comparison due without an interval. */
+/** A time infinitely long ago. Stored in `neededSince`, it makes the next comparison due without a pause. */
 const atOnce = -Infinity
 
 const replayRemedy =
@@ -66,26 +69,32 @@ const rollbackRemedy =
  * 2. Reporting. Each member's `Reporter` computes a digest of the state at that index, and logs it as a _report_.
  * 3. Judging. This class counts the reports (tally.ts), and confirms, disputes or stops this member.
  *
- * A _doubt_ keeps the member from serving calls until a majority confirms its state. A _copy_ is a state that came from
- * a peer's snapshot, and so agrees with that peer even if both are wrong. `Quarantine` keeps both across restarts.
+ * `Quarantine` remembers two facts across restarts:
+ *
+ * - A _doubt_: this member's state may be wrong, so it serves no calls until a majority confirms the state.
+ * - A _copy_: the state came from a peer's snapshot. It agrees with that peer even if both are wrong.
+ *
+ * Some behavior depends on `rules.comparisonOnRequest`. That rule is on once the whole cluster has been upgraded to a
+ * release that understands `compare` notes.
  */
 export class Comparison {
-  /** The number of commands in the newest state that a majority is known to share, and when that became known. */
+  /** The number of commands in the newest state that a majority is known to share. */
   sharedCommands = 0
+  /** When a majority last confirmed this member's state. */
   sharedAt: number | undefined
   private readonly parts: ComparisonParts
   private readonly reports: LoggedReports
-  private readonly asking: Alarm
-  private readonly judging: Alarm
-  /** The reports as they were when `judge` last ran. New ones replace the array. */
-  private judged: readonly Digest[] | undefined
-  /** Since when a majority that rests on a copy has had this member's state, without an objection. */
+  private readonly askAlarm: Alarm
+  private readonly judgeAlarm: Alarm
+  /** The array of reports that `judge` last saw. A new report replaces the array, so `!==` detects it. */
+  private lastJudgedReports: readonly Digest[] | undefined
+  /** When this member began to wait for objections to a majority that is complete only if copies are counted. */
   private likelySince: number | undefined
   /** When this member first found that its state differs. */
   private differsSince: number | undefined
   /** The newest comparison without a majority, and when this member learned of it. */
   private split: { readonly index: Index; readonly since: number } | undefined
-  /** The number of commands in the newest state for which this member need not ask for another comparison. */
+  /** No further comparison is needed while the state has exactly this number of commands. */
   private settledCommands: number | undefined
   /** Since when this member has needed a comparison without asking for one. */
   private neededSince: number | undefined
@@ -104,22 +113,22 @@ export class Comparison {
     const { member, machine, reporter, state, signals } = parts
     this.parts = parts
     this.reports = new LoggedReports(member, machine.state, signals)
-    this.asking = member.alarm(() => this.askIfDue())
-    this.judging = member.alarm(() => this.judge())
+    this.askAlarm = member.alarm(() => this.askIfDue())
+    this.judgeAlarm = member.alarm(() => this.judge())
 
     signals.noteDecided.on(({ index, note }) => {
       if (note.type === 'compare') machine.digests.request(index, note.isUrgent)
     })
-    signals.applied.on(() => this.applied())
-    // Snapshots count only after `opened`. Before that, the member loads its own.
+    signals.applied.on(() => this.onEntriesApplied())
+    // A snapshot that is loaded before `opened` is the member's own. Only later ones come from a peer.
     signals.opened.on(() => {
       signals.ticked.on(() => this.noteAdoptedSnapshot())
-      signals.replaced.on(() => this.receivedSnapshot())
+      signals.replaced.on(() => this.onSnapshotInstalled())
     })
     signals.contradicted.on(({ message, isSaved }) => this.contradicted(message, isSaved))
-    signals.statusChanged.on(this.judging.soon)
-    signals.progressed.on(this.asking.soon)
-    state.changed.on(() => this.stateChanged())
+    signals.statusChanged.on(this.judgeAlarm.soon)
+    signals.progressed.on(this.askAlarm.soon)
+    state.changed.on(() => this.onStateChanged())
 
     reporter.computed.on(() => {
       // Whoever asked for this comparison will also ask for the next one, so the interval starts over.
@@ -128,10 +137,10 @@ export class Comparison {
     })
     reporter.caughtUp.on((index) => (this.doubtedThrough = Math.min(this.doubtedThrough, index)))
     // Even if this member needs no further comparison, two peers that differ may wait for its report.
-    reporter.lost.on(() => this.unsettle())
+    reporter.lost.on(() => this.askAgain())
   }
 
-  /** The state that the replica must be in for lack of a confirmation, if any. */
+  /** The state that the replica must stay in until a majority confirms its data, or undefined if it may serve. */
   get doubt(): 'comparing' | 'disputed' | 'repairing' | undefined {
     const { quarantine, machine } = this.parts
     if (quarantine.doubt !== undefined && this.peersRespond)
@@ -165,15 +174,15 @@ export class Comparison {
 
   // Events
 
-  private applied(): void {
-    if (this.parts.machine.state.schedule.reports !== this.judged) {
-      this.reviewCopy()
-      this.judging.soon()
+  private onEntriesApplied(): void {
+    if (this.parts.machine.state.schedule.reports !== this.lastJudgedReports) {
+      this.unmarkCopyIfAgreed()
+      this.judgeAlarm.soon()
     }
-    if (this.neededSince === undefined && !this.isAsking) this.asking.soon()
+    if (this.neededSince === undefined && !this.isAsking) this.askAlarm.soon()
   }
 
-  private stateChanged(): void {
+  private onStateChanged(): void {
     const { state, member } = this.parts
     if (state.allows.calls) this.isUnproven = false
 
@@ -181,13 +190,13 @@ export class Comparison {
     if (state.name !== 'comparing') return
 
     this.neededSince = atOnce
-    this.asking.soon()
-    this.judging.soon()
+    this.askAlarm.soon()
+    this.judgeAlarm.soon()
   }
 
   /**
-   * Marks the state as a copy as soon as the engine has a peer's snapshot, before the machine installs it. Otherwise, a
-   * member that stops in between would take that snapshot for its own at the next start.
+   * Marks the state as a copy as soon as the engine has received a peer's snapshot, before the machine installs it.
+   * Otherwise, a member that stops in between would take that snapshot for its own at the next start.
    */
   private noteAdoptedSnapshot(): void {
     const { member, quarantine, faultModel } = this.parts
@@ -196,7 +205,7 @@ export class Comparison {
   }
 
   /** Treats a peer's snapshot as an unconfirmed copy. Under PBFT that is needless, as several members vouch for it. */
-  private receivedSnapshot(): void {
+  private onSnapshotInstalled(): void {
     const { machine, quarantine, faultModel, signals } = this.parts
     const { rules, commands } = machine.state
 
@@ -209,17 +218,18 @@ export class Comparison {
       this.neededSince = atOnce
     }
 
-    this.asking.soon()
-    this.judging.soon()
+    this.askAlarm.soon()
+    this.judgeAlarm.soon()
     signals.progressed.emit()
   }
 
   /**
-   * Stops counting the state as a copy if a majority has agreed at or after the snapshot's index. The snapshot then
-   * held no disputed state, and this member has computed the rest by itself. A replay passes quickly over such reports,
-   * so this cannot wait for `judge`.
+   * Removes the copy mark if a majority has agreed on a state at or after the snapshot's index. That agreement shows
+   * that the snapshot held no disputed state, and this member has computed everything after it by itself.
+   *
+   * This runs as soon as reports are applied. During a replay, newer reports would replace them before `judge` runs.
    */
-  private reviewCopy(): void {
+  private unmarkCopyIfAgreed(): void {
     const { member, quarantine } = this.parts
     if (!quarantine.isCopy) return
 
@@ -229,13 +239,14 @@ export class Comparison {
   }
 
   /** Makes this member ask for another comparison, even if its state has not changed. */
-  private unsettle(): void {
+  private askAgain(): void {
     this.settledCommands = undefined
-    this.asking.soon()
+    this.askAlarm.soon()
   }
 
   /**
-   * Halts because the `OutcomeGuard` has found a wrong outcome. If that is saved, the member needs a repair to start.
+   * Halts because this member has applied a command that must be rejected, or the reverse. If the wrong state is
+   * already on disk (`isSaved`), the member cannot start again without a repair.
    */
   private contradicted(why: string, isSaved: boolean): void {
     const { quarantine } = this.parts
@@ -247,7 +258,10 @@ export class Comparison {
 
   // Asking for a comparison
 
-  /** Whether a part of the state cannot be compared until a `compare` note resets its checksum. */
+  /**
+   * Some storages update a checksum with each write, instead of reading all their data for a digest. This is true if
+   * that running checksum is missing. It starts again at a `compare` note with `resetsSum`.
+   */
   private get lacksRunningSum(): boolean {
     return extraSumsKeeperOf(this.parts.machine.state.storage)?.lacksRunningSum === true
   }
@@ -255,11 +269,13 @@ export class Comparison {
   private get needsComparison(): boolean {
     const { machine, quarantine, state } = this.parts
     const { commands, version, storage } = machine.state
-    // The comparisons that others ask for do not reset the checksum.
+    // This member must ask by itself, because the notes of other members do not have `resetsSum`.
     if (this.lacksRunningSum && this.peersRespond) return true
     if (state.name === 'comparing') return true
 
-    // Before the first command, a state in memory is rebuilt at each start, so its definition may still change.
+    // A state in memory is not compared before its first command. Until then it is rebuilt from the machine's
+    // definition at each start, and that definition may still change. A state in files persists from its first version
+    // on.
     const hasState = commands > 0 || (storage.files !== undefined && version > 0) || quarantine.doubt !== undefined
     return hasState && commands !== this.settledCommands
   }
@@ -282,7 +298,7 @@ export class Comparison {
     const interval = Math.min(intervalMs, member.electionTimeout) + digestMs
     const due = this.neededSince + (member.status.leading ? interval : 2 * interval)
     if (now >= due) void this.ask()
-    else this.asking.at(due)
+    else this.askAlarm.at(due)
   }
 
   private async ask(): Promise<void> {
@@ -290,12 +306,12 @@ export class Comparison {
     this.isAsking = true
     this.neededSince = undefined
 
-    // A member that lags may find in the log the comparison that it needs.
+    // Catch up first, because the rest of the log may already contain the comparison that this member needs.
     const isDue = (await reporter.catchUp()) && this.needsComparison && this.peersRespond
     if (isDue) await member.submit({ type: 'compare', resetsSum: this.lacksRunningSum, isUrgent: !state.allows.calls })
 
     this.isAsking = false
-    this.asking.soon()
+    this.askAlarm.soon()
   }
 
   // Judging the reports
@@ -306,9 +322,9 @@ export class Comparison {
     const { self, status } = member
     const { voters } = status.committedMembership
     const { own } = reporter
-    this.judged = machine.state.schedule.reports
+    this.lastJudgedReports = machine.state.schedule.reports
 
-    // This member's own old reports may describe a state that it has since discarded, so they are left out.
+    // Leave out this member's own reports on a state that it has since discarded, in a repair or after being overruled.
     const discardedThrough = quarantine.doubt === 'repairing' ? this.doubtedThrough : guard.discardedThrough
     const reports = this.reports.all().filter((report) => report.member !== self || report.index > discardedThrough)
     const difference = findDifference(reports, self, own, voters)
@@ -316,18 +332,19 @@ export class Comparison {
 
     if (difference !== undefined) {
       if (!this.waitsBeforeStop(difference, tally)) return member.enter(() => this.stop(difference, tally))
-      this.judging.after(retryMs)
+      this.judgeAlarm.after(retryMs)
     }
 
-    if (own !== undefined && tally !== undefined) member.enter(() => this.follow(own, tally))
-    this.limitByzantineWait()
+    if (own !== undefined && tally !== undefined) member.enter(() => this.actOnTally(own, tally))
+    this.serveIfByzantineWaitIsOver()
   }
 
-  /** Acts on a comparison that has not stopped this member. */
-  private follow(own: ComputedReport, tally: Tally): void {
+  /** Confirms or disputes this member's state, as the reports suggest, and decides whether to ask again. */
+  private actOnTally(own: ComputedReport, tally: Tally): void {
     const { quarantine, faultModel } = this.parts
     const { voters, same, different, logged } = tally
-    const finding = findingOf(tally, faultModel.witnesses(voters) - 1)
+    const faultyMax = faultModel.witnesses(voters) - 1
+    const finding = findingOf(tally, faultyMax)
 
     const isConfirmed = finding === 'confirmed' || (finding === 'likely' && this.hasWaitedForObjections())
     if (finding === 'confirmed' || finding === 'disputed') this.likelySince = undefined
@@ -335,11 +352,13 @@ export class Comparison {
     if (isConfirmed) this.confirm(own, tally)
     else if (finding === 'disputed') this.dispute(own, tally)
 
+    // Stop asking once a majority has reported on this state, and the log has this member's matching report. A member
+    // in doubt must go on asking until it gets a comparison that is recent enough to end the doubt.
     const isCurrent = quarantine.doubt === undefined || own.index > this.doubtedThrough
     const hasMajorityReported = 2 * (same.length + different.length) > voters
     if (isCurrent && logged === 'same' && hasMajorityReported) this.settledCommands = own.commands
 
-    this.asking.soon()
+    this.askAlarm.soon()
   }
 
   /** Whether the voters that have not reported have had an election timeout to object. If not, sets the alarm. */
@@ -349,7 +368,7 @@ export class Comparison {
     const until = this.likelySince + member.electionTimeout
     if (member.now() >= until) return true
 
-    this.judging.at(until)
+    this.judgeAlarm.at(until)
     return false
   }
 
@@ -358,7 +377,8 @@ export class Comparison {
     this.sharedCommands = commands
     this.sharedAt = member.now()
 
-    // The repair of the others must get this state, and not the commands that they could not reproduce.
+    // Members that differ will be repaired. Take a snapshot for them, because a replay of the log would only repeat the
+    // commands that they could not reproduce.
     if (different.length > 0) machine.requestSnapshot(index)
 
     if (index > this.doubtedThrough) {
@@ -373,7 +393,8 @@ export class Comparison {
   /** Suspends calls, because a peer has another state and no majority has decided between the two. */
   private dispute({ index, isCopy }: ComputedReport, { different }: Tally): void {
     const { quarantine, signals, log } = this.parts
-    // The objection may have come only after this member had stopped waiting for one.
+    // The objection may arrive after the wait for objections has ended and the copy mark was removed. Put the mark
+    // back.
     if (isCopy) quarantine.markCopy()
     if (quarantine.doubt !== undefined) return
 
@@ -388,13 +409,13 @@ export class Comparison {
   }
 
   /** Under PBFT, lets the member serve if its confirmation takes longer than `byzantineElectionTimeouts`. */
-  private limitByzantineWait(): void {
+  private serveIfByzantineWaitIsOver(): void {
     const { member, reporter, faultModel, signals, log } = this.parts
     if (!faultModel.isByzantine) return
 
     const digestMs = (reporter.own?.length ?? 0) / lengthPerMs
     const until = this.comparingSince + byzantineElectionTimeouts * member.electionTimeout + digestMs
-    if (member.now() < until) return this.judging.at(until)
+    if (member.now() < until) return this.judgeAlarm.at(until)
 
     log.warn('the members have not completed a comparison in time: this member serves without one')
     this.isUnproven = false
@@ -404,9 +425,11 @@ export class Comparison {
   // Stopping
 
   /**
-   * Whether a member that differs must keep running for now, without serving calls. It waits for its report to reach
-   * the log, because only then do the peers prepare a snapshot for its repair. It also waits for open votes on
-   * commands.
+   * Whether a member that differs must keep running for now. It has three reasons to wait:
+   *
+   * - All members must stop, and the peers do not know that yet.
+   * - Its report is not in the log yet. Only that report makes the peers prepare a snapshot for its repair.
+   * - The members are still voting on a command at which `apply` has thrown.
    */
   private waitsBeforeStop({ type, index }: Difference, tally: Tally | undefined): boolean {
     const { member, guard, quarantine } = this.parts
@@ -422,15 +445,19 @@ export class Comparison {
     return (awaitsReport || guard.awaitsVerdict) && now < this.differsSince + verdictTimeoutMs
   }
 
-  /** Each comparison has its own wait, because a peer judges only the newest one in which it takes part. */
+  /**
+   * Returns when this member first saw the split at `index`. The wait starts over for each new comparison, because a
+   * peer judges only the newest one in which it takes part.
+   */
   private splitSince(index: Index, now: number): number {
     if (this.split?.index !== index) this.split = { index, since: now }
     return this.split.since
   }
 
   /**
-   * Halts the member as diverged. Usually it then needs a repair to start again. But if the wrong state has not reached
-   * the disk, and is due to this start, the member may restart with the previous code and be compared again.
+   * Halts the member as diverged. Usually it then needs a repair (`quarantine.stop`). The exception is a wrong state
+   * that arose in this run and has not reached the disk. Such a member only halts (`quarantine.halt`), so that it can
+   * be restarted with the previous code and compared again.
    */
   private stop(difference: Difference, tally: Tally | undefined): void {
     const { member, machine, guard, quarantine } = this.parts

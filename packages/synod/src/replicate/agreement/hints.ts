@@ -16,12 +16,13 @@ interface HintsParts {
 }
 
 /**
- * Names the likely causes of a divergence, and the option that would prevent it. It compares what the members have
- * published about their libraries, code and runtimes. `Comparison` appends the text to its messages.
+ * When a member's state differs from that of its peers, this class suggests why. Each member publishes its library
+ * version (of SQLite, for example), a checksum of its code, and its JavaScript runtime in the membership. A difference
+ * in any of them is a likely cause. `Comparison` appends the resulting text to its error messages.
  */
 export class Hints {
   private readonly parts: HintsParts
-  /** What this member had published before this start. A replay may contradict what that runtime has computed. */
+  /** The runtime of this member's previous run. If it has changed, a replay may compute other results than that run. */
   private earlierRuntime: string | undefined
 
   constructor(parts: HintsParts) {
@@ -33,17 +34,22 @@ export class Hints {
 
   /** Returns sentences to append to a report of divergence, or '' if there is nothing to add. */
   text(): string {
-    const causes = [this.library(), this.deployment() ?? this.changedCode(), this.runtime()]
+    // During a deployment the members' code is expected to differ, so that is not reported as a cause of its own.
+    const causes = [this.libraryCause(), this.deploymentCause() ?? this.changedCodeCause(), this.runtimeCause()]
     const sentences = causes.filter((cause) => cause !== undefined).map((cause) => `. A likely cause is ${cause}`)
     return sentences.join('') + this.prevention()
   }
 
-  /** Advises `execution: 'leader'`. Returns '' if the machine has that option already, or cannot have it (PBFT). */
+  /**
+   * Advises `execution: 'leader'`, with which only the leader runs a command and the others copy its writes. Returns ''
+   * if the machine has that option already, or cannot have it (PBFT).
+   */
   private prevention(): string {
     const { machine, code, isByzantine } = this.parts
     const handlers = handlersOf(code.machine)
     if (isByzantine || handlers?.runsOnLeader === true) return ''
 
+    // The option needs declared commands, and a storage with a recorder, which captures the writes of a command.
     const canSetOption = handlers !== undefined && machine.recorder !== undefined
     const prerequisite = canSetOption ? '' : 'declare `commands` with `collections` or `sqlite`, and '
     return `. To let commands use any library and change in a deployment, ${prerequisite}set \`execution: 'leader'\``
@@ -51,19 +57,19 @@ export class Hints {
 
   // Each of the following methods describes one possible cause, or returns undefined if nothing points to it.
 
-  private library(): string | undefined {
+  private libraryCause(): string | undefined {
     const { self, status } = this.parts.member
-    const own = this.parts.code.machine.library
+    const ownLibrary = this.parts.code.machine.library
 
     const others = membersOf(status.membership)
-      .filter((member) => member !== self && libraryOf(status.membership, member) !== own)
+      .filter((member) => member !== self && libraryOf(status.membership, member) !== ownLibrary)
       .map((member) => `${nameIn(member)} has ${libraryOf(status.membership, member) ?? 'an unknown version'}`)
-    if (own === undefined || others.length === 0) return undefined
+    if (ownLibrary === undefined || others.length === 0) return undefined
 
-    return `that this member has ${own}, but ${others.join(' and ')}: use one version on all members`
+    return `that this member has ${ownLibrary}, but ${others.join(' and ')}: use one version on all members`
   }
 
-  private deployment(): string | undefined {
+  private deploymentCause(): string | undefined {
     const { member, machine, code } = this.parts
     const newest = Math.max(code.versions.at(-1) ?? 0, newestVersionOf(member.status.membership))
     if (newest <= machine.version) return undefined
@@ -74,14 +80,14 @@ export class Hints {
     )
   }
 
-  private changedCode(): string | undefined {
+  private changedCodeCause(): string | undefined {
     const { member, machine, code } = this.parts
     const { membership } = member.status
-    const own = String(code.sums[machine.version])
+    const ownSum = String(code.sums[machine.version])
 
     const others = membersOf(membership).filter((id) => {
       const sum = codeSumOf(membership, id, machine.version)
-      return id !== member.self && sum !== undefined && sum !== own
+      return id !== member.self && sum !== undefined && sum !== ownSum
     })
     if (others.length === 0) return undefined
 
@@ -91,15 +97,15 @@ export class Hints {
     )
   }
 
-  private runtime(): string | undefined {
+  private runtimeCause(): string | undefined {
     const { runtime, member } = this.parts
     const { membership } = member.status
 
     const others = membersOf(membership).flatMap((id) => {
       const isSelf = id === member.self
-      const other = isSelf ? this.earlierRuntime : runtimeOf(membership, id)
-      if (other === undefined || other === runtime) return []
-      return isSelf ? `it ran on ${other} before` : `${nameIn(id)} runs on ${other}`
+      const otherRuntime = isSelf ? this.earlierRuntime : runtimeOf(membership, id)
+      if (otherRuntime === undefined || otherRuntime === runtime) return []
+      return isSelf ? `it ran on ${otherRuntime} before` : `${nameIn(id)} runs on ${otherRuntime}`
     })
     if (others.length === 0) return undefined
 

@@ -1,7 +1,7 @@
 /**
- * A state in memory ends with its process, and a replay cannot reproduce what a nondeterministic `apply` has done. A
- * member that diverges therefore writes its state to a file, from which `backupFromDirectory` continues. A storage with
- * its own files saves the commands that they still lack.
+ * Preserves the state of a member that has diverged from its peers. The operator may decide that this state is the
+ * right one, and make a backup of it with `backupFromDirectory`. A replay of the log could not rebuild it, because a
+ * nondeterministic `apply` gives other results the second time.
  *
  * @module
  */
@@ -16,21 +16,29 @@ import { readBackup, writeBackup } from '../backup/backup-file.ts'
 export async function keepState(directory: string, index: Index, machine: ReplicatedMachine): Promise<void> {
   const { stored } = machine
   const { files } = machine.state.storage
-  // `stored` and `files` exist only for a storage with its own files, such as SQLite.
+
+  // A state in memory would end with the process, so write it to a file.
   if (stored === undefined || files === undefined)
     return writeBackup(join(directory, `diverged-${index}`), async () => machine.snapshot())
 
-  // Sync the files directly: `stored.sync` would not call back, because the member has halted.
+  // A storage with its own files, such as SQLite, only has to save its latest commands. Then sync the files directly:
+  // `stored.sync` would never call back, because the member has halted.
   stored.save(Math.max(index, stored.index))
   await promisify(files.sync.bind(files))()
 }
 
-/** Loads the kept state if there is one after the index `loaded`. Returns the index that the machine has then. */
-export async function loadKeptState(directory: string, loaded: Index, install: () => SnapshotSink): Promise<Index> {
-  // Any other file counts as index 0.
-  const indexes = (await readdir(directory)).map((name) => Number(/^diverged-(\d+)$/.exec(name)?.[1] ?? 0))
-  const index = Math.max(loaded, ...indexes)
-  if (index === loaded) return index
+/**
+ * Loads the newest file that `keepState` has written, unless the machine is already that far. `machineIndex` is the log
+ * index that the machine's state has now. Returns the index that it has afterward.
+ */
+export async function loadKeptState(
+  directory: string,
+  machineIndex: Index,
+  install: () => SnapshotSink,
+): Promise<Index> {
+  const keptIndexes = (await readdir(directory)).map(keptIndexOf)
+  const index = Math.max(machineIndex, ...keptIndexes)
+  if (index === machineIndex) return index
 
   const sink = install()
   await readBackup(join(directory, `diverged-${index}`), (bytes) => sink.write(bytes))
@@ -38,4 +46,9 @@ export async function loadKeptState(directory: string, loaded: Index, install: (
   while (sink.prepare?.() === true) continue
   sink.finish()
   return index
+}
+
+/** Returns 17 for the file `diverged-17`, and 0 for a file that is not a kept state. */
+function keptIndexOf(fileName: string): Index {
+  return Number(/^diverged-(\d+)$/.exec(fileName)?.[1] ?? 0)
 }

@@ -18,8 +18,9 @@ const syncEvery: Milliseconds = 1000
 
 export type OutcomePorts = Pick<Ports, 'disk' | 'checksum' | 'log'> & { readonly clock: Pick<Ports['clock'], 'now'> }
 
-/** The first record: the member's disk ID, and the command after which outcomes are known. */
+/** The first record. Its `disk` is `OutcomeFile.diskId`, and the other fields have the same names in that class. */
 type HeadRecord = { readonly disk: string; readonly after: number; readonly code?: CodeSums | undefined }
+/** One rejected command, with the error that `apply` has thrown. */
 type RejectionRecord = { readonly command: number } & Omit<Thrown, 'type'>
 /** The last record. Its fields are those of `OutcomeFile` with the same names. */
 type ProgressRecord = { readonly through: number; readonly overruled: number; readonly overruledAt: Index }
@@ -32,34 +33,49 @@ const recordHeaderBytes = 8
  * Remembers which commands this member has applied and which it has rejected, for as long as a restart may replay them.
  * `OutcomeGuard` owns it, and identifies a command by its number in the order of application.
  *
- * The file lists the rejected commands, and ends with a record of the member's progress. Each write replaces that last
- * record. Checksums are chained, so after a power loss the file either is an earlier version or has no last record.
+ * The file covers one range of commands without gaps, and lists only the rejected ones. All others in the range were
+ * applied. After a magic string and a version, the file has these records:
  *
- * It is written before callers get their responses, which is enough to survive a process crash, and is synced in the
- * background. A power loss may lose its end, but the votes in the log still protect the rejected commands.
+ *     HeadRecord, RejectionRecord, RejectionRecord, ..., ProgressRecord
+ *
+ * A write usually overwrites only the progress record, with any new rejections and a new progress record. Each checksum
+ * also covers all earlier records, so after a power loss the file either is an earlier version or has no last record.
+ *
+ * The file is written before callers get their responses, which is enough to survive a process crash. It is synced in
+ * the background. A power loss may lose its end, but the members' votes in the log still protect the rejected commands.
  */
 export class OutcomeFile {
-  /** The commands after `after`, up to and including `through`, are known. */
+  /** The known range begins after this command. */
   after = 0
+  /** The last command of the known range. */
   through = 0
-  /** A command on which the majority has overruled this member, until the state reflects that; otherwise 0. */
+  /**
+   * A command for which the majority has chosen the opposite of this member's outcome, or 0 if there is none. It is
+   * cleared once the member's state follows the majority.
+   */
   overruled = 0
   /** The log index at which this member was last overruled, or 0. */
   overruledAt: Index = 0
   /** The checksums of the code that has last applied new commands here. Undefined if the file does not record them. */
   code: CodeSums | undefined
   private readonly rejected = new Map<number, Thrown>()
-  /** The disk ID of the member to which the outcomes belong. */
-  private disk: string | undefined
+  /** Identifies the member to which the outcomes belong. A new member in the same directory gets a new ID. */
+  private diskId: string | undefined
   private readonly ports: OutcomePorts
   private readonly halt: (reason: Halt) => void
   private readonly out = new Writer(256)
-  /** Where the last record begins, and the checksum before it. Undefined if the whole file must be written. */
-  private end: { readonly offset: number; readonly checksum: number } | undefined
+  /**
+   * Where the next write begins, which is at the progress record, and the checksum of the records before that.
+   * Undefined if the whole file must be written.
+   */
+  private appendPoint: { readonly offset: number; readonly checksum: number } | undefined
   /** The rejected commands that the next write must append. */
   private unwritten: number[] = []
+  /** Whether the file has all changes, at least in the page cache. */
   private isWritten = true
+  /** Whether `maintain` has begun a sync since the last write. */
   private isSynced = true
+  /** Whether that sync is still running. */
   private isSyncing = false
   /** Whether the directory has been synced since the file was created. */
   private hasDurableName = false
@@ -77,6 +93,8 @@ export class OutcomeFile {
     const { disk } = this.ports
     const loaded = (bytes: Uint8Array | DiskError): void => {
       if (!(bytes instanceof DiskError)) return done(this.parse(bytes))
+
+      // The member can start without this file, or with a damaged one. Any other error is a failure of the disk.
       if (bytes.code === 'unreadable') this.warnOfDamage(bytes)
       const canStart = bytes.code === 'not-found' || bytes.code === 'unreadable'
       done(canStart ? undefined : diskFailure(bytes))
@@ -98,6 +116,7 @@ export class OutcomeFile {
         const body = input.bytes()
         checksum = this.ports.checksum(body, checksum)
         if (checksum !== expected || body.length === 0) throw new Malformed('a record has the wrong checksum')
+        // The version is checked after the checksum, so that a damaged file is not mistaken for one of another release.
         if (foundVersion !== version) {
           const message = `the file ${fileName} has version ${foundVersion}, but this release supports version ${version}`
           return { code: 'incompatible', message }
@@ -117,7 +136,7 @@ export class OutcomeFile {
 
   private restore(record: FileRecord): void {
     if ('disk' in record) {
-      this.disk = record.disk
+      this.diskId = record.disk
       this.after = record.after
       this.through = record.after
       this.code = record.code
@@ -139,13 +158,13 @@ export class OutcomeFile {
   }
 
   /** Discards what was read if it belongs to an earlier member in the same directory. */
-  belongTo(disk: string): void {
-    if (this.disk === disk) return
+  belongTo(diskId: string): void {
+    if (this.diskId === diskId) return
 
-    this.disk = disk
+    this.diskId = diskId
     this.code = undefined
     this.markOverruled(0, 0)
-    this.restartAfter(0)
+    this.beginRangeAfter(0)
   }
 
   /** Returns undefined if the command is not known. */
@@ -157,7 +176,7 @@ export class OutcomeFile {
   /** Sets the outcome of a command, and forgets all later ones: they were computed from another state. */
   set(command: number, outcome: Thrown | 'applied'): void {
     // The known commands are one range without gaps, so a command outside it begins a new range.
-    if (command <= this.after || command > this.through + 1) this.restartAfter(command - 1)
+    if (command <= this.after || command > this.through + 1) this.beginRangeAfter(command - 1)
     else if (command <= this.through) this.forget((known) => known >= command)
 
     this.through = command
@@ -168,12 +187,14 @@ export class OutcomeFile {
     this.unwritten.push(command)
   }
 
+  /** Records the checksums of the code that applies new commands from now on. */
   setCode(code: CodeSums): void {
+    // This is called for each command, nearly always with the same object.
     if (code === this.code) return
 
     if (JSON.stringify(code) !== JSON.stringify(this.code)) {
       // The code is in the first record, so the whole file must be written again.
-      this.end = undefined
+      this.appendPoint = undefined
       this.isWritten = false
     }
     this.code = code
@@ -186,6 +207,7 @@ export class OutcomeFile {
     this.isWritten = false
   }
 
+  /** Removes the commands up to and including this one from the known range. */
   forgetThrough(command: number): void {
     if (command <= this.after || command > this.through) return
 
@@ -194,23 +216,24 @@ export class OutcomeFile {
     this.forget((known) => known <= command)
   }
 
-  private restartAfter(command: number): void {
+  private beginRangeAfter(command: number): void {
     this.after = command
     this.through = command
     this.forget(() => true)
   }
 
+  /** Drops rejections. Records cannot be removed from the middle of the file, so the next write replaces all of it. */
   private forget(isForgotten: (command: number) => boolean): void {
     for (const command of this.rejected.keys()) if (isForgotten(command)) this.rejected.delete(command)
-    this.end = undefined
+    this.appendPoint = undefined
   }
 
   /** Writes the changes to the page cache. Without disk space, `maintain` tries again. */
   write(): void {
     if (this.isWritten || this.hasFailed) return
 
-    const { out, end, after, through, overruled, overruledAt } = this
-    let checksum = end?.checksum ?? 0
+    const { out, appendPoint, after, through, overruled, overruledAt } = this
+    let checksum = appendPoint?.checksum ?? 0
     const add = (record: FileRecord): void => {
       // Leave space for the checksum, which is filled in below. `out.control` is the writer's buffer.
       const at = out.length
@@ -221,23 +244,26 @@ export class OutcomeFile {
     }
 
     out.reset()
-    if (end === undefined) {
+    if (appendPoint === undefined) {
       out.raw(magic)
       out.u32(version)
-      add({ disk: this.disk ?? '', after, code: this.code })
+      add({ disk: this.diskId ?? '', after, code: this.code })
     }
 
-    for (const command of end === undefined ? this.rejected.keys() : this.unwritten) {
+    const commandsToWrite = appendPoint === undefined ? this.rejected.keys() : this.unwritten
+    for (const command of commandsToWrite) {
       const thrown = this.rejected.get(command)
       if (thrown === undefined) continue
+
+      // `type` is the same for every rejection, so it is not stored.
       const { type: _, ...error } = thrown
       add({ command, ...error })
     }
     this.unwritten = []
 
     // The next write begins here, and so replaces the progress record.
-    const offset = end?.offset ?? 0
-    this.end = { offset: offset + out.length, checksum }
+    const offset = appendPoint?.offset ?? 0
+    this.appendPoint = { offset: offset + out.length, checksum }
     add({ through, overruled, overruledAt })
 
     const error = this.ports.disk.write(fileName, offset, out.control.subarray(0, out.length))
@@ -251,7 +277,9 @@ export class OutcomeFile {
     this.write()
     if (!this.isWritten) return
 
-    const synced = (error: DiskError | undefined): void => error && this.failed(error)
+    const synced = (error: DiskError | undefined): void => {
+      if (error !== undefined) this.failed(error)
+    }
     this.ports.disk.sync(fileName, synced)
     this.ports.disk.syncDirectory(synced)
   }
@@ -278,13 +306,18 @@ export class OutcomeFile {
       if (error === undefined) this.hasDurableName = true
       else this.failed(error)
     }
-    disk.sync(fileName, (error) =>
-      error !== undefined || this.hasDurableName ? synced(error) : disk.syncDirectory(synced),
-    )
+    disk.sync(fileName, (error) => {
+      // After the first successful sync of the file, its name in the directory must be made durable too.
+      if (error === undefined && !this.hasDurableName) disk.syncDirectory(synced)
+      else synced(error)
+    })
   }
 
+  /**
+   * A lack of a resource, such as disk space, may pass, so `maintain` tries again. Any other error halts the member.
+   */
   private failed(error: DiskError): void {
-    this.end = undefined
+    this.appendPoint = undefined
     this.isWritten = false
     this.hasFailed = true
     this.nextSync = this.ports.clock.now() + syncEvery

@@ -19,7 +19,7 @@ export interface OutcomeGuardParts {
   readonly halt: (reason: Halt) => void
   /** Halts the member as diverged. With `isSaved`, its saved state is wrong, so a restart cannot help. */
   readonly contradicted: (message: string, isSaved: boolean) => void
-  /** Called inside the member when there may be votes to send or new verdicts. It must not call the member. */
+  /** Called when there may be votes to send or new verdicts. It runs during the member's work, and must not call it. */
   readonly votesChanged?: () => void
 }
 
@@ -28,13 +28,21 @@ interface GuardedMember {
   readonly diskId: string | undefined
 }
 
-/** The member applies nothing until there is a verdict on this command. */
+interface DecidedNote {
+  readonly index: Index
+  readonly author: NodeId
+  readonly note: VotesNote
+}
+
+/** `apply` has thrown at this command, and the member applies nothing more until there is a verdict on the command. */
 interface Waiting {
   readonly type: 'waiting'
   readonly command: number
   readonly index: Index
   readonly thrown: Thrown
+  /** When the wait began, or when the member was last without a leader. */
   since: Milliseconds
+  /** Lets the machine continue. Set by `whenDecided`. */
   wake?: () => void
 }
 
@@ -45,18 +53,20 @@ const votesPerNoteMax = 10_000
 const verdictTimeout: Milliseconds = 5000
 
 /**
- * Keeps a command applied or rejected, even if `apply` changes. The log holds only the command, so a replay with
- * different code could otherwise contradict what its caller was told.
+ * Makes sure that an applied command stays applied, and a rejected one stays rejected, even if `apply` changes. A
+ * command is rejected if `apply` throws. The log holds only the command and not its outcome, so a replay with different
+ * code could otherwise contradict what the caller was told. There are three rules:
  *
- * - A member never changes an outcome. On replay it skips the commands that it has rejected, and halts if one that it
- *   has applied now throws (`OutcomeFile`).
- * - Members agree. One whose `apply` throws reports that in the log, and the others respond. The majority's verdict
- *   binds everyone, including members that first see the command with different code (`Verdicts`).
- * - A member does not vote against a command that its previous code may have applied. It waits for the others' verdict,
- *   and halts if there is none.
+ * 1. A member never changes an outcome by itself. It records its outcomes in an `OutcomeFile`. On replay, it skips the
+ *    commands that it has rejected, and halts if a command that it has applied now throws.
+ * 2. The members agree. A member whose `apply` throws puts a vote into the log, and the others respond with theirs. The
+ *    result is the _verdict_. It binds all members, including those that first see the command with different code. A
+ *    member whose own outcome contradicts the verdict is _overruled_, and halts.
+ * 3. A member does not vote against a command that its previous code may have applied. It waits for the others'
+ *    verdict, and halts if there is none.
  *
- * The guard runs inside the member, where the machine calls `outcomeOf` for each command. A command is identified by its
- * number in the order of application. A member is _overruled_ if its own outcome contradicts the verdict.
+ * The machine calls `outcomeOf` for each command. A `command` in this file is always a number: the command's position
+ * in the order of application. An `index` is the position of a log entry, which may hold several commands.
  */
 export class OutcomeGuard implements Guard {
   private readonly parts: OutcomeGuardParts
@@ -71,13 +81,11 @@ export class OutcomeGuard implements Guard {
   private readonly commandOfError = new WeakMap<Thrown, number>()
   /** Commands on which this member may have to vote. */
   private readonly unvoted = new Set<number>()
-  /** Votes that are decided, and whose entries are not applied yet. */
-  private upcoming: { readonly index: Index; readonly author: NodeId; readonly note: VotesNote }[] = []
-  /**
-   * Number of entries of `upcoming` that are applied by now. A replay may have very many, so they are removed together.
-   */
-  private appliedUpcoming = 0
-  /** Snapshots that the engine does not rely on yet, so a restart may still replay the commands in them. */
+  /** The notes with votes that are decided in the log, oldest first. */
+  private decidedNotes: DecidedNote[] = []
+  /** How many of `decidedNotes` are applied. They are removed all at once, because a replay may have very many. */
+  private appliedNoteCount = 0
+  /** Snapshots that are taken, but not yet adopted by the engine. A restart may still replay the commands in them. */
   private snapshots: { readonly index: Index; readonly commands: number }[] = []
   /** Number of commands in the newest snapshot or saved database. A restart cannot change their outcomes. */
   private savedCommands = 0
@@ -105,12 +113,12 @@ export class OutcomeGuard implements Guard {
     return this.member.status.committedMembership.voters
   }
 
-  /** The digests that this member has reported up to this index may be of a state that it has since discarded. */
+  /** Up to this index, the state checksums that this member has reported may describe a state that it has discarded. */
   get discardedThrough(): Index {
     return this.file.overruledAt
   }
 
-  /** The state whose digests this member has reported up to this index is gone, after a repair or a restart. */
+  /** Sets `discardedThrough` durably, because a repair or a restart has replaced the state. */
   discardReports(index: Index): void {
     this.file.belongTo(this.member.diskId ?? '')
     this.file.markOverruled(this.file.overruled, index)
@@ -130,14 +138,18 @@ export class OutcomeGuard implements Guard {
   /** Called once the member has read its log, before it hears from any peer. */
   opened(member: GuardedMember): void {
     const { lastAccepted, lastIndex } = member.status
+    // Some engines keep undecided entries outside their log, and report the highest of those as `lastAccepted`.
     this.openedMember = member
     this.inheritedThrough = lastAccepted ?? lastIndex
   }
 
-  /** Votes count as soon as they are decided, so a member that catches up usually knows a verdict before the command. */
+  /**
+   * Counts the votes in a note as soon as the note is decided, which may be long before it is applied. A member that
+   * catches up therefore usually knows a verdict before it reaches the command.
+   */
   decided(index: Index, author: NodeId, note: VotesNote): void {
     this.verdicts.add(author, note)
-    this.upcoming.push({ index, author, note })
+    this.decidedNotes.push({ index, author, note })
     const { stage } = this
     if (stage.type === 'waiting' && this.verdicts.get(stage.command) !== undefined) this.resume(stage)
   }
@@ -147,7 +159,7 @@ export class OutcomeGuard implements Guard {
    * undefined if it is applied. It may instead stop the member, or begin to wait for a verdict.
    */
   outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined {
-    if (this.hasStopped) return stopped
+    if (this.hasStopped) return errorAfterStop
 
     const { file } = this
     file.belongTo(this.member.diskId ?? '')
@@ -155,41 +167,46 @@ export class OutcomeGuard implements Guard {
     if (command === file.overruled) file.markOverruled(0)
 
     // The outcome recorded before a restart: 'applied', the error that rejected the command, or undefined if none.
-    const before = file.get(command)
+    const recorded = file.get(command)
     const verdict = this.verdicts.get(command)
-    if (this.stopIfOverruled(command)) return stopped
-    if (typeof before === 'object') return this.noteRejection(command, before)
+    if (this.stopIfOverruled(command)) return errorAfterStop
+    if (typeof recorded === 'object') return this.noteRejection(command, recorded)
 
+    // Run the command. It must not throw if it is known to be applied, from this member's record or from the verdict.
     const thrown = attempt()
-    if (thrown !== undefined && (before ?? verdict) === 'applied') {
+    if (thrown !== undefined && (recorded ?? verdict) === 'applied') {
       this.stop(
-        `command ${command} was applied ${before === undefined ? 'by the other members' : 'before this restart'}, but ` +
+        `command ${command} was applied ${recorded === undefined ? 'by the other members' : 'before this restart'}, but ` +
           `now \`apply\` throws ${thrown.name} ${JSON.stringify(thrown.message.slice(0, 200))}. Its caller may have been ` +
           'told that it succeeded: start this member with a version of `apply` that accepts the command',
       )
-      return stopped
+      return errorAfterStop
     }
 
-    // An entry that is new since startup shows which code is in use. An older one may have met the previous code.
+    // An entry that has arrived since startup has met only the current code, so record that code as the one in use. An
+    // older entry may have met the previous code. If it throws now, and nothing is known about it, rule 3 applies.
     if (place.index > this.inheritedThrough) file.setCode(this.parts.code)
-    else if (thrown !== undefined && (before ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
+    else if (thrown !== undefined && (recorded ?? verdict) === undefined && this.mayHaveBeenApplied(place)) {
       this.stage = { type: 'waiting', command, index: place.index, thrown, since: this.parts.ports.clock.now() }
       return thrown
     }
 
+    // A command that the majority has rejected is rejected here too, even if it has not thrown.
     const outcome = thrown ?? (verdict === 'rejected' ? rejectedByMajority() : undefined)
-    if (before === undefined) file.set(command, outcome ?? 'applied')
+    if (recorded === undefined) file.set(command, outcome ?? 'applied')
     return outcome && this.noteRejection(command, outcome)
   }
 
   /**
-   * Whether other code may have applied a command that was in the log at startup, without leaving a record: a crash
-   * loses the newest outcomes. An acknowledged command is in the logs of a majority. If all those members withhold
-   * their vote on it, no majority can reject it.
+   * Whether the previous code may have applied a command that was in the log at startup. The file need not show that,
+   * because a crash loses its newest outcomes.
+   *
+   * Waiting in this case protects acknowledged commands. Such a command is in the logs of a majority, and if all those
+   * members withhold their vote, no majority can reject it.
    */
   private mayHaveBeenApplied({ index, version }: Place): boolean {
     const previous = this.file.code?.[version]
-    return previous !== undefined && previous !== this.parts.code[version] && !this.isReplaced(index)
+    return previous !== undefined && previous !== this.parts.code[version] && !this.isCoveredBySnapshot(index)
   }
 
   /** Calls `wake` when the wait for a verdict ends, or at once if the member is not waiting. */
@@ -203,9 +220,12 @@ export class OutcomeGuard implements Guard {
     wake?.()
   }
 
-  /** Ends a wait for which no verdict comes. The timeout runs only while there is a leader to commit votes. */
-  private reviewWait(waiting: Waiting): void {
-    if (this.isReplaced(waiting.index)) return this.resume(waiting)
+  /**
+   * Ends a wait if a peer's snapshot has made it needless, or stops the member if no verdict has come in time. The
+   * timeout runs only while there is a leader to commit votes.
+   */
+  private endWaitIfDue(waiting: Waiting): void {
+    if (this.isCoveredBySnapshot(waiting.index)) return this.resume(waiting)
 
     const now = this.parts.ports.clock.now()
     if (this.member.status.leader === undefined) waiting.since = now
@@ -213,7 +233,7 @@ export class OutcomeGuard implements Guard {
   }
 
   /** Whether a peer's snapshot is about to replace the outcome of this entry. */
-  private isReplaced(index: Index): boolean {
+  private isCoveredBySnapshot(index: Index): boolean {
     return (this.member.status.snapshot?.index ?? 0) >= index
   }
 
@@ -235,25 +255,32 @@ export class OutcomeGuard implements Guard {
     if (this.hasStopped) return
     this.appliedIndex = index
 
-    for (;;) {
-      const next = this.upcoming[this.appliedUpcoming]
-      if (next === undefined || next.index > index) break
-
-      this.appliedUpcoming++
-      if (this.appliedUpcoming === this.upcoming.length) {
-        this.upcoming = []
-        this.appliedUpcoming = 0
-      }
-
+    let next = this.takeNoteThrough(index)
+    while (next !== undefined) {
       for (const command of [...next.note.rejected, ...next.note.applied]) {
+        // A vote on a command that does not exist yet is invalid. Any other vote calls for this member's own.
         if (command < 1 || command > commands) this.verdicts.discard(command, next.author)
         else if (this.stopIfOverruled(command)) return
         else this.unvoted.add(command)
       }
       this.parts.votesChanged?.()
+      next = this.takeNoteThrough(index)
     }
 
     this.file.write()
+  }
+
+  /** Takes the oldest unapplied note from `decidedNotes`, provided that it is in the log at or before `index`. */
+  private takeNoteThrough(index: Index): DecidedNote | undefined {
+    const next = this.decidedNotes[this.appliedNoteCount]
+    if (next === undefined || next.index > index) return undefined
+
+    this.appliedNoteCount++
+    if (this.appliedNoteCount === this.decidedNotes.length) {
+      this.decidedNotes = []
+      this.appliedNoteCount = 0
+    }
+    return next
   }
 
   /**
@@ -264,8 +291,9 @@ export class OutcomeGuard implements Guard {
     const verdict = this.verdicts.get(command)
     if (verdict === undefined || (this.ownVote(command) ?? verdict) === verdict) return false
 
+    // Record the verdict in place of this member's outcome, for the next start.
     this.file.set(command, verdict === 'applied' ? verdict : rejectedByMajority())
-    this.file.markOverruled(command, this.upcoming.at(-1)?.index ?? this.appliedIndex)
+    this.file.markOverruled(command, this.decidedNotes.at(-1)?.index ?? this.appliedIndex)
     this.file.flush()
 
     const isSaved = command <= this.savedCommands
@@ -288,10 +316,12 @@ export class OutcomeGuard implements Guard {
     this.snapshots.push({ index: this.appliedIndex, commands })
     this.savedCommands = commands
 
-    // The file names the command on which this member was overruled, or 0 if there is none.
+    // Nothing more is to do unless the snapshot contains a command on which this member was overruled (0 means none).
     const { overruled } = this.file
     if (overruled === 0 || commands < overruled || this.hasStopped) return
-    // At startup it is the member's own snapshot, and later a peer's.
+
+    // Before the member has opened, the snapshot is its own, and has the wrong outcome. Later, it comes from a peer,
+    // and has the right one.
     if (this.openedMember === undefined) this.stop(wrongSnapshotMessage(overruled), true)
     else this.file.markOverruled(0)
   }
@@ -316,6 +346,8 @@ export class OutcomeGuard implements Guard {
     let count = 0
 
     for (const command of this.unvoted) {
+      // Drop the commands that need no vote from this member. The others stay in `unvoted` until their vote is in the
+      // log.
       const vote = isVoter && this.verdicts.needsVote(command, parts.self) ? this.ownVote(command) : undefined
       if (vote === undefined) this.unvoted.delete(command)
       else if (count < votesPerNoteMax) {
@@ -333,12 +365,13 @@ export class OutcomeGuard implements Guard {
 
   /** Called inside the member. Reviews a wait, forgets the commands that no restart will replay, and syncs the file. */
   maintain(): void {
-    if (this.stage.type === 'waiting') this.reviewWait(this.stage)
+    if (this.stage.type === 'waiting') this.endWaitIfDue(this.stage)
 
-    const relied = this.member.status.snapshot?.index ?? -1
-    const newest = this.snapshots.findLast(({ index }) => index <= relied)
+    // A restart begins at the snapshot that the engine has adopted, so the outcomes before that are no longer needed.
+    const durableIndex = this.member.status.snapshot?.index ?? -1
+    const newest = this.snapshots.findLast(({ index }) => index <= durableIndex)
     if (newest !== undefined) {
-      this.snapshots = this.snapshots.filter(({ index }) => index > relied)
+      this.snapshots = this.snapshots.filter(({ index }) => index > durableIndex)
       this.file.forgetThrough(newest.commands - commandsKept)
       this.verdicts.forgetThrough(newest.commands - commandsKept)
     }
@@ -348,7 +381,7 @@ export class OutcomeGuard implements Guard {
 }
 
 /** The outcome of the commands that still arrive in the tick in which the member stops. No caller receives it. */
-const stopped: Thrown = { type: 'thrown', name: 'Error', message: 'this member has stopped' }
+const errorAfterStop: Thrown = { type: 'thrown', name: 'Error', message: 'this member has stopped' }
 
 function rejectedByMajority(): Thrown {
   return { type: 'thrown', name: 'Error', message: storedOutcomes.rejectedByMajority }

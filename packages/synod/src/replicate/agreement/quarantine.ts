@@ -1,8 +1,8 @@
 import { decodeUtf8, DiskError, encodeUtf8, Malformed, type Halt, type Ports } from '../../core/index.ts'
 
 /**
- * The names of the files that record a _verdict_, the finding that this member's data is wrong, by the code of its
- * halt. While one of them exists, the member does not start. It contains the reason, for the operator.
+ * A _verdict_ is the finding that this member's data is wrong. This table gives, for each halt code, the name of the
+ * file that records such a verdict. The file contains the reason, and the member does not start while it exists.
  */
 export const verdictFiles = { diverged: 'diverged', corrupt: 'damaged' } as const
 
@@ -12,7 +12,10 @@ export const verdictFiles = { diverged: 'diverged', corrupt: 'damaged' } as cons
  */
 type Doubt = 'repairing' | 'unconfirmed'
 
-/** While this file exists, the state is a copy of a peer's that no comparison has confirmed. See tally.ts. */
+/**
+ * This file exists while the state is a copy of a peer's, and no comparison has confirmed it. A copy agrees with its
+ * source even if both are wrong, so it counts for less when the members compare their states.
+ */
 const copyFile = 'copied'
 
 type Verdict = Halt & { readonly code: keyof typeof verdictFiles }
@@ -27,7 +30,7 @@ const reasonBytesMax = 4096
  * stops. Each fact is a marker file in the data directory. `Comparison` sets and clears them.
  */
 export class Quarantine {
-  /** Set until a majority of the voters has confirmed the state. */
+  /** Why the member must not serve calls. Cleared when a majority of the voters confirms its state. */
   doubt: Doubt | undefined
   /** Whether the state came from a peer, and has not been confirmed since. */
   isCopy = false
@@ -35,23 +38,28 @@ export class Quarantine {
   hasVerdict = false
   private readonly ports: Pick<Ports, 'disk' | 'log'>
   private readonly haltMember: (reason: Halt) => void
-  private readonly removing = new Set<string>()
+  private readonly markersBeingRemoved = new Set<string>()
 
   constructor(ports: Pick<Ports, 'disk' | 'log'>, halt: (reason: Halt) => void) {
     this.ports = ports
     this.haltMember = halt
   }
 
-  /** `done` gets the names of the directory's files, or the reason why the member must not start. */
+  /**
+   * Reads the marker files at startup. If there is a verdict, or the disk fails, `done` gets the reason why the member
+   * must not start. Otherwise it gets the names of all files in the directory.
+   */
   load(done: (outcome: readonly string[] | Halt) => void): void {
     const { disk } = this.ports
     disk.list((names) => {
       if (names instanceof DiskError) return done({ code: 'disk', message: names.message, cause: names })
+
       this.doubt = (['repairing', 'unconfirmed'] as const).find((name) => names.includes(name))
       this.isCopy = names.includes(copyFile)
 
       const code = (['diverged', 'corrupt'] as const).find((candidate) => names.includes(verdictFiles[candidate]))
       if (code === undefined) return done(names)
+
       disk.read(verdictFiles[code], 0, reasonBytesMax, (bytes) => {
         const reason = reasonIn(bytes) || 'the reason is unreadable'
         done({ code, message: `an earlier run marked this member as ${verdictFiles[code]}: ${reason}. ${remedy}` })
@@ -59,17 +67,17 @@ export class Quarantine {
     })
   }
 
-  /** Halts the member. Damage to its files also keeps it from starting again. */
+  /** Halts the member, which may then be restarted. The exception is damage to its files, which leads to `stop`. */
   halt(reason: Halt): void {
     if (reason.code === 'corrupt') this.stop({ ...reason, code: reason.code })
     else this.haltMember(reason)
   }
 
-  /** Stops the member until it is repaired. */
+  /** Halts the member, and records the verdict, so that the member cannot start again until it is repaired. */
   stop(verdict: Verdict): void {
     if (this.hasVerdict) return
     this.hasVerdict = true
-    this.create(verdictFiles[verdict.code], `${verdict.message}\n`)
+    this.createMarker(verdictFiles[verdict.code], `${verdict.message}\n`)
     this.haltMember({ ...verdict, message: `${verdict.message}. ${remedy}` })
   }
 
@@ -77,47 +85,47 @@ export class Quarantine {
   suspect(): void {
     if (this.doubt !== undefined) return
     this.doubt = 'unconfirmed'
-    this.create(this.doubt, '')
+    this.createMarker(this.doubt, '')
   }
 
   markCopy(): void {
     if (this.isCopy) return
     this.isCopy = true
-    this.create(copyFile, '')
+    this.createMarker(copyFile, '')
   }
 
   unmarkCopy(): void {
     if (!this.isCopy) return
     this.isCopy = false
-    this.remove(copyFile, () => this.isCopy)
+    this.removeMarker(copyFile, () => this.isCopy)
   }
 
   /** Called when a majority has the same state. */
   confirm(): void {
     const { doubt } = this
     this.doubt = undefined
-    if (doubt !== undefined) this.remove(doubt, () => this.doubt === doubt)
+    if (doubt !== undefined) this.removeMarker(doubt, () => this.doubt === doubt)
 
     this.unmarkCopy()
   }
 
   /** Removes a marker file. The removal is asynchronous, so the file is created again if it is needed by then. */
-  private remove(name: string, isNeededAgain: () => boolean): void {
-    if (this.removing.has(name)) return
-    this.removing.add(name)
+  private removeMarker(name: string, isNeededAgain: () => boolean): void {
+    if (this.markersBeingRemoved.has(name)) return
+    this.markersBeingRemoved.add(name)
 
     this.ports.disk.remove(name, (error) => {
-      this.removing.delete(name)
+      this.markersBeingRemoved.delete(name)
       this.logFailure(name, error)
-      if (isNeededAgain()) this.create(name, '')
+      if (isNeededAgain()) this.createMarker(name, '')
     })
   }
 
   /**
-   * Writes a marker file. A halted member gets no callbacks, so the directory's sync cannot wait for the file's, and
-   * both begin at once. Closing the disk waits for them.
+   * Writes a marker file durably. The member may halt right afterward, and then gets no more callbacks. So the sync of
+   * the directory does not wait for that of the file, and both begin at once. Closing the disk waits for them.
    */
-  private create(name: string, text: string): void {
+  private createMarker(name: string, text: string): void {
     const { disk } = this.ports
     const done = (error: DiskError | undefined): void => this.logFailure(name, error)
     done(disk.write(name, 0, encodeUtf8(text)))

@@ -12,46 +12,54 @@ interface RejectionsParts {
   readonly signals: Signals
 }
 
-/** How often the guard gets to sync its file and to review a wait, while it has either to do. */
+/** How often `OutcomeGuard.maintain` is called while the guard has a file to sync, or waits for a verdict. */
 const maintainEveryMs = 100
 
 /**
- * Does for the `OutcomeGuard` what must happen outside the member: sends its votes on rejected commands, calls its
- * periodic maintenance, and lets callers wait until a rejection is final.
+ * When `apply` throws, the command is rejected. Members with different code may disagree about that, so they vote on it
+ * through the log. The `OutcomeGuard` counts the votes, but it is synchronous and cannot send anything.
+ *
+ * This class does the asynchronous part: it sends the guard's votes, calls its periodic maintenance, and lets a caller
+ * wait until a rejection is final.
  */
 export class Rejections {
   private readonly parts: RejectionsParts
-  private readonly voting: Alarm
-  private readonly maintenance: Alarm
+  private readonly voteAlarm: Alarm
+  private readonly maintenanceAlarm: Alarm
   private isSending = false
-  private isMaintenanceDue = false
+  private isMaintenanceScheduled = false
 
   constructor(parts: RejectionsParts) {
     this.parts = parts
-    this.voting = parts.member.alarm(() => void this.sendVotes())
-    this.maintenance = parts.member.alarm(() => this.maintain())
+    this.voteAlarm = parts.member.alarm(() => void this.sendVotes())
+    this.maintenanceAlarm = parts.member.alarm(() => this.maintain())
 
     const { guard, signals } = parts
     signals.noteDecided.on(({ index, origin, note }) => {
       if (note.type === 'votes') guard.decided(index, origin, note)
     })
-    signals.votesChanged.on(this.voting.soon)
+    signals.votesChanged.on(this.voteAlarm.soon)
     signals.applied.on(() => this.scheduleMaintenance())
   }
 
-  /** Resolves with true once no restart or change of `apply` can revive the command, or with false if that stays unknown. */
+  /**
+   * Waits for the vote on the command that has thrown this error, at most until the time `until`. Returns true if no
+   * restart or change of `apply` can revive the command, and false if the command may yet count as applied.
+   */
   async isFinal(thrown: Thrown, until: number): Promise<boolean> {
     const { member, guard } = this.parts
     await member.waitFor(() => guard.verdictOn(thrown) !== 'pending' || this.hasOldVoter, until)
 
     const verdict = guard.verdictOn(thrown)
-    return verdict === 'rejected' || (this.hasOldVoter && verdict !== 'applied' && member.refusal === undefined)
+    if (verdict === 'rejected') return true
+
+    // With an old voter, a verdict may never come. This member's own rejection then counts, unless the vote has gone
+    // against it, or the member has stopped.
+    const isRunning = member.refusal === undefined
+    return this.hasOldVoter && verdict !== 'applied' && isRunning
   }
 
-  /**
-   * Whether a voter runs a release without the feature `notes`. It never votes on commands, so a majority might not
-   * form, and `isFinal` then goes by this member's own outcome.
-   */
+  /** Whether a voter runs a release that is too old to vote on commands. */
   private get hasOldVoter(): boolean {
     const { membership } = this.parts.member.status
     return membersWithout('notes', membership).some((member) => membership.voters.includes(member))
@@ -66,7 +74,7 @@ export class Rejections {
     for (let votes = guard.votes(); votes !== undefined; votes = guard.votes()) {
       const submitted = await member.submit(votes)
       if (isError(submitted)) {
-        this.voting.after(retryMs)
+        this.voteAlarm.after(retryMs)
         break
       }
     }
@@ -74,14 +82,14 @@ export class Rejections {
   }
 
   private scheduleMaintenance(): void {
-    if (this.isMaintenanceDue) return
-    this.isMaintenanceDue = true
-    this.maintenance.after(maintainEveryMs)
+    if (this.isMaintenanceScheduled) return
+    this.isMaintenanceScheduled = true
+    this.maintenanceAlarm.after(maintainEveryMs)
   }
 
   private maintain(): void {
     const { member, guard } = this.parts
-    this.isMaintenanceDue = false
+    this.isMaintenanceScheduled = false
 
     member.enter(() => guard.maintain())
     if (guard.needsMaintenance) this.scheduleMaintenance()

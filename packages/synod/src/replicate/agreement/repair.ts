@@ -46,19 +46,21 @@ export async function repair<State, Command, Result, Piece, Effect>(
     const tls = certificates && peerTls(new OwnCredentials(certificates, silent), Object.keys(urls))
     await checkQuorum(member, urls, tls)
 
-    const partial = await setAside(data)
+    const asideDirectory = await setAside(data)
 
     // `setAside` knows only the files of the built-in storages, so ask the storage whether it still has a state.
     const { isByzantine } = faultModels[member.protocol]
     const storage = code.machine.open({ directory: data, isByzantine, checksum: nativeChecksum })
     try {
       if (storage.files?.saved() !== undefined)
-        throw new Error(`the storage keeps its own files in ${data}: move them to ${partial}, and call this again`)
+        throw new Error(
+          `the storage keeps its own files in ${data}: move them to ${asideDirectory}, and call this again`,
+        )
     } finally {
       storage.close()
     }
 
-    return await finish(data, partial)
+    return await allowStart(data, asideDirectory)
   } finally {
     lock.release()
   }
@@ -66,7 +68,7 @@ export async function repair<State, Command, Result, Piece, Effect>(
 
 /** Throws unless a quorum of the other voters runs. A member under repair does not vote, so it could never finish. */
 async function checkQuorum(
-  { self, cluster, protocol: engine }: Member,
+  { self, cluster, protocol }: Member,
   urls: Readonly<Record<string, string>>,
   tls: ReturnType<typeof peerTls> | undefined,
 ): Promise<void> {
@@ -79,15 +81,19 @@ async function checkQuorum(
     }),
   )
 
+  // An address at which another cluster responds does not count.
   const running = responses.flatMap(({ name, response }) =>
     isError(response) || response.cluster !== cluster ? [] : { name, ...response },
   )
+
   // The member that has decided the most entries knows the newest membership.
   const mostRecent = running.toSorted((a, b) => b.decided - a.decided)[0]
   const voters = mostRecent?.membership.voters.map(nameIn) ?? []
   const runningVoters = running.filter(({ name }) => voters.includes(name))
-  const faulty = faultModels[engine].witnesses(voters.length) - 1
-  if (2 * runningVoters.length > voters.length + faulty) return
+
+  // A quorum is a majority, and somewhat more if the engine tolerates Byzantine members. Otherwise `faultyMax` is 0.
+  const faultyMax = faultModels[protocol].witnesses(voters.length) - 1
+  if (2 * runningVoters.length > voters.length + faultyMax) return
 
   const failures = responses.flatMap(({ name, response }) =>
     isError(response) ? `; ${name}: ${response.message}` : [],
@@ -98,27 +104,29 @@ async function checkQuorum(
   )
 }
 
-/** Moves the state to a subdirectory, and returns its path. */
+/** Moves the state to the subdirectory `before-repair.partial`, and returns its path. `allowStart` renames it later. */
 async function setAside(data: string): Promise<string> {
   const names = await readdir(data)
-  const partial = join(data, 'before-repair.partial')
+  const asideDirectory = join(data, 'before-repair.partial')
 
-  // A verdict file keeps the member from starting with half of its state.
+  // If this function is interrupted, the member must not start with half of its state. A verdict file (`diverged` or
+  // `damaged`) prevents any start, so write one unless there is one already.
   if (!Object.values(verdictFiles).some((name) => names.includes(name)))
     await writeFile(join(data, verdictFiles.corrupt), 'its repair was interrupted\n', { mode: 0o600 })
-  await mkdir(partial, { recursive: true, mode: 0o700 })
+  await mkdir(asideDirectory, { recursive: true, mode: 0o700 })
   syncDirectory(data)
 
   for (const name of names.filter((file) => copiedFiles.test(file)))
-    await copyDurably(join(data, name), join(partial, name))
+    await copyDurably(join(data, name), join(asideDirectory, name))
 
-  // A start after an interrupted call may have created an empty database, which must not replace the kept one.
-  const kept = await readdir(partial)
+  // An interrupted call may already have moved a file, and an attempt to start may then have created an empty database
+  // with the same name. That one is deleted, so that it does not overwrite the real one.
+  const alreadyMoved = await readdir(asideDirectory)
   for (const name of names.filter((file) => movedFiles.test(file)))
-    await (kept.includes(name) ? rm(join(data, name)) : rename(join(data, name), join(partial, name)))
+    await (alreadyMoved.includes(name) ? rm(join(data, name)) : rename(join(data, name), join(asideDirectory, name)))
 
-  syncDirectory(partial)
-  return partial
+  syncDirectory(asideDirectory)
+  return asideDirectory
 }
 
 async function copyDurably(from: string, to: string): Promise<void> {
@@ -132,14 +140,16 @@ async function copyDurably(from: string, to: string): Promise<void> {
 }
 
 /** Lets the member start again, and returns the final path of its old state. */
-async function finish(data: string, partial: string): Promise<string> {
-  const earlier = (await readdir(data)).map((name) => Number(/^before-repair-(\d+)$/.exec(name)?.[1] ?? 0))
-  const kept = join(data, `before-repair-${Math.max(...earlier) + 1}`)
-  await rename(partial, kept)
+async function allowStart(data: string, asideDirectory: string): Promise<string> {
+  // Each repair gets the next free number: `before-repair-1`, `before-repair-2`, and so on. Other files count as 0.
+  const earlierNumbers = (await readdir(data)).map((name) => Number(/^before-repair-(\d+)$/.exec(name)?.[1] ?? 0))
+  const finalDirectory = join(data, `before-repair-${Math.max(...earlierNumbers) + 1}`)
+  await rename(asideDirectory, finalDirectory)
 
+  // The marker must be durable before the verdict is removed, or the member could start as if it needed no repair.
   await writeFile(join(data, 'repairing'), '', { mode: 0o600 })
   syncDirectory(data)
   for (const name of Object.values(verdictFiles)) await rm(join(data, name), { force: true })
   syncDirectory(data)
-  return kept
+  return finalDirectory
 }

@@ -17,18 +17,20 @@ interface ReporterParts {
 
 export type ComputedReport = CountedDigest & OwnReport
 
-/** A digest is computed in the background, with one step of about a millisecond in this interval. */
+/** A digest is computed in the background, in steps of about a millisecond. This is the pause between two steps. */
 const stepEveryMs = 50
-/** While a member serves no calls for lack of a comparison, this many steps are taken at a time. */
+/** The number of steps that are taken without a pause if the digest is urgent. */
 const urgentSteps = 32
 
 /**
- * Computes this member's digest of the state when the log asks for one, and reports it in the log. The computation runs
- * in small steps between other work. `Comparison` judges the result.
+ * Computes this member's _digest_, a set of checksums of its state, when a note in the log asks for one. The
+ * computation runs in small steps between other work. The digest then goes into the log as this member's _report_, and
+ * `Comparison` compares it with the reports of the other members.
  */
 export class Reporter {
   /** The newest digest that this process has computed. */
   own: ComputedReport | undefined
+  /** Emitted when `own` has a new digest. */
   readonly computed: Signal = new Signal()
   /** Emitted with the index that the member had applied when a linearizable read completed. */
   readonly caughtUp: Signal<Index> = new Signal()
@@ -45,14 +47,16 @@ export class Reporter {
   }
 
   /**
-   * Whether the digest is computed at full speed. That is so if the member that has asked for it serves no calls, or if
-   * this one serves none: when it starts, it must finish the digests of its replay before it asks for a comparison.
+   * Whether the digest is computed at full speed, because a member serves no calls until it is done. That may be the
+   * member that has asked for the digest. It may also be this member: after a start, it must finish the digests that
+   * its replayed log asks for before it can ask for a comparison of its own.
    */
   private get isUrgent(): boolean {
     const { machine, state } = this.parts
     return machine.digests.isUrgent || (machine.digests.isComputing && !state.allows.calls)
   }
 
+  /** Sets the alarm for the next step: at once if the digest has just become urgent, and otherwise after the pause. */
   private schedule(): void {
     const { isUrgent } = this
     const { isComputing } = this.parts.machine.digests
@@ -67,9 +71,11 @@ export class Reporter {
     this.schedule()
     if (digest === undefined) return
 
+    // Tell the peers how far this state can be trusted: whether it is only a copy of a peer's snapshot, and whether a
+    // peer has disputed it. Reports can carry these flags only in a fully upgraded cluster (`comparisonOnRequest`).
     const isCopy = quarantine.isCopy && machine.state.rules.comparisonOnRequest
     this.own = { ...digest, isCopy, isDisputed: quarantine.doubt === 'unconfirmed' }
-    void this.report(this.own)
+    void this.catchUpAndReport(this.own)
     this.computed.emit()
   }
 
@@ -97,23 +103,33 @@ export class Reporter {
     return true
   }
 
-  private async report(own: ComputedReport): Promise<void> {
-    // A member that lags may be about to learn that it has applied a rejected command. It must not report that state.
-    const isLogged = (await this.catchUp()) && (await this.submit(own))
+  private async catchUpAndReport(report: ComputedReport): Promise<void> {
+    // Catch up first. A member that lags may be about to learn that it has applied a command that the majority has
+    // rejected, and it must not report that state.
+    const isLogged = (await this.catchUp()) && (await this.submitReport(report))
     if (!isLogged) this.lost.emit()
   }
 
   /** Puts the report into the log. Returns false if it may not have got there. */
-  private async submit({ index, sum, length, content, extra, isCopy, isDisputed }: ComputedReport): Promise<boolean> {
+  private async submitReport({
+    index,
+    sum,
+    length,
+    content,
+    extra,
+    isCopy,
+    isDisputed,
+  }: ComputedReport): Promise<boolean> {
     const { member, machine } = this.parts
     const digest = { member: member.self, index, sum, length }
 
+    // `sum` is the main checksum, and `content` and `extra` are further ones that only some states have.
     if (machine.state.rules.comparisonOnRequest) {
       const details = { content: content ?? null, extra: extra ?? [], isCopy, isDisputed }
       return !isError(await member.submit({ type: 'digest', digest: { ...digest, details } }))
     }
 
-    // At a lower cluster level, the further checksums travel in a note of their own.
+    // Older releases do not know `details`, so the further checksums travel in a note of their own.
     if (content !== undefined) void member.submit({ type: 'content', index, sum, content, extra })
     return !isError(await member.submit({ type: 'digest', digest }))
   }

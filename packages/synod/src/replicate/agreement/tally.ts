@@ -1,5 +1,6 @@
 /**
- * Judges the digests that the members have reported for one index.
+ * The members compare their states by putting checksums of them, called _digests_, into the log. The functions in this
+ * file count those reports, and say whether this member's state is confirmed, disputed or wrong.
  *
  * A member that has installed a peer's snapshot has a _copy_ of that peer's state. It agrees with its source whether or
  * not the source is right, so its agreement does not count against a member that differs.
@@ -10,8 +11,8 @@ import type { Index, NodeId } from '../../core/index.ts'
 import { isSame, type OwnDigest, type Sums } from '../../machine/index.ts'
 
 /**
- * One member's digest, as it is in the log. Besides the checksum of its snapshot, a state may have one of its
- * `content`. That field is null if the state has none, and undefined if it has one that is not known here.
+ * One member's digest, as it is in the log. `Sums` has the checksum of the state's snapshot, and a second checksum
+ * named `content`. That one is null if the state has none, and undefined if it has one that is not known here.
  */
 export interface Report extends Sums {
   readonly member: NodeId
@@ -38,8 +39,8 @@ function isDifferent(a: Sums, b: Sums): boolean {
 }
 
 /**
- * Returns why this member must halt, if it must. At an index for which there is no `own` digest, this member's report in
- * the log is used.
+ * Returns why this member must halt, or undefined if it need not. Each index with reports is judged separately. This
+ * member's side is `own`, its newest digest, if that is for the same index. Otherwise it is its report in the log.
  */
 export function findDifference(
   reports: readonly Report[],
@@ -51,29 +52,34 @@ export function findDifference(
 
   for (const index of new Set(reports.map((report) => report.index))) {
     const reported = reports.filter((report) => report.index === index)
-    // A digest that this process has computed takes precedence over its report, which may be from before a restart.
+    // The report in the log may date from before a restart, so the digest of this process takes precedence. If that
+    // digest has no `content`, there is none, which is written as null.
     const hasComputed = own?.index === index
     const mine = hasComputed ? { content: null, ...own } : reported.find(({ member }) => member === self)
     if (mine === undefined) continue
 
-    const votes = reported.filter(({ member }) => voters.includes(member))
-    const against = votes.filter((vote) => !vote.isCopy && isDifferent(mine, vote))
-    const isOutvoted = against.some((report) => isMajority(against.filter((other) => isSame(report, other))))
+    // This member is outvoted if a majority of the voters differs from it, and agrees with each other.
+    const voterReports = reported.filter(({ member }) => voters.includes(member))
+    const opposing = voterReports.filter((report) => !report.isCopy && isDifferent(mine, report))
+    const isOutvoted = opposing.some((report) => isMajority(opposing.filter((other) => isSame(report, other))))
     if (isOutvoted) return { type: 'outvoted', index }
 
-    const mayAgree = votes.some((report) => isMajority(votes.filter((other) => !isDifferent(report, other))))
-    const haveAllVoted = voters.length > 0 && votes.length === voters.length
-    if (hasComputed && haveAllVoted && !mayAgree) return { type: 'split', index }
+    // The cluster is split if all voters have reported, and no group of them that might be equal is a majority.
+    const isMajorityPossible = voterReports.some((report) =>
+      isMajority(voterReports.filter((other) => !isDifferent(report, other))),
+    )
+    const haveAllReported = voters.length > 0 && voterReports.length === voters.length
+    if (hasComputed && haveAllReported && !isMajorityPossible) return { type: 'split', index }
   }
   return undefined
 }
 
 /** Whether a majority of the voters has computed the same state at one of the indexes. */
 export function hasAgreedMajority(reports: readonly Report[], voters: readonly NodeId[]): boolean {
-  const votes = reports.filter(({ member, isCopy }) => !isCopy && voters.includes(member))
+  const voterReports = reports.filter(({ member, isCopy }) => !isCopy && voters.includes(member))
   const agreeingWith = (report: Report): Report[] =>
-    votes.filter((other) => other.index === report.index && isSame(report, other))
-  return votes.some((vote) => 2 * agreeingWith(vote).length > voters.length)
+    voterReports.filter((other) => other.index === report.index && isSame(report, other))
+  return voterReports.some((report) => 2 * agreeingWith(report).length > voters.length)
 }
 
 /** How the reports for one index relate to this member's own digest. */
@@ -82,19 +88,21 @@ export interface Tally {
   readonly voters: number
   /** The voters with the same state, including this member if it votes. */
   readonly same: readonly Pick<Report, 'isCopy' | 'isDisputed'>[]
+  /** The voters with a different state. */
   readonly different: readonly NodeId[]
   /** How this member's report in the log compares, if there is one. It may date from before a restart. */
   readonly logged: 'same' | 'different' | undefined
 }
 
 export function tallyOf(reports: readonly Report[], self: NodeId, own: OwnReport, voters: readonly NodeId[]): Tally {
+  // If `own` has no `content`, there is none, which is written as null.
   const mine = { content: null, ...own }
   const reported = reports.filter(({ index }) => index === own.index)
-  const votes = reported.filter(({ member }) => member !== self && voters.includes(member))
+  const voterReports = reported.filter(({ member }) => member !== self && voters.includes(member))
 
-  const samePeers = votes.filter((vote) => isSame(mine, vote))
+  const samePeers = voterReports.filter((report) => isSame(mine, report))
   const same = voters.includes(self) ? [own, ...samePeers] : samePeers
-  const different = votes.filter((vote) => isDifferent(mine, vote)).map(({ member }) => member)
+  const different = voterReports.filter((report) => isDifferent(mine, report)).map(({ member }) => member)
 
   const logged = reported.find(({ member }) => member === self)
   return { voters: voters.length, same, different, logged: logged && relationOf(mine, logged) }
@@ -106,8 +114,12 @@ function relationOf(a: Sums, b: Sums): Tally['logged'] {
 }
 
 /**
- * What a tally says about this member's state. `likely`: its majority rests on a copy, and a voter that has not reported
- * yet could still object. `open`: more reports are needed.
+ * What a tally says about this member's state.
+ *
+ * - `confirmed`: a majority has the same state.
+ * - `likely`: a majority has it only if copies are counted, and a voter that has not reported yet could still object.
+ * - `disputed`: a peer has another state, and no majority has decided between the two.
+ * - `open`: more reports are needed.
  */
 export type Finding = 'confirmed' | 'likely' | 'disputed' | 'open'
 
@@ -117,9 +129,12 @@ export function findingOf({ voters, same, different }: Tally, faultyMax: number)
   if (2 * originals.length > voters) return 'confirmed'
   if (different.length > faultyMax) return 'disputed'
   if (2 * same.length <= voters) return 'open'
-  // The majority rests on a copy, which is enough once every voter has reported.
+
+  // From here on, a majority has the same state, but only if copies are counted. That is enough if nobody is left to
+  // object.
   if (same.length + different.length === voters) return 'confirmed'
 
-  // The voter that has disputed this state may be the one that is silent now.
+  // Some voter is silent. If a member with this state has met an objection before, the silent voter may be the
+  // objector.
   return same.some(({ isDisputed }) => isDisputed) ? 'open' : 'likely'
 }

@@ -5,7 +5,7 @@ export type Verdict = 'applied' | 'rejected'
 
 interface Tally {
   readonly votes: Map<NodeId, Verdict>
-  /** The largest number of voters that any of the votes names. */
+  /** The size of the electorate. Each vote states one, and the largest counts. */
   voters: number
 }
 
@@ -14,13 +14,14 @@ interface Tally {
  * says so, and applied once that has become impossible. Only a member's first vote counts, and a verdict is final.
  */
 export class Verdicts {
-  /** By the command's number: the votes so far, which the verdict (a string) replaces once it is final. */
+  /** For each command's number: a `Tally` while the vote is open, and the `Verdict`, a string, once it has ended. */
   private readonly commands = new Map<number, Tally | Verdict>()
   private readonly trustedVoters: (() => readonly NodeId[]) | undefined
 
   /**
-   * Normally a vote says how many voters there were, so a verdict outlives changes of the membership. A Byzantine member
-   * could lie about that; with `trustedVoters`, only the current voters count.
+   * Normally each vote says how many voters the cluster had when it was cast, so a later change of the membership
+   * cannot change a verdict. A Byzantine member could lie about that number. Such a cluster passes `trustedVoters`,
+   * which returns the current voters: only their votes count, and their number replaces the one in the vote.
    */
   constructor(trustedVoters?: () => readonly NodeId[]) {
     this.trustedVoters = trustedVoters
@@ -28,10 +29,11 @@ export class Verdicts {
 
   add(author: NodeId, { voters, rejected, applied }: VotesNote): void {
     const trusted = this.trustedVoters?.()
-    if (trusted?.includes(author) === false) return
+    if (trusted !== undefined && !trusted.includes(author)) return
 
-    for (const command of rejected) this.count(command, author, 'rejected', trusted?.length ?? voters)
-    for (const command of applied) this.count(command, author, 'applied', trusted?.length ?? voters)
+    const voterCount = trusted?.length ?? voters
+    for (const command of rejected) this.count(command, author, 'rejected', voterCount)
+    for (const command of applied) this.count(command, author, 'applied', voterCount)
   }
 
   private count(command: number, author: NodeId, vote: Verdict, voters: number): void {
@@ -41,29 +43,30 @@ export class Verdicts {
     tally.votes.set(author, vote)
     tally.voters = Math.max(tally.voters, voters)
 
-    const equal = [...tally.votes.values()].filter((other) => other === vote).length
+    const equalVotes = [...tally.votes.values()].filter((other) => other === vote).length
     // A rejection needs more than half of the voters, so exactly half is enough to rule it out.
-    const isFinal = vote === 'rejected' ? 2 * equal > tally.voters : 2 * equal >= tally.voters
+    const isFinal = vote === 'rejected' ? 2 * equalVotes > tally.voters : 2 * equalVotes >= tally.voters
     this.commands.set(command, isFinal ? vote : tally)
   }
 
   /** Returns undefined while there is no verdict. */
   get(command: number): Verdict | undefined {
-    const known = this.commands.get(command)
-    return typeof known === 'string' ? known : undefined
+    const entry = this.commands.get(command)
+    return typeof entry === 'string' ? entry : undefined
   }
 
   /** Whether any command has votes, but no verdict yet. */
   get hasOpen(): boolean {
-    return [...this.commands.values()].some((known) => typeof known !== 'string')
+    return [...this.commands.values()].some((entry) => typeof entry !== 'string')
   }
 
+  /** Whether there is no verdict on the command yet, and `member` has not voted on it. */
   needsVote(command: number, member: NodeId): boolean {
-    const known = this.commands.get(command)
-    return typeof known !== 'string' && known?.votes.has(member) !== true
+    const entry = this.commands.get(command)
+    return typeof entry !== 'string' && entry?.votes.has(member) !== true
   }
 
-  /** Removes a vote that was cast before its command existed. */
+  /** Takes back a vote that cannot be genuine, because it is in the log before its command. A verdict stays. */
   discard(command: number, author: NodeId): void {
     const tally = this.commands.get(command)
     if (typeof tally !== 'object') return
@@ -72,6 +75,6 @@ export class Verdicts {
   }
 
   forgetThrough(command: number): void {
-    for (const known of this.commands.keys()) if (known <= command) this.commands.delete(known)
+    for (const number of this.commands.keys()) if (number <= command) this.commands.delete(number)
   }
 }

@@ -1,89 +1,98 @@
 /**
- * Makes `Date` and `Math.random` return the same values on every member while `apply` runs. They are replaced only while
- * the member applies entries, so the rest of the program keeps the originals and their speed. A replacement is called a
- * _stand-in_.
+ * Makes `Date` and `Math.random` return the same values on every member while `apply` runs. To that end, both globals
+ * are replaced by _stand-ins_, which take their values from the inputs that the log holds for the running command.
+ *
+ * The stand-ins are installed only while the member applies entries, so the rest of the program keeps the originals and
+ * their speed.
  *
  * @module
  */
 import type { CommandInputs } from '../../machine/index.ts'
 import { Draws } from './draws.ts'
 
-/** The values of the running command. */
-let current: Draws | undefined
-let areInstalled = false
+/** The source of times and random values for the command that is running, or undefined between commands. */
+let runningCommand: Draws | undefined
+let areStandInsInstalled = false
 /** Rebuilt whenever the originals have changed, since a test's fake timers may replace those at any time. */
 let standIns = standInsFor(Date, Math.random)
-/** With `--frozen-intrinsics` nothing can be replaced, so only the comparison of states can catch their use. */
+/**
+ * With Node.js's `--frozen-intrinsics`, the globals cannot be replaced. A command that uses them is then noticed only
+ * when the members compare their states.
+ */
 const isFrozen = Object.isFrozen(Math)
 
 /** The time of the running command, or undefined outside of one. */
 export function commandTime(): number | undefined {
-  return current?.now()
+  return runningCommand?.now()
 }
 
-/** The random source of the running command, or undefined outside of one. */
+/** The random source of the running command. Undefined outside of a command, and for a command without a seed. */
 export function commandDraws(): Draws | undefined {
-  return current?.inputs.seed === undefined ? undefined : current
+  return runningCommand?.inputs.seed === undefined ? undefined : runningCommand
 }
 
-/** Lets a second run of the same command get the same values. */
+/** Resets the running command's clock and random values, so that a second run of the command gets the same ones. */
 export function rewindCommand(): void {
-  current &&= new Draws(current.inputs)
+  runningCommand &&= new Draws(runningCommand.inputs)
 }
 
-/** Runs `apply` or a migration, with the time and the random values that `inputs` determine. */
+/** Runs `change`, which is `apply` or a migration, with the time and the random values that `inputs` determine. */
 export function withInputs(inputs: CommandInputs, change: () => unknown): unknown {
   if (isFrozen) return change()
-  if (!areInstalled) return withStandIns(() => withInputs(inputs, change))
 
-  // The previous command may itself have replaced the stand-ins. That must not affect this one, because members differ
-  // in which commands they apply within one `withStandIns`.
-  if (globalThis.Date !== standIns.date || Math.random !== standIns.random) install()
+  // The caller has not installed the stand-ins for a batch of commands, so install them for this command alone.
+  if (!areStandInsInstalled) return withStandIns(() => withInputs(inputs, change))
 
-  current = new Draws(inputs)
+  // An earlier command of this batch may have assigned to `Date` or `Math.random`. Undo that: members split the log
+  // into different batches, so the assignment would otherwise affect this command on some members and not on others.
+  if (globalThis.Date !== standIns.date || Math.random !== standIns.random) installStandIns()
+
+  runningCommand = new Draws(inputs)
   try {
     return change()
   } finally {
-    current = undefined
+    runningCommand = undefined
   }
 }
 
 /**
- * Runs `work` with the stand-ins installed, and then restores the originals. That costs more than a small command, so
- * it is done once for all commands in `work`.
+ * Runs `work` with the stand-ins installed, and then restores the originals. Swapping the globals costs more than a
+ * small command does, so `work` usually applies a whole batch of commands.
  */
 export function withStandIns<Result>(work: () => Result): Result {
-  if (isFrozen || areInstalled) return work()
+  if (isFrozen || areStandInsInstalled) return work()
 
-  const { Date: date } = globalThis
-  const { random } = Math
-  const { constructor } = date.prototype
-  if (date !== standIns.realDate || random !== standIns.realRandom) standIns = standInsFor(date, random)
+  const realDate = globalThis.Date
+  const realRandom = Math.random
+  const realConstructor = realDate.prototype.constructor
+  if (realDate !== standIns.realDate || realRandom !== standIns.realRandom) standIns = standInsFor(realDate, realRandom)
 
-  install()
-  areInstalled = true
+  installStandIns()
+  areStandInsInstalled = true
   try {
     return work()
   } finally {
-    areInstalled = false
-    globalThis.Date = date
-    date.prototype.constructor = constructor
-    Math.random = random
+    areStandInsInstalled = false
+    globalThis.Date = realDate
+    realDate.prototype.constructor = realConstructor
+    Math.random = realRandom
   }
 }
 
-function install(): void {
+function installStandIns(): void {
   globalThis.Date = standIns.date
   // Libraries recognize a date by `value.constructor === Date`.
   standIns.realDate.prototype.constructor = standIns.date
   Math.random = standIns.random
 }
 
-/** Returns a `withInputs` that calls `used` after each command that has read the clock or drawn a random value. */
-export function watchingInputs(used: () => void): typeof withInputs {
+/** Returns a variant of `withInputs` that calls `onUse` after each command that has read the clock or drawn a value. */
+export function watchingInputs(onUse: () => void): typeof withInputs {
   return (inputs, change) => {
-    const [result, isUsed] = withInputs(inputs, () => [change(), current?.isUsed]) as unknown[]
-    if (isUsed === true) used()
+    // `runningCommand` is cleared when `withInputs` returns, so `isUsed` must be read inside and returned with the
+    // result.
+    const [result, isUsed] = withInputs(inputs, () => [change(), runningCommand?.isUsed]) as unknown[]
+    if (isUsed === true) onUse()
     return result
   }
 }
@@ -95,15 +104,20 @@ interface StandIns {
   readonly random: () => number
 }
 
-/** Code may keep a reference to a stand-in, so outside of a command it behaves like the original. */
+/** Creates the stand-ins. Code may keep a reference to one, so outside of a command each behaves like its original. */
 function standInsFor(realDate: DateConstructor, realRandom: () => number): StandIns {
   const now = (): number => commandTime() ?? realDate.now()
   const date: DateConstructor = new Proxy(realDate, {
     get: (target, name): unknown => (name === 'now' ? now : Reflect.get(target, name)),
     // `Date()` without `new` returns the time as a string.
     apply: () => new realDate(now()).toString(),
-    construct: (target, values, subclass) =>
-      Reflect.construct(target, values.length === 0 ? [now()] : values, subclass === date ? target : subclass) as Date,
+    construct: (target, values, newTarget) => {
+      // Only `new Date()` without arguments reads the clock.
+      const dateArguments = values.length === 0 ? [now()] : values
+      // `newTarget` is the class after `new`. A subclass of `Date` is kept, and the stand-in itself becomes the
+      // original.
+      return Reflect.construct(target, dateArguments, newTarget === date ? target : newTarget) as Date
+    },
   })
   return { realDate, realRandom, date, random: () => commandDraws()?.number() ?? realRandom() }
 }

@@ -7,15 +7,19 @@ const readingsPerMs = 1000
 const sha256Bytes = 32
 
 /**
- * The times and random values of one command. They become part of the replicated state, so they must never change. Each
- * function has its own sequence, and none of them affects `CommandContext.random`.
+ * Supplies one command with times and random values, computed from its `inputs`, so that every member gets the same
+ * ones. The values end up in the replicated state, so the way they are computed must never change.
+ *
+ * Random values come from named _sequences_, such as 'number' for `Math.random` and 'uuid' for `randomUUID`. Drawing
+ * from one sequence affects neither the others nor the `random` function in the command's context.
  */
 export class Draws {
   readonly inputs: CommandInputs
-  private readings = 0
-  private numbers: RandomState | undefined
-  /** How many blocks each named sequence has used. */
-  private blocks: Map<string, number> | undefined
+  private clockReadings = 0
+  /** The state of the fast generator behind `number`, which is seeded on first use. */
+  private generator: RandomState | undefined
+  /** How many blocks of 256 bits each sequence has used. Created on first use, since most commands draw nothing. */
+  private blockCounts: Map<string, number> | undefined
 
   constructor(inputs: CommandInputs) {
     this.inputs = inputs
@@ -23,43 +27,49 @@ export class Draws {
 
   /** Whether the command has read the clock or drawn a random value. */
   get isUsed(): boolean {
-    return this.readings > 0 || this.blocks !== undefined
+    return this.clockReadings > 0 || this.blockCounts !== undefined
   }
 
   /** Returns undefined if the command has no time, in which case the real clock applies. */
   now(): number | undefined {
     const { time } = this.inputs
-    return time === undefined ? undefined : time + Math.floor(this.readings++ / readingsPerMs)
+    return time === undefined ? undefined : time + Math.floor(this.clockReadings++ / readingsPerMs)
   }
 
   /** Returns a number in [0, 1) with 53 random bits. */
   number(): number {
-    if (this.numbers === undefined) {
-      const [x = 0, y = 0, z = 0, w = 0] = this.block('number')
+    if (this.generator === undefined) {
+      const [x = 0, y = 0, z = 0, w = 0] = this.nextBlock('number')
       // The generator's state must not be all zeros.
-      this.numbers = { x, y, z, w: w | 1 }
+      this.generator = { x, y, z, w: w | 1 }
     }
 
-    // Each call of `random` gives 32 bits. The first supplies the upper 21 of the 53, and the second the rest.
-    return (Math.floor(random(this.numbers) * 2 ** 21) + random(this.numbers)) / 2 ** 21
+    // `random` returns a fraction with 32 random bits. Take 21 bits from one call, and append all 32 of a second call.
+    const upper21Bits = Math.floor(random(this.generator) * 2 ** 21)
+    return (upper21Bits + random(this.generator)) / 2 ** 21
   }
 
-  /** Fills `bytes` from the named sequence, and returns them. They do not reveal the seed, and depend on it. */
+  /**
+   * Fills `bytes` from the named sequence, and returns them. They are hashes, so the seed cannot be derived from them.
+   */
   fill(sequence: string, bytes: Uint8Array): Uint8Array {
     for (let at = 0; at < bytes.length; at += sha256Bytes) {
-      // Copy the block's words, each with its highest byte first.
-      const words = this.block(sequence)
-      for (let i = 0; i < sha256Bytes && at + i < bytes.length; i++)
-        bytes[at + i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i % 4))
+      // A block is eight 32-bit words. Copy them in order, each with its highest byte first.
+      const words = this.nextBlock(sequence)
+      for (let i = 0; i < sha256Bytes && at + i < bytes.length; i++) {
+        const word = words[i >> 2] ?? 0
+        const byteInWord = i % 4
+        bytes[at + i] = word >>> (24 - 8 * byteInWord)
+      }
     }
     return bytes
   }
 
   /** Returns the next 256 bits of a sequence: a hash of the seed, the command, the sequence's name and a counter. */
-  private block(sequence: string): Int32Array {
-    this.blocks ??= new Map()
-    const count = this.blocks.get(sequence) ?? 0
-    this.blocks.set(sequence, count + 1)
+  private nextBlock(sequence: string): Int32Array {
+    this.blockCounts ??= new Map()
+    const count = this.blockCounts.get(sequence) ?? 0
+    this.blockCounts.set(sequence, count + 1)
     return sha256Words(encodeUtf8(`${this.inputs.seed} ${this.inputs.command} ${sequence} ${count}`))
   }
 }

@@ -1,8 +1,12 @@
 /**
- * Makes the named imports of the random functions of `node:crypto` follow the wrappers that a member installs later.
+ * Makes `import { randomUUID } from 'node:crypto'` deterministic inside commands, also in a test that runs under Jest.
  *
- * Node.js updates such imports in `syncBuiltinESMExports`. Jest ignores that call, and keeps what the module contained
- * when the test file first imported it. So this makes that first import, while the module contains forwarders.
+ * When a member starts, it replaces the random functions of `node:crypto` with wrappers, and asks Node.js to update the
+ * named imports (`syncBuiltinESMExports`). Jest ignores that request: its named imports keep whatever the module
+ * contained when it was first imported.
+ *
+ * This function therefore makes that first import itself, at a moment when the module contains _forwarders_. A
+ * forwarder looks up the module's current function at each call, and so finds a wrapper that is installed later.
  */
 export async function forwardRandomImports(): Promise<void> {
   const crypto = process.getBuiltinModule('node:crypto')
@@ -11,9 +15,11 @@ export async function forwardRandomImports(): Promise<void> {
 
   for (const [name, original] of originals) {
     const forwarder: object = new Proxy(original, {
-      apply: (target, self, values): unknown => {
+      apply: (_target, self, values): unknown => {
         const current: unknown = Reflect.get(crypto, name)
-        return Reflect.apply((current === forwarder ? target : current) as () => unknown, self, values)
+        // While the forwarder itself is in the module, calling the current function would recurse forever.
+        const callee = current === forwarder ? original : current
+        return Reflect.apply(callee as () => unknown, self, values)
       },
     })
     Reflect.set(crypto, name, forwarder)
@@ -22,7 +28,8 @@ export async function forwardRandomImports(): Promise<void> {
   try {
     await import('node:crypto')
   } finally {
-    // A function that is copied from `require('node:crypto')` is not replicated in production, and must not be in a test.
+    // Put the originals back, so that only named imports have forwarders. In production, a function that was copied out
+    // of `require('node:crypto')` never sees the wrappers, and a test must show the same behavior.
     Object.assign(crypto, Object.fromEntries(originals))
   }
 }

@@ -1,3 +1,9 @@
+/**
+ * The public functions that work on the data directory of a member that is not running. Each imports its implementation
+ * only when it is called.
+ *
+ * @module
+ */
 import type { ReplicateOptions } from '../options.ts'
 import type { DirectoryBackup, DirectoryBackupOptions } from './recover.ts'
 

@@ -7,29 +7,33 @@ import { writeBackup } from './backup-file.ts'
 const queue = new OneAtATime()
 
 /**
- * Returns `writeBackup` for a running member. Backups outside its data directory are written one at a time. Otherwise a
- * program that keeps starting backups on a mount that hangs would take the threads that the journal's syncs need.
+ * Returns a version of `writeBackup`, with the same parameters, that is safe to use in a running member.
+ *
+ * A backup may go to a network mount that hangs, and each such backup then blocks one thread of the pool. If a program
+ * kept starting them, no thread would be left to sync the member's journal. Backups are therefore written one at a
+ * time. A backup inside the data directory is on the journal's own disk, and skips the queue.
  */
 export function queuedBackups(dataDirectory: string): typeof writeBackup {
-  const ownPrefix = resolve(dataDirectory) + sep
+  const dataDirectoryPrefix = resolve(dataDirectory) + sep
 
   return async (file, open, signal, approve) => {
-    if (resolve(file).startsWith(ownPrefix)) return writeBackup(file, open, signal, approve)
+    if (resolve(file).startsWith(dataDirectoryPrefix)) return writeBackup(file, open, signal, approve)
 
-    // Hold the queue from this backup's turn until it has ended, or has been aborted while waiting.
-    const turn = withResolvers<void>()
-    const ended = withResolvers<void>()
+    // Queue a placeholder instead of the backup itself, so that an abort can end the wait at once. The placeholder
+    // announces this backup's turn, and then keeps the queue occupied until the backup has ended.
+    const turnHasCome = withResolvers<void>()
+    const backupHasEnded = withResolvers<void>()
     void queue.run(async () => {
-      turn.resolve()
-      await ended.promise
+      turnHasCome.resolve()
+      await backupHasEnded.promise
     })
 
     try {
-      await abortable(turn.promise, signal)
+      await abortable(turnHasCome.promise, signal)
       signal?.throwIfAborted()
       await writeBackup(file, open, signal, approve)
     } finally {
-      ended.resolve()
+      backupHasEnded.resolve()
     }
   }
 }

@@ -41,12 +41,17 @@ export interface DirectoryBackup {
 
 type Member = Identity & { readonly protocol: EngineName }
 
-/** The files that a recovery only reads. All others are copied first, since they may be the machine's, which writes. */
+/**
+ * The files that a recovery only reads, and therefore need not copy. Any other file may belong to the machine's
+ * storage, which writes to its files during the replay, so it is copied first.
+ */
 const readInPlace = /^(?:\.|lost\+found$|journal-|snapshot-|increment-|diverged-|before-repair)/
 
 /** The replay yields to the event loop after this long. */
-const sliceMs = 15
-/** Runs a callback at once, since there is no running member to enter. */
+const replaySliceMs = 15
+/**
+ * A running member wraps the callbacks of its disk and machine in `enter`. Here there is none, so they run directly.
+ */
 const enter = (call: () => void): void => call()
 
 /**
@@ -65,6 +70,8 @@ export async function recover<State, Command, Result, Piece, Effect>(
   let recovery: Recovery | undefined
   let result: DirectoryBackup | undefined
   try {
+    // `writeBackup` provides a scratch directory, and expects a source of the backup's bytes in return. It closes that
+    // source when it is done, which closes the machine.
     await writeBackup(file, async (scratch) => {
       const copy = join(scratch, 'data')
       await copyFiles(options.data, copy, resolve(scratch))
@@ -72,7 +79,8 @@ export async function recover<State, Command, Result, Piece, Effect>(
       try {
         recovery = new Recovery(options.data, copy, disk, member, code)
         result = await recovery.rebuild(options.skipDamaged ?? false)
-        // With a scratch directory, a database is compacted first. SQLite may be unable to compact a damaged one.
+        // Passing `scratch` makes the machine compact its database there first. That is left out with `skipDamaged`,
+        // because SQLite may be unable to compact a damaged database.
         const source = recovery.machine.backup(options.skipDamaged === true ? undefined : scratch)
         return { next: (isBorrowed) => source.next(isBorrowed), close: () => recovery?.machine.close() }
       } catch (error) {
@@ -118,17 +126,22 @@ class Recovery {
   private readonly data: string
   private readonly protocol: EngineName
   private readonly diskId: string
+  /** Keeps each command applied or rejected as it was the first time, even if `apply` has changed since. */
   private readonly guard: OutcomeGuard
+  /** With PBFT, filters out the operations that a faulty member had no right to submit. */
   private readonly filter: ByzantineFilter | undefined
   /** The engine that has read the journal. Undefined if the journal is unreadable. */
   private engine: LogEngine<unknown, unknown, unknown> | undefined
-  private halted: Halt | undefined
+  private haltReason: Halt | undefined
 
-  /** The machine and `disk` write to the directory `copy`, which has copies of their files from `data`. */
+  /** `data` is the member's directory, which stays unchanged. The machine and `disk` write to `copy` instead. */
   constructor(data: string, copy: string, disk: NodeDisk, member: Member, code: MachineCode) {
     const { self, diskId, protocol, cluster } = member
     const { isByzantine } = engines[protocol].faultModel
-    const halt = (reason: Halt): void => void (this.halted ??= reason)
+    // Only the first reason is kept.
+    const halt = (reason: Halt): void => {
+      this.haltReason ??= reason
+    }
 
     this.data = data
     this.protocol = protocol
@@ -146,7 +159,7 @@ class Recovery {
       this.machine = new ReplicatedMachine({ code, options, guard, filter, verifyBatch, withInputs, halt, enter })
     } catch (cause) {
       if (!(cause instanceof StorageFailure) || cause.code !== 'corrupt') throw cause
-      // The copy is gone by the time anyone reads the message.
+      // Name the original file in the message, because the copy is gone by the time anyone reads it.
       throw new StorageFailure(cause.message.split(copy).join(data), { code: cause.code, cause })
     }
   }
@@ -154,33 +167,40 @@ class Recovery {
   /** Loads the snapshot, or the state that the member kept when it diverged, and replays the rest of the log. */
   async rebuild(skipDamaged: boolean): Promise<DirectoryBackup> {
     const { data, guard, machine } = this
+
+    // Commands must get the same random values as they did in the running member.
     wrapPlatform({ crypto, syncBuiltinESMExports })
     const log = await this.readLog()
-    this.checkRunning()
+    this.throwIfHalted()
 
     if (log.damage.length > 0 && !skipDamaged)
       throw new Error(
         `${data} is damaged: ${log.damage.join('; ')}. Use another member's directory, or set \`skipDamaged\` to save what is left`,
       )
 
-    const loaded = await loadKeptState(data, log.snapshotIndex, this.install)
-    this.halted ??= await new Promise<Halt | undefined>((done) => guard.load(done))
+    const loadedIndex = await loadKeptState(data, log.snapshotIndex, this.install)
+
+    // Take the guard through the steps of a normal start.
+    this.haltReason ??= await new Promise<Halt | undefined>((done) => guard.load(done))
     guard.snapshotAt(machine.state.commands)
     if (this.engine !== undefined) guard.opened({ status: this.engine.status, diskId: this.diskId })
 
-    await this.replay(log, loaded)
-    this.checkRunning()
+    await this.replay(log, loadedIndex)
+    this.throwIfHalted()
 
+    // `log.commands` has the entries after the snapshot, and `log.decided` is the last index known to be committed.
     const uncommittedEntries = log.snapshotIndex + log.commands.length - log.decided
     return { commands: machine.state.commands, uncommittedEntries, damage: log.damage }
   }
 
   /** Throws if the machine or the guard has halted. */
-  private checkRunning(): void {
-    const { data, halted } = this
-    if (halted !== undefined) throw new Error(`${data} cannot be recovered: ${halted.message}`, { cause: halted.cause })
+  private throwIfHalted(): void {
+    const { data, haltReason } = this
+    if (haltReason !== undefined)
+      throw new Error(`${data} cannot be recovered: ${haltReason.message}`, { cause: haltReason.cause })
   }
 
+  /** Returns a sink that loads a snapshot into the machine, with error messages that are fit for the operator. */
   private readonly install = (index?: number): SnapshotSink =>
     reportingErrors(this.machine.install(index), (error) =>
       error instanceof Malformed ? error.message : `the machine cannot load it: ${String(error)}`,
@@ -191,6 +211,7 @@ class Recovery {
     const { data, install, machine } = this
     const { codec, create } = engines[this.protocol]
     const parts = { disk: new ReadOnlyDisk(data), checksum: nativeChecksum, codec, install, stored: machine.stored }
+    // The engine only reads the journal and never runs, so it gets placeholder settings.
     const settings = neverStarted({ digest: nativeDigest })
 
     const log = await new Promise<Salvaged | Error>((done) =>
@@ -203,9 +224,10 @@ class Recovery {
     return log
   }
 
-  /** Applies the entries after the index `loaded`. */
-  private async replay(log: Salvaged, loaded: number): Promise<void> {
+  /** Applies the entries after the index `loadedIndex`. */
+  private async replay(log: Salvaged, loadedIndex: number): Promise<void> {
     const { machine, guard, engine, filter } = this
+    // Give each entry its index, and leave out the positions that hold no command.
     const entries = log.commands.flatMap((command, i) =>
       command === undefined ? [] : { ...command, index: log.snapshotIndex + 1 + i },
     )
@@ -217,24 +239,27 @@ class Recovery {
     }
 
     let pauseAt = 0
-    // This tells the machine when to pause within an entry.
+    // The machine asks this object when to pause within a long entry.
     const control = {
       get isSliceOver() {
         return performance.now() >= pauseAt
       },
-      // `block` returns the function that ends a wait. The loop below continues in each tick, so that need do nothing.
+      // The machine calls `block` when it must wait, and calls the returned function to be resumed. The loop below
+      // retries in every tick anyway, so that function does nothing.
       block: () => () => undefined,
     }
 
-    for (const { index, bytes } of entries.filter((entry) => entry.index > loaded)) {
-      this.checkRunning()
+    for (const { index, bytes } of entries.filter((entry) => entry.index > loadedIndex)) {
+      this.throwIfHalted()
       let isUnfinished = machine.applyInSteps(index, bytes, undefined, control)
       while (isUnfinished || control.isSliceOver) {
-        // All votes in the log are counted already, and no more can arrive.
-        if (guard.isWaiting) this.halted ??= { code: 'diverged', message: undecidedMessage(machine.state.commands + 1) }
-        this.checkRunning()
+        // The guard may wait for the members' votes on a command. All votes in the log are counted already, and no more
+        // can arrive, so such a wait would never end.
+        if (guard.isWaiting)
+          this.haltReason ??= { code: 'diverged', message: undecidedMessage(machine.state.commands + 1) }
+        this.throwIfHalted()
         await nextTick()
-        pauseAt = performance.now() + sliceMs
+        pauseAt = performance.now() + replaySliceMs
         isUnfinished &&= machine.proceed(control)
       }
     }

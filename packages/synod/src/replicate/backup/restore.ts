@@ -29,36 +29,51 @@ export async function restore<State, Command, Result, Piece, Effect>(
 
   // The first pass only verifies the file, and computes its digest.
   const digest = await readBackup(file, () => undefined)
-  const initial = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
-  // Members of the old cluster, and members that were restored from another backup, are refused as peers.
-  const cluster = sha256(encodeUtf8(`${initial.cluster} ${digest}`)).slice(0, 16)
+  const newIdentity = initialIdentity({ node, engine, urls, publicKeys: options.signing?.publicKeys })
+
+  // The cluster ID includes the backup's digest. Members of the old cluster, and members that were restored from
+  // another backup, thus have another ID, and are refused as peers.
+  const cluster = sha256(encodeUtf8(`${newIdentity.cluster} ${digest}`)).slice(0, 16)
+
+  // Ask the engine what its log looks like if it consists of nothing but this snapshot.
   const { codec, restored, faultModel } = engines[engine]
-  const beginning = restored(restoredSnapshot(present(initial.membership, 'there are members')), () => digest)
+  const snapshot = restoredSnapshot(present(newIdentity.membership, 'there are members'))
+  const initialLog = restored(snapshot, () => digest)
 
   await inEmptyDirectory(data, async (disk) => {
     await checkLoadable(file, new MachineCode(options.machine), join(data, 'trial'), faultModel.isByzantine)
 
-    // Leave the marker with which the cluster notices the restore, and skips effect IDs that may have been used.
+    // The old cluster may have run on after the backup, and used further IDs for its effects. This empty file tells the
+    // new cluster that it was restored, so that it skips those IDs.
     check(disk.write(restoredMarker, 0, new Uint8Array()))
-    check(await new Promise<DiskError | undefined>((done) => disk.sync(restoredMarker, done)))
+    await completed((done) => disk.sync(restoredMarker, done))
 
-    // Copy the backup into a snapshot file.
-    const writer = new SnapshotWriter(disk, snapshotName(beginning.snapshot), nativeChecksum)
-    let failure = writer.head(beginning.snapshot)
-    const copied = await readBackup(file, (chunk) => void (failure ??= writer.piece(chunk)))
-    if (copied !== digest) throw new Error(`${file} was replaced during the restore: try again`)
+    // Copy the backup into a snapshot file. After a failed write, the remaining chunks are skipped.
+    const writer = new SnapshotWriter(disk, snapshotName(initialLog.snapshot), nativeChecksum)
+    let failure = writer.head(initialLog.snapshot)
+    const copiedDigest = await readBackup(file, (chunk) => {
+      failure ??= writer.piece(chunk)
+    })
+    if (copiedDigest !== digest) throw new Error(`${file} was replaced during the restore: try again`)
     check(failure ?? writer.end())
-    check(await new Promise<DiskError | undefined>((done) => disk.sync(writer.name, done)))
+    await completed((done) => disk.sync(writer.name, done))
 
     // Write the member's identity, and a journal that begins after the snapshot.
     const identity = { cluster, self: node, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
     const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
-    const member = { ...beginning, ...journal, disk, checksum: nativeChecksum, identity }
-    check(await new Promise<DiskError | undefined>((done) => formatRestored(member, done)))
+    const member = { ...initialLog, ...journal, disk, checksum: nativeChecksum, identity }
+    await completed((done) => formatRestored(member, done))
   })
 }
 
-/** Loads a backup into the machine, and throws if that fails. `directory` is created for its files, and removed again. */
+/** Starts a disk operation that takes a callback, waits for it, and throws if it has failed. */
+async function completed(start: (done: (error: DiskError | undefined) => void) => void): Promise<void> {
+  check(await new Promise<DiskError | undefined>(start))
+}
+
+/**
+ * Loads a backup into the machine, and throws if that fails. `directory` is created for its files, and removed again.
+ */
 async function checkLoadable(file: string, code: MachineCode, directory: string, isByzantine: boolean): Promise<void> {
   const options = { directory, isByzantine, checksum: nativeChecksum }
   const halt = ({ cause }: Halt): never => {
@@ -76,7 +91,8 @@ async function checkLoadable(file: string, code: MachineCode, directory: string,
     while (sink.prepare?.() === true) await sleep(0)
     sink.finish()
 
-    // A cluster that cannot run the backup's version would be unable to serve if the migration failed.
+    // A backup of an older version of the machine must be migrated before the new cluster can serve. Try that now,
+    // while a failure is still harmless.
     const { state } = machine
     const failure = state.awaitsMigration ? state.tryMigration(Date.now()) : undefined
     if (failure !== undefined) throw new Error(explain(failure.message))
@@ -91,20 +107,22 @@ async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Pr
   createDirectory(directory)
   const lock = await lockDirectory(directory)
   try {
-    const [found] = await filesIn(directory)
-    if (found !== undefined)
-      throw new TypeError(`data: ${directory} contains ${found}, but a restore needs an empty directory: move it away`)
+    const [firstFile] = await dataFilesIn(directory)
+    if (firstFile !== undefined)
+      throw new TypeError(
+        `data: ${directory} contains ${firstFile}, but a restore needs an empty directory: move it away`,
+      )
 
-    const disk = new NodeDisk(
-      directory,
-      (call) => call(),
-      () => false,
-    )
+    // No member is running here, so the disk's callbacks are called directly. Its syncs run in the background, and not
+    // on the caller's main thread.
+    const enter = (call: () => void): void => call()
+    const mayBlock = (): boolean => false
+    const disk = new NodeDisk(directory, enter, mayBlock)
     try {
       await write(disk)
     } catch (error) {
       await disk.close()
-      for (const name of await filesIn(directory)) await rm(join(directory, name))
+      for (const name of await dataFilesIn(directory)) await rm(join(directory, name))
       throw error
     }
     await disk.close()
@@ -113,6 +131,7 @@ async function inEmptyDirectory(directory: string, write: (disk: NodeDisk) => Pr
   }
 }
 
-async function filesIn(directory: string): Promise<string[]> {
+/** Lists a directory, without the hidden files and `lost+found` that even an unused volume may have. */
+async function dataFilesIn(directory: string): Promise<string[]> {
   return (await readdir(directory)).filter((name) => name !== 'lost+found' && !name.startsWith('.'))
 }

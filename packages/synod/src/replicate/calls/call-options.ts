@@ -1,5 +1,6 @@
 /**
- * The options of each kind of call, for members and clients. A misspelled `key` or `after` must not be ignored.
+ * The options of commands, queries and subscriptions, on members and on clients. They are also checked at run time,
+ * because a misspelled option must not be ignored: without its `key`, for example, a command could be applied twice.
  *
  * @module
  */
@@ -33,11 +34,16 @@ export interface ReadOptions extends CallOptions {
 
 const aSignal: Rule = { expected: 'an AbortSignal', accepts: (value) => value instanceof AbortSignal }
 
+// Each table lists the options that one kind of call accepts. `anyValue` only makes the name known. The values of `key`
+// and `after` are checked later, by the code that uses them.
 export const commandRules: Rules<CommandOptions> = { key: anyValue, signal: aSignal }
 export const queryRules: Rules<ReadOptions> = { consistency: oneOf('linearizable', 'local'), signal: aSignal }
 export const subscribeRules: Rules<SubscribeOptions> = { after: anyValue, signal: aSignal }
 
-/** Throws a `TypeError`. An `AbortController` is accepted as the options, since it has a `signal`. */
+/**
+ * Throws a `TypeError` if `options` breaks the `rules`. `name` is the name of the call, for the message. A caller may
+ * pass an `AbortController` as the options, since it has a `signal`. Its other members are then not held against it.
+ */
 export function checkCall(name: string, options: object | undefined, rules: Rules<Advice>): void {
   if (options !== undefined && !(options instanceof AbortController)) checkOptions(name, options, rules)
 }

@@ -31,11 +31,15 @@ type NamedCommand = readonly [name: string, input?: unknown]
 /** Resolves once the cluster has a version that `allows` accepts. Throws `Rejected` after the timeout. */
 type UntilVersion = (allows: (version: number) => boolean) => Promise<void>
 
-/** Called when a command is ready to be proposed. It is held back until the returned promise, if any, resolves. */
+/** Lets the caller delay a validated command. If it returns a promise, the command is proposed once that resolves. */
 export type Admit = () => Promise<void> | undefined
-/** Wraps a query. It is called when the query may read the state, and may call `run`. Its result is the caller's. */
+/**
+ * Lets the caller wrap the execution of a query. It is called at the moment when the state may be read, and calls `run`
+ * to execute the query. Whatever it returns becomes the result of the call.
+ */
 export type QueryStep = (run: () => unknown) => unknown
 
+/** The replica on which the calls run. `version` is the version of the machine that its state has. */
 interface CallTarget {
   readonly version: number
   propose(command: unknown, options?: CommandOptions): Promise<unknown>
@@ -77,7 +81,10 @@ export class Calls {
     return methods
   }
 
-  /** Validates and proposes a command. Commands keep their order, unless one waits for a schema or a version. */
+  /**
+   * Validates and proposes a command. Commands are proposed in the order of their calls, unless one must wait for an
+   * asynchronous schema, or for the cluster to reach a version that allows it.
+   */
   async command(
     name: string,
     input: unknown,
@@ -87,23 +94,29 @@ export class Calls {
   ): Promise<unknown> {
     const needsUnvalidated = options?.key !== undefined || this.execution.isOnLeader
     const proposalOptions = needsUnvalidated ? withUnvalidated(options, name, input) : options
+
+    // `prepare` returns a promise only if it must. An `await` in the usual case would let later commands overtake this
+    // one.
     const prepared = this.prepare(name, input, caller)
     const command = isInstance(prepared, Promise) ? await unlessAborted(prepared, options?.signal) : prepared
 
-    const turn = admit?.()
-    if (turn !== undefined) await turn
+    const admission = admit?.()
+    if (admission !== undefined) await admission
     return this.target.propose(command, proposalOptions)
   }
 
   /** Returns the command to propose. Throws `Rejected`. */
   prepare(name: string, input: unknown, caller: Caller): NamedCommand | Promise<NamedCommand> {
-    const checked = validated(name, declaredHandler(this.handlers, 'commands', name, caller).schema, input)
-    return isInstance(checked, Promise)
-      ? checked.then(async ({ value }) => this.onceRunnable(name, value))
-      : this.onceRunnable(name, checked.value)
+    const validation = validated(name, declaredHandler(this.handlers, 'commands', name, caller).schema, input)
+    return isInstance(validation, Promise)
+      ? validation.then(async ({ value }) => this.onceRunnable(name, value))
+      : this.onceRunnable(name, validation.value)
   }
 
-  /** Returns the command once the cluster has a version of the machine that allows it. */
+  /**
+   * During an upgrade, the cluster may still run a version of the machine that cannot handle a new command or input.
+   * Returns the command at once if the current version allows it, and otherwise a promise that waits for one that does.
+   */
   private onceRunnable(name: string, input: unknown): NamedCommand | Promise<NamedCommand> {
     const command: NamedCommand = input === undefined ? [name] : [name, input]
     const allows = (version: number): boolean => {
@@ -125,16 +138,19 @@ export class Calls {
     caller: Caller,
     step: QueryStep = (run) => run(),
   ): Promise<unknown> {
-    const checked = validated(name, declaredHandler(this.handlers, 'queries', name, caller).schema, input)
-    const { value } = isInstance(checked, Promise) ? await unlessAborted(checked, options?.signal) : checked
-    return this.target.read(
-      (state, context) => step(() => runQuery(name, this.running('queries', name), state, value, context)),
-      options,
-    )
+    const validation = validated(name, declaredHandler(this.handlers, 'queries', name, caller).schema, input)
+    const { value } = isInstance(validation, Promise) ? await unlessAborted(validation, options?.signal) : validation
+
+    return this.target.read((state, context) => {
+      const run = (): unknown => runQuery(name, this.handlerInForce('queries', name), state, value, context)
+      return step(run)
+    }, options)
   }
 
-  /** Returns the handler of the version that the state has. */
-  private running(kind: Kind, name: string): Handler {
+  /**
+   * Returns the handler from the version of the machine that the state has, which may be older than this code's newest.
+   */
+  private handlerInForce(kind: Kind, name: string): Handler {
     const { version } = this.target
     const handler = this.handlers?.at(version)?.[kind].get(name)
     if (handler !== undefined) return handler
@@ -147,14 +163,19 @@ export class Calls {
 }
 
 /**
- * Adds the command to the options as it was before validation, encoded. An idempotency key is bound to that form, since
- * a schema may add other defaults to a repeated call. A leader that runs the command needs it too, for its own schema.
+ * Adds the encoded command to the options, with its input as the caller has passed it. That form is needed in two
+ * cases:
+ *
+ * - A repeated idempotency key must come with the same command. The validated input would not do for that check,
+ *   because a schema may fill in other defaults the second time.
+ * - If only the leader runs commands, it validates the input with its own schema.
  */
 function withUnvalidated(options: CommandOptions = {}, name: string, input: unknown): CommandOptions & ProposalOptions {
   const command = input === undefined ? [name] : [name, input]
   return isEncodable(command) ? { ...options, unvalidated: encodeValue(command, 'command') } : options
 }
 
+/** Like `callQuery`, but turns any error into `Rejected`. */
 function runQuery(name: string, handler: Handler, state: unknown, input: unknown, context: ReadContext): unknown {
   try {
     return callQuery(name, handler, state, input, context)

@@ -5,33 +5,36 @@ import { membersWithout } from '../upgrade/features.ts'
 import { hasDialects } from '../upgrade/libraries.ts'
 import { perMembership } from '../upgrade/per-membership.ts'
 
-/** For a cluster whose members run different versions of SQLite. */
+/** For a cluster whose members run different versions of SQLite, and so speak different dialects of SQL. */
 const amongDialects: CommandRules = { isStrict: true, isAmongDialects: true }
-/** For a cluster with a member that does not know strict commands. */
+/** For a cluster with an outdated member. */
 const lenient: CommandRules = { isStrict: false, isAmongDialects: false }
 
-/** `outdated` is a member whose build does not know strict commands, if there is one. */
-const peersOf = perMembership((membership) => ({
+/** The result is cached for each membership, because it is needed for every command. */
+const describeMembers = perMembership((membership) => ({
   isAmongDialects: hasDialects(membership),
-  outdated: membersWithout('strict', membership).at(0),
+  outdatedMember: membersWithout('strict', membership).at(0),
 }))
 
 /**
- * Chooses the rules that the `Proposer` sends along with an encoded command, so that all members apply it alike. The
- * command is _strict_ (see `CommandRules`), unless a member is outdated: its build does not know strict commands.
- * Throws `Rejected` if that member could not read the command, because it has more than JSON values.
+ * Chooses the rules by which an encoded command (`text`) is applied. They travel with the command in the log, so that
+ * all members treat it alike, whichever release they run.
+ *
+ * Normally a command is _strict_: it is applied with the checks of the current release. A member is _outdated_ if its
+ * release does not know those checks. While there is one, commands are lenient, and may contain only JSON values.
+ * Throws `Rejected` for a command that the outdated member could not read.
  */
 export function commandRulesFor(text: string, membership: Membership, version: number): CommandRules {
-  const { isAmongDialects, outdated } = peersOf(membership)
+  const { isAmongDialects, outdatedMember } = describeMembers(membership)
   if (isAmongDialects) return amongDialects
 
-  // An outdated build supports only version 0 of a machine. At any later version, a member that claims to be outdated
-  // has halted or is Byzantine, and is ignored.
-  if (outdated === undefined || version > 0) return usualCommandRules
+  // An outdated release supports only version 0 of a machine. If the machine has a later `version`, a member that looks
+  // outdated has halted or is Byzantine, so it is ignored.
+  if (outdatedMember === undefined || version > 0) return usualCommandRules
   if (!isRichText(text)) return lenient
 
   throw new Rejected(
-    `the command contains a Map, Set, Date, BigInt or Uint8Array, which member ${nameIn(outdated)} cannot ` +
+    `the command contains a Map, Set, Date, BigInt or Uint8Array, which member ${nameIn(outdatedMember)} cannot ` +
       'read: upgrade Synod on that member first',
     { code: 'malformed' },
   )

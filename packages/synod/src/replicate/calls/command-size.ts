@@ -2,19 +2,20 @@ import { encodeUtf8, Rejected } from '../../core/index.ts'
 import { defaultOperationBytes } from '../../member/index.ts'
 
 const mebibyte = 1024 * 1024
-/** Holds 14 MiB of binary data in base64. */
+/** The limit for a large command. It is enough for 14 MiB of binary data, which grows by a third in base64. */
 export const largeCommandBytes: number = 19 * mebibyte
 
 /**
- * Returns the limit for one operation in the log: a large command, and a mebibyte for the operation's other fields.
- * PBFT cannot carry more than the default.
+ * Returns the size limit for one operation in the log. An operation holds a command and some other fields, which get a
+ * mebibyte. A Byzantine cluster (PBFT) cannot carry large commands, and keeps the default limit.
  */
 export function operationBytesFor(isByzantine: boolean): number {
   return isByzantine ? defaultOperationBytes : largeCommandBytes + mebibyte
 }
 
 /**
- * Throws `Rejected` if an encoded command is too large. `allowsLarge` is false with PBFT and at a low cluster level.
+ * Throws `Rejected` if an encoded command is too large. `allowsLarge` is false with PBFT, and until the whole cluster
+ * has been upgraded to a release that supports large commands.
  */
 export function checkCommandSize(text: string, allowsLarge: boolean): void {
   const limit = allowsLarge ? largeCommandBytes : defaultOperationBytes

@@ -16,34 +16,39 @@ interface KeyRetentionParts {
 }
 
 /**
- * Keeps the cluster's retention of idempotency keys at the longest `keyRetention` among the members, so that no member
- * forgets a key that another has promised to keep. Every member proposes it, since a PBFT leader may be faulty.
+ * The cluster remembers each idempotency key for a certain time, its _retention_. Each member has its own
+ * `keyRetention` option, and publishes it in the membership. This class keeps the cluster's retention at the longest of
+ * those, so that no key is forgotten earlier than some member has promised.
+ *
+ * Every member proposes the change, and not only the leader, because a PBFT leader may be faulty.
  */
 export class KeyRetention {
   private readonly parts: KeyRetentionParts
   private readonly alarm: Alarm
   private isProposing = false
+  /** After an attempt that had no effect, the next one waits until this time. */
   private nextAttempt = -Infinity
   /** Caches the longest retention that the members of one membership have published. */
   private published: { readonly membership: Membership; readonly longest: number | undefined } | undefined
 
   constructor(parts: KeyRetentionParts) {
     this.parts = parts
-    this.alarm = parts.member.alarm(() => this.advance())
+    this.alarm = parts.member.alarm(() => this.proposeIfDue())
   }
 
   start(): void {
     const { state, signals } = this.parts
     const check = (): void => {
-      if (this.wanted() !== undefined) this.alarm.soon()
+      if (this.retentionToPropose() !== undefined) this.alarm.soon()
     }
     for (const signal of [state.changed, signals.statusChanged, signals.clockChecked, signals.applied]) signal.on(check)
   }
 
-  /** Returns the retention to propose, if any. A cluster without keys needs none. */
-  private wanted(): number | undefined {
+  /** Returns the retention that the cluster should have, or undefined if nothing needs to be proposed. */
+  private retentionToPropose(): number | undefined {
     const { machine, member, state } = this.parts
     const { keys } = machine.system
+    // A cluster without keys needs no retention, and one that is not fully upgraded cannot share one.
     if (keys.size === 0 || !machine.rules.sharedKeyRetention || state.name !== 'serving') return undefined
 
     const membership = member.status.committedMembership
@@ -54,18 +59,17 @@ export class KeyRetention {
     return longest === keys.retention?.duration ? undefined : longest
   }
 
-  private advance(): void {
+  private proposeIfDue(): void {
     const { member, clock } = this.parts
-    if (this.isProposing || this.wanted() === undefined) return
+    if (this.isProposing || this.retentionToPropose() === undefined) return
 
     if (member.now() < this.nextAttempt) {
       this.alarm.at(this.nextAttempt)
       return
     }
 
-    // The proposal needs a time. `clock.read` stores one in `clock.reading` and returns true. If the clock must first
-    // be compared with the other voters' clocks, it starts that check and returns false. `clockChecked` then brings us
-    // back.
+    // The proposal needs the time. `clock.read` returns false if it must first compare this member's clock with those
+    // of the other voters. The signal `clockChecked` then causes another attempt.
     const hasTime = clock.read()
     if (hasTime) void this.propose()
   }
@@ -76,14 +80,14 @@ export class KeyRetention {
 
     // Catch up with a linearizable read first. A member that lags may not know that another one has raised its setting.
     const read = await member.read(() => undefined)
-    const retention = this.wanted()
+    const retention = this.retentionToPropose()
     if (!isError(read) && retention !== undefined) {
-      // Time has passed while we caught up, so update `clock.reading`.
+      // Time has passed during the read. `clock.read` stores the current time in `clock.reading`.
       const hasTime = clock.read()
       if (hasTime) await member.submit({ type: 'retainKeys', retention, time: clock.reading })
     }
 
-    if (this.wanted() !== undefined) this.nextAttempt = member.now() + member.electionTimeout
+    if (this.retentionToPropose() !== undefined) this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false
     this.alarm.soon()
   }

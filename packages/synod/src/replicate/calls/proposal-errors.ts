@@ -7,6 +7,7 @@
 import { Rejected, Unknown } from '../../core/index.ts'
 import type { Outcome, Thrown } from '../../machine/index.ts'
 
+/** The reasons for which the state machine refuses a command without running it, by error code. */
 const refusals = {
   'key-reused': 'this idempotency key was already used for a different command or input: give each request its own key',
   'too-many-keys':
@@ -18,6 +19,7 @@ export function refused(code: keyof typeof refusals): Rejected {
   return new Rejected(refusals[code], { code })
 }
 
+/** The command has a key or comes from a client, and the cluster still allows members that support neither. */
 export function needsHigherLevel(): Rejected {
   return new Rejected(
     'idempotency keys and clients need a finalized upgrade: run this Synod release on all members, and finalize it',
@@ -31,7 +33,10 @@ export function overloaded(): Rejected {
   })
 }
 
-/** The command's result is lost. `outcome` is undefined if its session has expired. */
+/**
+ * The command's result is lost. Either `outcome` says that it was too large to keep, or there is no `outcome`, because
+ * the session in which the cluster remembers this member's commands has expired.
+ */
 export function forgotten(outcome: Outcome | undefined): Unknown {
   const message =
     outcome === undefined
@@ -40,7 +45,10 @@ export function forgotten(outcome: Outcome | undefined): Unknown {
   return new Unknown(message, { code: 'forgotten' })
 }
 
-/** `apply` has thrown here, but the members' vote on the command has not ended in time. */
+/**
+ * `apply` has thrown on this member. That counts as a rejection only once a majority of the members agrees, and their
+ * vote has not ended in time.
+ */
 export function unconfirmed({ message }: Thrown): Unknown {
   return new Unknown(
     `\`apply\` threw an error on this member, but a majority has not confirmed the rejection: ${message}`,

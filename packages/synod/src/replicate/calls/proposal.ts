@@ -9,23 +9,25 @@ export class Proposal implements Caller {
   readonly text: string
   /** The command is not sent, or sent again, after this time. */
   readonly until: number
-  /** The idempotency key, with a hash of the command. */
+  /** The idempotency key (`name`), and a hash of the command, which reveals a reuse of the key for another command. */
   key: { readonly name: string; readonly fingerprint: number } | undefined
-  /** The encoded command before its schema has validated it. See `SentCommand`. */
+  /** The encoded command as the caller has passed it, before a schema has filled in defaults or converted values. */
   unvalidated: string | undefined
-  /** Identifies the call of a client, which may repeat it at another member. */
+  /**
+   * If a client has sent the command: its ID and the call's number, by which a repetition at any member is recognized.
+   */
   client: ClientCall | undefined
   /** The client in another process that waits for the result. */
   remote: Caller | undefined
-  /** The command with its sequence number, once it has left the proposer's queue. */
+  /** The command as it was sent to the log. Undefined while it is still in the proposer's queue. */
   sentAs: { readonly mayBeApplied: boolean } | undefined
   /** Whether the caller has its response. */
   isSettled = false
   private readonly began: number
   private readonly now: () => number
   private readonly stats: CallStats
-  private readonly onAnswer: (answer: unknown) => void
-  private readonly onFailure: (failure: Failure) => void
+  private readonly resolvePromise: (answer: unknown) => void
+  private readonly rejectPromise: (failure: Failure) => void
   private signal: AbortSignal | undefined
 
   constructor(
@@ -42,20 +44,24 @@ export class Proposal implements Caller {
     this.until = until
     this.now = now
     this.stats = stats
-    this.onAnswer = resolve
-    this.onFailure = reject
+    this.resolvePromise = resolve
+    this.rejectPromise = reject
   }
 
+  /** Whether nobody waits for the result anymore. */
   get cancelled(): boolean {
     return this.isSettled || this.remote?.cancelled === true
   }
 
-  /** For a remote caller, its own timeout counts, because it sends the command again if this member's ends first. */
+  /**
+   * How much longer the caller will wait. For a client in another process, that is the client's own timeout: if this
+   * member's timeout ends first, the client simply sends the command again.
+   */
   get timeLeft(): number | undefined {
     return this.remote === undefined ? this.until - this.now() : this.remote.timeLeft
   }
 
-  abortWith(signal: AbortSignal): void {
+  rejectOnAbort(signal: AbortSignal): void {
     this.signal = signal
     if (signal.aborted) this.handleEvent()
     else signal.addEventListener('abort', this)
@@ -70,16 +76,17 @@ export class Proposal implements Caller {
     this.reject(mayBeApplied ? abortedMeanwhile(signal) : abortedBefore(signal))
   }
 
+  /** `now` is passed in, so that a batch of commands can share one reading of the clock. */
   resolve(answer: unknown, now: number): void {
     if (!this.isSettled) this.stats.succeeded(now - this.began)
     this.settle()
-    this.onAnswer(answer)
+    this.resolvePromise(answer)
   }
 
   reject(failure: Failure): void {
     if (!this.isSettled) this.stats.failed(failure)
     this.settle()
-    this.onFailure(failure)
+    this.rejectPromise(failure)
   }
 
   private settle(): void {

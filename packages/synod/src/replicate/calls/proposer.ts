@@ -48,24 +48,25 @@ export interface ProposalOptions {
 const inFlightMax = 5000
 const bytesInFlightMax = 32 * 1024 * 1024
 
-/** The proposer's view of its session. */
+/**
+ * The replicated state remembers the outcomes of a session's commands, and so recognizes a command that is sent again.
+ */
 interface Session {
   readonly number: number
-  /** The last sequence number that was used. */
-  last: number
+  lastSequence: number
 }
 
 /** A proposal with its sequence number, which it keeps for all attempts. */
-class Numbered implements SentCommand {
+class NumberedCommand implements SentCommand {
   readonly proposal: Proposal
   readonly session: number
   readonly sequence: number
   readonly rules: CommandRules
-  /** Where its latest attempt has gone. */
+  /** The way in which its latest attempt was sent: straight to the log, or to the leader, which runs it first. */
   execution: Execution | undefined
   /** The size of its operation. */
   bytes = 0
-  /** Set if an attempt may still be applied. */
+  /** The failure of an earlier attempt whose outcome is unknown. If this is set, that attempt may still be applied. */
   unknown: Unknown | undefined
   /** Whether it will never be sent again. */
   isRetired = false
@@ -76,7 +77,7 @@ class Numbered implements SentCommand {
     this.proposer = proposer
     this.proposal = proposal
     this.session = session.number
-    this.sequence = ++session.last
+    this.sequence = ++session.lastSequence
   }
 
   get caller(): Caller {
@@ -100,7 +101,7 @@ class Numbered implements SentCommand {
     this.proposer.applied(this, outcome)
   }
 
-  /** Only reads are notified of this. */
+  /** The member calls this only for reads, but its interface for requests demands it of commands too. */
   readable(): void {}
 
   failed(failure: Failure): void {
@@ -113,8 +114,12 @@ class Numbered implements SentCommand {
  * number within a session that all members remember. Commands are sent in the order of their calls, and wait here while
  * too many are in flight.
  *
- * A command goes from `propose` to the queue `unsent`, and from there through `sendUnsent` to an `Execution`. That calls
- * `applied` with the outcome, or `failed`, after which the command is sent again with the same number or given up.
+ * A command goes from `propose` to the queue `unsent`, and from there through `sendUnsent` to an `Execution`. That
+ * calls `applied` with the outcome, or `failed`, after which the command is sent again with the same number or given
+ * up.
+ *
+ * Some methods run _inside_ the member, that is, as callbacks during its work, where they must not call it again. They
+ * leave the rest to `advance`, which an alarm calls from outside.
  *
  * Every command passes through this class, so the usual path creates no promise but the caller's.
  */
@@ -124,10 +129,10 @@ export class Proposer {
   private readonly member: ProposerParts['member']
   private readonly alarm: Alarm
   private readonly unsent = new Queue<Proposal>()
-  /** In the order of their sequence numbers. The first one is never retired. */
-  private readonly sent = new Queue<Numbered>()
+  /** The commands in flight, by sequence number. A retired one stays until all before it are retired too. */
+  private readonly sent = new Queue<NumberedCommand>()
   /** Attempts that have failed inside the member. `advance` retries them outside it. */
-  private readonly failures: (readonly [Numbered, Failure])[] = []
+  private readonly failures: (readonly [NumberedCommand, Failure])[] = []
   private inFlight = 0
   private bytesInFlight = 0
   private session: Session | undefined
@@ -152,7 +157,7 @@ export class Proposer {
     signals.opened.on(this.alarm.soon)
     signals.clockChecked.on(this.alarm.soon)
     state.changed.on(() => {
-      // The member may still be failing its requests, which must come first.
+      // A member that has stopped may be in the middle of failing its requests. Let it finish that first.
       if (state.name === 'stopped') queueMicrotask(() => this.advance())
       else this.alarm.soon()
     })
@@ -194,7 +199,7 @@ export class Proposer {
       proposal.unvalidated = unvalidated
       proposal.client = client
       proposal.remote = remote
-      if (signal !== undefined) proposal.abortWith(signal)
+      if (signal !== undefined) proposal.rejectOnAbort(signal)
 
       this.unsent.push(proposal)
       this.alarm.soon()
@@ -205,12 +210,12 @@ export class Proposer {
   advance(): void {
     if (this.failures.length > 0) this.retryFailures()
     const { refusal } = this.member
-    if (refusal !== undefined) return this.end(refusal)
+    if (refusal !== undefined) return this.failAll(refusal)
     if (this.unsent.length === 0) return
 
     const { session } = this
     if (session === undefined) this.openIfPossible()
-    else if (this.parts.state.allows.calls && this.hasTime()) this.member.enter(() => this.sendUnsent(session))
+    else if (this.parts.state.allows.calls && this.readTimeIfNeeded()) this.member.enter(() => this.sendUnsent(session))
     if (this.unsent.length === 0) return
 
     this.rejectUnsent(this.member.now(), () => this.whyUnsent())
@@ -218,9 +223,10 @@ export class Proposer {
   }
 
   /**
-   * Returns false if commands need the time, and the clock must be checked first. A machine of version 0 needs none.
+   * Updates `clock.reading` if commands need the time. Returns false if they must wait, because the clock must first be
+   * checked against the other members. A machine without a version (version 0) has no time, so only keys need it there.
    */
-  private hasTime(): boolean {
+  private readTimeIfNeeded(): boolean {
     const { machine, clock } = this.parts
     return (machine.version === 0 && !this.hasKeys) || clock.read()
   }
@@ -231,7 +237,8 @@ export class Proposer {
 
     if (this.session === undefined)
       return this.openFailure ?? new Rejected('no quorum of the members responds', { code: 'no-leader' })
-    if (!this.hasTime()) return new Rejected('no quorum of the members has confirmed the time', { code: 'no-leader' })
+    if (!this.readTimeIfNeeded())
+      return new Rejected('no quorum of the members has confirmed the time', { code: 'no-leader' })
     return overloaded()
   }
 
@@ -240,8 +247,9 @@ export class Proposer {
     // The incarnation counts the member's starts, and is 0 until it has read its directory. A session that was opened
     // then would look like one of an earlier start, and expire at once.
     if (this.isOpening || this.member.incarnation() === 0) return
-    // A member that must first migrate its state opens no session. A state without sessions counts as a restored
-    // backup, whose migration need not wait for a higher cluster level.
+    // `isSupported` is false while the state must still be migrated to a version that this code runs. No session is
+    // opened until then. A state without sessions is recognized as a restored backup, which may be migrated at once,
+    // and a session would make the migration wait for the upgrade of the whole cluster.
     if (this.parts.machine.isSupported) void this.open()
   }
 
@@ -252,12 +260,13 @@ export class Proposer {
     this.isOpening = false
 
     if (isError(opened)) {
-      // If the session was opened but the response was lost, it simply expires.
+      // An unknown outcome can be reported as a rejection, because no command was sent. If the session was opened after
+      // all, it simply expires.
       const failure = opened instanceof Unknown ? asRejected(opened) : opened
       this.openFailure = failure
       if (!isRetryable(opened)) this.rejectUnsent(Infinity, () => failure)
     } else {
-      this.session = { number: opened.session, last: 0 }
+      this.session = { number: opened.session, lastSequence: 0 }
       this.openFailure = undefined
     }
     this.advance()
@@ -272,7 +281,7 @@ export class Proposer {
       const rules = this.rulesFor(proposal)
       if (rules === undefined) continue
 
-      const numbered = new Numbered(this, proposal, session, rules)
+      const numbered = new NumberedCommand(this, proposal, session, rules)
       proposal.sentAs = numbered
       this.sent.push(numbered)
       this.inFlight++
@@ -281,7 +290,10 @@ export class Proposer {
     }
   }
 
-  /** Needs an open session, by which time this member knows its peers. Returns undefined if it rejects the command. */
+  /**
+   * Checks that the cluster can take the command, and returns the rules by which it is applied. If it cannot, rejects
+   * the proposal and returns undefined. The checks need the membership, which is known by the time a session is open.
+   */
   private rulesFor(proposal: Proposal): CommandRules | undefined {
     const { machine, isByzantine } = this.parts
     const { text, key, client } = proposal
@@ -297,14 +309,15 @@ export class Proposer {
   }
 
   /** Starts an attempt, and returns the size of its operation. */
-  private send(numbered: Numbered): number {
+  private send(numbered: NumberedCommand): number {
     const { machine, clock, execution, keyRetention } = this.parts
     const { proposal, session, sequence } = numbered
     const { text, client } = proposal
     const { isStrict, isAmongDialects } = numbered.rules
 
-    // `lowest` is the session's oldest command in flight. If one of an expired session is still ahead, that is not
-    // known.
+    // `lowest` tells the members that they may forget the outcomes of this session's earlier commands. It is the oldest
+    // command in flight. If the oldest belongs to an expired session, 1 is a safe value, which lets them forget
+    // nothing.
     const oldest = this.sent.first
     const lowest = oldest?.session === session ? oldest.sequence : 1
     // A machine without a version has no time.
@@ -319,7 +332,7 @@ export class Proposer {
   }
 
   /** Called inside the member. `outcome` is undefined if the session has expired. */
-  applied(numbered: Numbered, outcome: Outcome | undefined): void {
+  applied(numbered: NumberedCommand, outcome: Outcome | undefined): void {
     const { proposal } = numbered
     this.retire(numbered)
     if (outcome?.type === 'answer') {
@@ -349,7 +362,7 @@ export class Proposer {
   }
 
   /** Called inside the member. */
-  failed(numbered: Numbered, failure: Failure): void {
+  failed(numbered: NumberedCommand, failure: Failure): void {
     this.failures.push([numbered, failure])
     this.alarm.soon()
   }
@@ -372,7 +385,7 @@ export class Proposer {
     }
   }
 
-  private retire(numbered: Numbered): void {
+  private retire(numbered: NumberedCommand): void {
     numbered.isRetired = true
     this.inFlight--
     this.bytesInFlight -= numbered.bytes
@@ -380,13 +393,13 @@ export class Proposer {
     if (this.unsent.length > 0) this.alarm.soon()
   }
 
-  /** Rejects the unsent commands whose timeout has passed at `time`. */
+  /** Rejects the unsent commands whose timeout has passed at `time`. With Infinity, that is all of them. */
   private rejectUnsent(time: number, failure: () => Failure): void {
     while (this.unsent.first !== undefined && this.unsent.first.until <= time) this.unsent.shift()?.reject(failure())
   }
 
   /** Fails all commands, because the member has stopped, perhaps without responding to them. */
-  private end(refusal: Rejected): void {
+  private failAll(refusal: Rejected): void {
     this.rejectUnsent(Infinity, () => refusal)
     for (let oldest = this.sent.first; oldest !== undefined; oldest = this.sent.first) {
       this.retire(oldest)

@@ -15,8 +15,11 @@ interface ReadsParts {
 }
 
 /**
- * Waits until the machine's state may be read, for `Replicated.read` and for queries. The methods return a failure
- * instead of throwing it.
+ * Waits until the machine's state may be read, for `Replicated.read` and for queries. A _local_ read takes this
+ * member's state as it is. A _linearizable_ read first waits until the state has every command that was committed
+ * before the call.
+ *
+ * The methods return a failure instead of throwing it. `member.refusal` is the failure of a member that has stopped.
  */
 export class Reads {
   readonly stats: CallStats
@@ -34,17 +37,20 @@ export class Reads {
   }
 
   /**
-   * Waits until the member has replayed its log. If it still cannot serve a local read then, for example because its
-   * disk does not tell which commands it had applied, it makes a linearizable one.
+   * Waits until a local read is possible, which is normally when the member has replayed its log. If that is not
+   * enough, for example because its disk does not tell which commands it had applied, it waits as for a linearizable
+   * read.
    */
   async untilLocal(): Promise<Failure | undefined> {
     const { replay, member } = this.parts
     await new Promise<void>((resolve) => replay.whenSettled(resolve))
 
-    return member.refusal ?? (this.servesLocally ? undefined : this.untilLinearizable())
+    const { refusal } = member
+    if (refusal !== undefined) return refusal
+    return this.servesLocally ? undefined : this.untilLinearizable()
   }
 
-  /** Waits until the state includes every command that was committed before the call. */
+  /** Like `linearizable`, but only waits, and records the call in `stats`. */
   async untilLinearizable(): Promise<Failure | undefined> {
     const began = this.parts.member.now()
     const read = await this.linearizable(() => undefined)
@@ -54,20 +60,27 @@ export class Reads {
     return isError(read) ? read : undefined
   }
 
-  /** Calls `take` inside the member, when the state is recent enough. */
+  /**
+   * Calls `take` at a moment when the state is recent enough, and returns its result. Tries again until the timeout.
+   */
   async linearizable<Taken>(take: () => Taken): Promise<{ readonly taken: Taken } | Failure> {
     const { member, state, timeout } = this.parts
     const until = member.now() + timeout
 
     do {
-      // The `state` of the read is undefined if the member has caught up, but serves no calls. It then waits and
-      // repeats. The read comes first in any state, because it is the quickest way to learn that the member has caught
-      // up.
+      // Read even if the member serves no calls yet, because a read is the quickest way for it to learn that it has
+      // caught up. `read.state` is what the callback has returned.
       const read = await member.read(() => (state.allows.calls ? { taken: take() } : undefined))
+
       if (isError(read)) {
+        // Only a timeout is worth another attempt.
         if (read.detail.code !== 'timeout') return asRejected(read)
-      } else if (read.state === undefined) await member.waitFor(() => state.allows.calls, until)
-      else return read.state
+        continue
+      }
+      if (read.state !== undefined) return read.state
+
+      // The member has caught up, but does not serve calls yet.
+      await member.waitFor(() => state.allows.calls, until)
     } while (member.now() < until)
 
     return member.refusal ?? this.timedOut()

@@ -1,10 +1,11 @@
-import { isInstance } from '../../core/index.ts'
-import type { Logger } from '../../core/index.ts'
-import { handlersOf, plainKind, type MachineCode } from '../../machine/index.ts'
+import { isInstance, type Logger } from '../../core/index.ts'
+import { handlersOf, isThenable, plainKind, type MachineCode } from '../../machine/index.ts'
 import { unlessAborted } from '../abort.ts'
-import { isThenable } from '../../machine/index.ts'
 
-/** A member that is blocked for the default election timeout may lose its leadership. */
+/**
+ * A read that takes this long causes a warning. It is the default election timeout, after which a leader may be
+ * replaced.
+ */
 const slowMs = 1000
 const asyncAdvice =
   'the function passed to `read` must not be async, because commands change the state at each `await`: return the data first, and await afterward'
@@ -15,7 +16,10 @@ interface SelectionParts {
   readonly log: Logger
 }
 
-/** Runs the functions with which callers read the state, and reports those that are slow or asynchronous. */
+/**
+ * Runs _selections_, the functions that callers pass to `read` to pick data from the state. It reports a selection that
+ * is slow, or that is asynchronous although the state may change under it.
+ */
 export class Selections {
   private readonly parts: SelectionParts
   private hasWarned = false
@@ -36,20 +40,30 @@ export class Selections {
       })
 
     if (!isThenable(result)) return result
-    // A plain state is immutable, so it is safe to read it across an `await`.
+
+    // The selection is asynchronous. That is safe for a plain JavaScript state, which is immutable. Any other kind of
+    // storage, such as SQLite, changes in place while the selection waits.
     if (code.kinds.get(version) !== plainKind) this.reportAsync(result)
     return unlessAborted(Promise.resolve(result), signal)
   }
 
-  /** Throws for a machine with `commands`. For others it only warns, because existing programs may read this way. */
+  /**
+   * Throws if the machine declares its `commands`. For a machine with only an `apply` function, it warns once instead,
+   * because existing programs may read this way.
+   */
   private reportAsync(result: PromiseLike<unknown>): void {
-    if (handlersOf(this.parts.code.machine) !== undefined) refusePromise(result, asyncAdvice)
+    const declaresCommands = handlersOf(this.parts.code.machine) !== undefined
+    if (declaresCommands) refusePromise(result, asyncAdvice)
+
     if (!this.hasWarned) this.parts.log.warn(asyncAdvice)
     this.hasWarned = true
   }
 }
 
-/** Throws a `TypeError` for a promise that nobody will await. Its own rejection must not also end the process. */
+/**
+ * Throws a `TypeError` because a function has returned a promise where none is allowed. Nobody will await that promise,
+ * so its errors are ignored here. An unhandled rejection would end the process.
+ */
 export function refusePromise(result: PromiseLike<unknown>, message: string): never {
   if (isInstance(result, Promise)) result.catch(() => undefined)
   throw new TypeError(message)

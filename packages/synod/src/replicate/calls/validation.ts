@@ -6,10 +6,12 @@ import type { InputSchema, Valid } from '../../machine/index.ts'
  * the schema is asynchronous. Throws `Rejected` if the input is invalid.
  */
 export function validated(name: string, schema: InputSchema | undefined, input: unknown): Valid | Promise<Valid> {
-  const begun = beginValidation(name, schema, input)
-  if (!isThenable(begun)) return begun
+  // For a synchronous schema, `beginValidation` does the whole job.
+  const validOrPending = beginValidation(name, schema, input)
+  if (!isThenable(validOrPending)) return validOrPending
 
-  return Promise.resolve(begun).then(
+  // An asynchronous schema has returned a promise of its raw result. `validOutput` throws if that result lists issues.
+  return Promise.resolve(validOrPending).then(
     (result) => validOutput(name, result),
     (error: unknown) => {
       throw validationFailure(name, error)

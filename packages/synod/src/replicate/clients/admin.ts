@@ -9,36 +9,29 @@ import { stream } from './stream.ts'
 
 /** An administrator's connection to one member. Calls are not retried, and throw `Rejected` or `Unknown`. */
 export interface AdminConnection {
+  /** The ID of the member's cluster. */
   readonly cluster: string
+  /** What the member has last reported about itself and its cluster. */
   readonly status: MemberStatus
+  /** Runs the administrative operation with this name, and returns its result. */
   call(name: string, input?: unknown): Promise<unknown>
+  /** Runs an operation that returns a series of items. Leaving the loop over them cancels the operation. */
   stream(name: string, input?: unknown): AsyncIterable<unknown>
   close(): void
 }
 
 interface AdminOptions {
-  /** A member's certificate. */
+  /** With TLS, only the holder of a member's certificate may administer the cluster. */
   readonly tls?: MemberTls | undefined
-  /** How long the member may stay silent, in milliseconds. A call may take longer. */
+  /**
+   * How long the member may stay silent, in milliseconds. A call may take longer, as long as the member answers pings.
+   */
   readonly timeout?: number | undefined
 }
 
 /** Connects to a member's client address. Throws `Rejected`. */
 export async function connectAdmin(address: string, options: AdminOptions = {}): Promise<AdminConnection> {
-  const link = await new Promise<Link>((resolve, reject) => {
-    const dialed: Link = new Link({
-      address,
-      tls: options.tls && clientCredentials(options.tls, silent).context(),
-      client: 'admin',
-      silenceMs: options.timeout ?? 5000,
-      welcomed: () => resolve(dialed),
-      // This has no effect once the member has welcomed the client. Each call then fails by itself.
-      ended: (_, { kind, reason }) =>
-        reject(
-          new Rejected(`cannot connect to ${address}: ${reason}`, { code: kind === 'denied' ? kind : 'unreachable' }),
-        ),
-    })
-  })
+  const link = await openLink(address, options)
 
   return {
     cluster: link.cluster,
@@ -46,11 +39,34 @@ export async function connectAdmin(address: string, options: AdminOptions = {}):
       return link.status
     },
     call: async (name, input) =>
-      new Promise((result, failed) => {
-        link.request({ type: 'admin', name }, writeValue(input, 'input'), { result, failed })
+      new Promise((resolve, reject) => {
+        link.request({ type: 'admin', name }, writeValue(input, 'input'), { result: resolve, failed: reject })
       }),
-    stream: (name, input) =>
-      closable(undefined, (closed) => stream(link, { type: 'admin', name }, writeValue(input, 'input'), closed)),
+    stream: (name, input) => {
+      // The caller has no signal to pass. `closable` provides its own, and aborts it when the caller stops iterating.
+      const callerSignal = undefined
+      return closable(callerSignal, (signal) =>
+        stream(link, { type: 'admin', name }, writeValue(input, 'input'), signal),
+      )
+    },
     close: () => link.close('the client was closed'),
   }
+}
+
+/** Resolves once the member has accepted the connection with its welcome message. */
+function openLink(address: string, options: AdminOptions): Promise<Link> {
+  return new Promise<Link>((resolve, reject) => {
+    const link: Link = new Link({
+      address,
+      tls: options.tls && clientCredentials(options.tls, silent).context(),
+      client: 'admin',
+      silenceMs: options.timeout ?? 5000,
+      welcomed: () => resolve(link),
+      // If the connection ends after the welcome, the promise is already resolved. The calls then fail by themselves.
+      ended: (_link, { kind, reason }) => {
+        const code = kind === 'denied' ? kind : 'unreachable'
+        reject(new Rejected(`cannot connect to ${address}: ${reason}`, { code }))
+      },
+    })
+  })
 }

@@ -2,27 +2,38 @@ import { valueLengthMax } from './messages.ts'
 
 const mebibyte = 2 ** 20
 
-/** What all of a member's clients together may use. Unless noted, these are lengths of encoded text. */
+/**
+ * How much memory all of a member's clients together may use. A call passes through three stages, each with its own
+ * limits: its message arrives, its input is decoded, and its response waits to be sent.
+ */
 export interface Limits {
   /** The number of calls in flight. Beyond this, a call is refused as `overloaded`, and its client repeats it. */
   readonly calls: number
-  /** The messages of the calls in flight. Beyond this, a call is refused in the same way. */
+  /** The total length of the messages of the calls in flight. Beyond this, a call is refused in the same way. */
   readonly input: number
-  /** Messages that have not arrived completely. Beyond this, a long one is refused as `overloaded`. */
+  /**
+   * The total length of the messages that are still arriving. Beyond this, a long message is refused as `overloaded`.
+   */
   readonly partialInput: number
-  /** The heap size of the decoded inputs. Beyond this, a call waits. */
+  /** The bytes of heap that all decoded inputs take. Beyond this, a call waits. */
   readonly decodedInput: number
-  /** The heap size of one decoded input. A larger one is refused for good. */
+  /** The bytes of heap that one decoded input may take. A larger one is refused for good. */
   readonly oneDecodedInput: number
-  /** Unsent and expected responses. Beyond this, a call waits. */
+  /** The total length of the responses that are unsent or expected. Beyond this, a call waits. */
   readonly output: number
   /** Like `output`, but for one connection, so that a slow reader does not hold up the others. */
   readonly connectionOutput: number
-  /** Unsent output and partial input. Only unexpected results get this far, and connections are then closed. */
+  /**
+   * The last resort: if unsent output and partial input together exceed this, connections are closed. The other limits
+   * prevent that, unless results are much larger than expected.
+   */
   readonly buffered: number
 }
 
-/** Most of the heap is left to the state, and to the copies that a command needs on its way through the log. */
+/**
+ * Gives clients a fraction of the heap. Most of it is left to the state, and to the copies that a command needs on its
+ * way through the log.
+ */
 export function limitsFor(heapBytes: number): Limits {
   const partialInput = Math.min(heapBytes / 16, 128 * mebibyte)
   const output = Math.min(heapBytes / 8, 256 * mebibyte)
@@ -34,27 +45,31 @@ export function limitsFor(heapBytes: number): Limits {
     oneDecodedInput: heapBytes / 4,
     output,
     connectionOutput: output / 16,
-    // `partialInput` and `output` can each be exceeded by one value.
+    // A value is admitted while its count is below the limit, so `partialInput` and `output` can each be exceeded by
+    // one.
     buffered: partialInput + output + 2 * valueLengthMax,
   }
 }
 
 /** A connection that has calls waiting for the budget. */
 export interface Waiter {
+  /** Whether it still has such calls. */
   readonly isWaiting: boolean
-  /** Whether its client has read nearly all of its own responses, so that it waits only because of other clients. */
-  readonly isHeldUp: boolean
+  /** Whether its client has read nearly all of its own responses. If it waits anyway, other clients are the cause. */
+  readonly keepsUpWithResponses: boolean
   /** Lets one call continue. Returns false if none fits. */
   admitNext(): boolean
 }
 
-/** For how many ticks slow readers may hold up the other clients. */
+/** For how many calls of `tick` slow readers may hold up the other clients. There are ten ticks in a second. */
 const stalledTicksMax = 50
 
 /**
- * The memory that a member spends on its clients. The `ClientListener` has one budget, and each connection keeps its
- * counts current through a `Share`. A call is admitted while a count is below its limit, so that even the largest one
- * gets its turn.
+ * Counts the memory that a member spends on its clients, and wakes waiting calls when some is freed. A member has one
+ * budget, and each of its connections updates the counts through a `Share`.
+ *
+ * A call is admitted whenever the count is below its limit, whatever the call's own size. Otherwise a very large call
+ * might never get its turn.
  */
 export class Budget {
   readonly limits: Limits
@@ -69,7 +84,7 @@ export class Budget {
   reserved = 0
   readonly commandResults: ResultSizes
   readonly queryResults: ResultSizes
-  /** In the order of their turns. */
+  /** The connections with waiting calls, in the order of their turns. */
   private readonly waiters = new Set<Waiter>()
   private isScheduled = false
   private stalledTicks = 0
@@ -94,25 +109,32 @@ export class Budget {
   changed(): void {
     if (this.isScheduled || this.waiters.size === 0) return
     this.isScheduled = true
-    queueMicrotask(() => this.admit())
+    queueMicrotask(() => this.admitWaitingCalls())
   }
 
   /** Called periodically by the listener. Counts how long slow readers have held up the other clients. */
   tick(): void {
-    const areOthersHeldUp = this.unsent >= this.limits.output && [...this.waiters].some((waiter) => waiter.isHeldUp)
+    const areOthersHeldUp =
+      this.unsent >= this.limits.output && [...this.waiters].some((waiter) => waiter.keepsUpWithResponses)
     this.stalledTicks = areOthersHeldUp ? this.stalledTicks + 1 : 0
     this.changed()
   }
 
-  /** Connections take turns. One that has had its turn goes to the end of the set, where this loop meets it again. */
-  private admit(): void {
+  /**
+   * Lets the connections take turns, one call at a time, until no more calls fit. A connection that has had its turn is
+   * moved to the end of the set. A loop over a `Set` also visits what is added meanwhile, so it gets another turn.
+   */
+  private admitWaitingCalls(): void {
     this.isScheduled = false
     for (const waiter of this.waiters) {
       const hasAdmitted = waiter.admitNext()
+      // If none of its calls fits, the connection keeps its place for the next time.
       if (waiter.isWaiting && !hasAdmitted) continue
 
       this.waiters.delete(waiter)
       if (waiter.isWaiting) this.waiters.add(waiter)
+
+      // There is space for output again, so the stall, if any, is over.
       if (this.unsent < this.limits.output) this.stalledTicks = 0
     }
   }
@@ -132,9 +154,12 @@ class ResultSizes {
     return this.sizes.get(name) ?? this.unknownSize
   }
 
-  /** The prediction rises at once, and falls slowly. Pass only declared names, because none is ever removed. */
+  /**
+   * The prediction rises to a larger size at once, and otherwise falls by 5% with each result. Pass only names that the
+   * machine declares: no name is ever removed, so a client could otherwise fill the map.
+   */
   record(name: string, size: number): void {
-    const decayed = Math.floor(0.95 * (this.sizes.get(name) ?? 0))
-    this.sizes.set(name, Math.max(size, decayed))
+    const decayedSize = Math.floor(0.95 * (this.sizes.get(name) ?? 0))
+    this.sizes.set(name, Math.max(size, decayedSize))
   }
 }

@@ -1,5 +1,6 @@
 /**
- * What the `Dispatcher` of a client remembers about its calls.
+ * What a client remembers about its calls. If a member fails, the client's `Dispatcher` sends a call again, perhaps to
+ * another member. Each such sending is an _attempt_.
  *
  * @module
  */
@@ -7,10 +8,13 @@ import { Rejected, Unknown, type Failure } from '../../core/index.ts'
 import type { Link } from './link.ts'
 import { sequenceWindow, type CommandRequest, type Request } from './messages.ts'
 
-/** A request without the fields that are filled in when it is sent. */
+/** What a call asks for: a request without the numbers that are filled in for each attempt. */
 export type Intent = Extract<Request, { type: 'position' | 'query' }> | Pick<CommandRequest, 'type' | 'name' | 'key'>
 
-/** Numbers a client's commands. The members remember the outcome of each command from `lowest` on. */
+/**
+ * Numbers a client's commands, so that the members can recognize a repeated one. They remember the outcome of each
+ * command from `lowest` on, and at most `sequenceWindow` of them.
+ */
 export class Sequences {
   /** The number of the oldest unfinished command. */
   lowest = 1
@@ -55,17 +59,22 @@ export interface Call {
   readonly reject: (failure: Failure) => void
   /** A command gets its number when it is first sent, and keeps it for all attempts. Until then, it is 0. */
   sequence: number
-  /** How many commands the cluster had applied before this one was first sent. See `ClientCall`. */
+  /**
+   * How many commands the cluster had applied before this one was first sent. A member that has no record of this
+   * client uses it to tell whether it may have applied the command and forgotten that since.
+   */
   since: number
-  /** The connection and the ID of the attempt in flight. */
+  /** The connection of the attempt in flight, if there is one. */
   link: Link | undefined
+  /** The ID of that attempt on its connection. */
   id: number
   /** The earlier attempts that may still get a response. */
   overdue: readonly OverdueAttempt[]
   /** How many attempts have lost their connection before they got a response. */
   losses: number
   /**
-   * The members among those lost that were leaders with `execution: 'leader'`, so the command may have crashed them.
+   * The leaders whose connection was lost while they may have been running this command. With `execution: 'leader'`, a
+   * command runs before it is in the log, so it may be what has crashed them.
    */
   lostLeaders: readonly string[]
   /** Whether an earlier attempt may have been applied, or may still be. */
@@ -75,8 +84,22 @@ export interface Call {
   stopListening: (() => void) | undefined
 }
 
-/** Rejections that the members remember. They hold for every attempt, while others hold only for the last one. */
+/**
+ * The rejections that the members record as the command's outcome. Such a rejection is true of all attempts. Any other
+ * one, such as `overloaded`, says only that the last attempt was not applied.
+ */
 const recordedCodes = new Set(['thrown', 'key-reused', 'too-many-keys'])
+
+/** For a failure that must become `Unknown`: the new error's code, by the failure's code. */
+const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
+  aborted: 'aborted',
+  abandoned: 'abandoned',
+  stopping: 'stopping',
+  expired: 'forgotten',
+  'no-leader': 'timeout',
+  overloaded: 'timeout',
+  timeout: 'timeout',
+}
 
 /**
  * Returns the error for the caller of a call that ends with this failure. A rejection of the last attempt becomes
@@ -90,19 +113,11 @@ export function finalFailure(call: Call, failure: Failure): Failure {
     return failure instanceof Rejected ? failure : new Rejected(message, { code: 'unreachable' })
 
   const mayBeApplied = call.isInDoubt || call.link !== undefined
-  if (!mayBeApplied || detail.code === 'forgotten' || recordedCodes.has(detail.code)) return failure
+  if (!mayBeApplied) return failure
+
+  // A `forgotten` failure is already `Unknown`, and a recorded rejection is certain.
+  if (detail.code === 'forgotten' || recordedCodes.has(detail.code)) return failure
 
   const code = unknownCodes[detail.code] ?? 'disconnected'
   return new Unknown(`the command may have been applied, or may still be: ${message}`, { code }, cause)
-}
-
-/** The code of the `Unknown` error that replaces a failure, by the failure's code. */
-const unknownCodes: Readonly<Record<string, Unknown['detail']['code']>> = {
-  aborted: 'aborted',
-  abandoned: 'abandoned',
-  stopping: 'stopping',
-  expired: 'forgotten',
-  'no-leader': 'timeout',
-  overloaded: 'timeout',
-  timeout: 'timeout',
 }

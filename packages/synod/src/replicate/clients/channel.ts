@@ -2,10 +2,11 @@ import type { Socket } from 'node:net'
 import { Malformed } from '../../core/index.ts'
 import { headLengthMax, valueLengthMax } from './messages.ts'
 
+/** The owner of a channel, which is told what happens on it. A `Malformed` that it throws leads to `malformed`. */
 export interface Receiver {
-  /** May throw `Malformed`. */
+  /** A complete message has arrived. `value` is empty if it has none. May throw `Malformed`. */
   message(head: string, value: string): void
-  /** Nothing is delivered afterwards. */
+  /** The other side has broken the protocol. The owner must close the channel, so that nothing more is delivered. */
   malformed(error: Malformed): void
   /** Input has arrived, and its complete messages were delivered. May throw `Malformed`. */
   received?(): void
@@ -14,22 +15,24 @@ export interface Receiver {
 }
 
 /**
- * Both sides begin with this. No HTTP request, WebSocket or TLS handshake does, so a web page cannot smuggle messages
- * to a member on its visitor's host in the body of a request.
+ * The first message of either side is a JSON object, and so begins with this character. No HTTP request, WebSocket or
+ * TLS handshake does. Checking it keeps a web page from smuggling messages to a member on its visitor's host, in the
+ * body of an HTTP request.
  */
 const firstCharacter = '{'
 
 /**
- * Sends and receives the messages of messages.ts on a socket, for both the client and the member. A message is one line:
- * a JSON head, and optionally a tab and a value. The messages of one tick cost one write.
+ * Sends and receives messages on a socket, for both the client and the member. A message is one line: a JSON object,
+ * its _head_, optionally followed by a tab and a _value_. All messages that are sent in one tick go out in one write.
  */
 export class Channel<Outgoing> {
-  /** Set whenever bytes arrive, even a part of a message. The owner resets it. */
+  /** Set whenever bytes arrive, even a part of a message. The owner resets it, and so can detect silence. */
   hasReceived = false
   private readonly socket: Socket
   private readonly receiver: Receiver
   /** The beginning of a message whose end has not arrived. */
-  private input = ''
+  private incompleteLine = ''
+  /** The messages of this tick, which `flush` will write. */
   private output = ''
   private isFirstLine = true
   /** Whether the rest of the current message is discarded. */
@@ -62,44 +65,49 @@ export class Channel<Outgoing> {
 
   /** The length of an incomplete message. */
   get partialInput(): number {
-    return this.input.length
+    return this.incompleteLine.length
   }
 
   get buffered(): number {
     return this.unsent + this.partialInput
   }
 
-  /** Discards the incomplete message, including what has yet to arrive. Returns its head. Throws `Malformed`. */
+  /**
+   * Discards the incomplete message, including what has yet to arrive, because it is too large. Returns its head, so
+   * that the owner can send an error for it. Throws `Malformed`.
+   */
   skipMessage(): string {
-    const tab = this.input.indexOf('\t')
+    const tab = this.incompleteLine.indexOf('\t')
     if (tab < 0 || tab > headLengthMax) throw new Malformed('the head of a message is too long')
 
-    const head = this.input.slice(0, tab)
-    this.input = ''
+    const head = this.incompleteLine.slice(0, tab)
+    this.incompleteLine = ''
     this.isSkipping = true
     return head
   }
 
   private receive(chunk: string): void {
     this.hasReceived = true
-    if (this.isFirstLine && this.input === '' && !chunk.startsWith(firstCharacter))
+    const isFirstChunk = this.isFirstLine && this.incompleteLine === ''
+    if (isFirstChunk && !chunk.startsWith(firstCharacter))
       throw new Malformed('it does not speak the protocol of `connect`')
 
-    let start = this.skip(chunk)
+    let start = this.skipRestOfMessage(chunk)
     while (start < chunk.length && this.isOpen) {
       const end = chunk.indexOf('\n', start)
       const isComplete = end >= 0
-      const line = this.input + chunk.slice(start, isComplete ? end : chunk.length)
-      // The first message is the hello or the welcome, which has no value.
-      if (line.length > headLengthMax + (this.isFirstLine ? 0 : valueLengthMax))
-        throw new Malformed('a message is too long')
+      const line = this.incompleteLine + chunk.slice(start, isComplete ? end : chunk.length)
+
+      // The first message is the handshake, which has no value.
+      const lengthMax = headLengthMax + (this.isFirstLine ? 0 : valueLengthMax)
+      if (line.length > lengthMax) throw new Malformed('a message is too long')
 
       if (!isComplete) {
-        this.input = line
+        this.incompleteLine = line
         return
       }
 
-      this.input = ''
+      this.incompleteLine = ''
       this.isFirstLine = false
       start = end + 1
       this.deliver(line)
@@ -108,14 +116,15 @@ export class Channel<Outgoing> {
 
   private deliver(line: string): void {
     const tab = line.indexOf('\t')
-    if ((tab < 0 ? line.length : tab) > headLengthMax) throw new Malformed('the head of a message is too long')
+    const headLength = tab < 0 ? line.length : tab
+    if (headLength > headLengthMax) throw new Malformed('the head of a message is too long')
 
     if (tab < 0) this.receiver.message(line, '')
     else this.receiver.message(line.slice(0, tab), line.slice(tab + 1))
   }
 
   /** Returns how many characters at the start of the chunk still belong to the message that `skipMessage` discards. */
-  private skip(chunk: string): number {
+  private skipRestOfMessage(chunk: string): number {
     if (!this.isSkipping) return 0
 
     const end = chunk.indexOf('\n')
@@ -139,7 +148,7 @@ export class Channel<Outgoing> {
   end(): void {
     this.flush()
     this.hasEnded = true
-    this.input = ''
+    this.incompleteLine = ''
     this.socket.end()
   }
 }

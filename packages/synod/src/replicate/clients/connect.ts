@@ -39,8 +39,8 @@ export interface ConnectOptions {
   /** The ID of the cluster. Members of other clusters are refused. Default: that of the first members that respond. */
   readonly cluster?: string | undefined
   /**
-   * With `pbft`, makes the client trust no single member. It signs its commands, asks all members, and accepts only what
-   * more of them have signed than can be faulty. It needs every member's address, and cannot use idempotency keys.
+   * With `pbft`, makes the client trust no single member. It signs its commands, asks all members, and accepts only
+   * what more of them have signed than can be faulty. It needs every member's address, and cannot use idempotency keys.
    */
   readonly signing?: ClientSigning | undefined
 }
@@ -85,6 +85,7 @@ export function connect<Machine extends Declares>(
 ): MachineClient<Machine> {
   checkArguments(addresses, options)
 
+  // `credentials` is undefined without TLS. `watch` reloads certificate files when they change.
   const certificates = certificatesIn(options)
   const credentials = certificates && clientCredentials(certificates, guardedLogger(options.log ?? silent))
   const transport = createTransport(addresses, options, credentials?.context)
@@ -98,15 +99,11 @@ export function connect<Machine extends Declares>(
   }
 
   const client = {
-    commands: methods(transport, commandRules, commandIntent),
-    queries: methods(transport, queryRules, (name, given) => ({
-      type: 'query',
-      name,
-      local: given?.consistency === 'local',
-    })),
-    subscribe: (given: SubscribeOptions = {}) => {
-      checkCall('subscribe', given, subscribeRules)
-      return subscriptions.from(given)
+    commands: methodProxy(transport, commandRules, commandIntent),
+    queries: methodProxy(transport, queryRules, queryIntent),
+    subscribe: (callOptions: SubscribeOptions = {}) => {
+      checkCall('subscribe', callOptions, subscribeRules)
+      return subscriptions.from(callOptions)
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -121,7 +118,10 @@ function checkArguments(addresses: readonly string[], options: ConnectOptions): 
   checkOptions('connect', options, connectRules)
 }
 
-/** Creates what carries the calls: a `VouchedClient` if the client trusts no single member, or else a `Dispatcher`. */
+/**
+ * Creates what carries the calls. A `Dispatcher` sends each call to one member, and trusts its response. With
+ * `signing`, a `VouchedClient` asks all members instead.
+ */
 function createTransport(
   addresses: readonly string[],
   { cluster, timeout, signing }: ConnectOptions,
@@ -144,18 +144,23 @@ function commandIntent(name: string, options: CommandOptions | undefined): Inten
   return { type: 'command', name, key }
 }
 
-type Options = CommandOptions & ReadOptions
+/** Describes a call of a query, apart from its input. */
+function queryIntent(name: string, options: ReadOptions | undefined): Intent {
+  return { type: 'query', name, local: options?.consistency === 'local' }
+}
+
+type CommandOrReadOptions = CommandOptions & ReadOptions
 
 /**
- * Returns the object behind `commands` or `queries`. A client has only the machine's type, so the object has a method
- * for every name, and the member checks the name.
+ * Returns the object behind `commands` or `queries`. A client has only the machine's type, and does not know its names
+ * at run time. So the object has a method for every name, and the member rejects a name that is not declared.
  */
-function methods(
+function methodProxy(
   transport: Transport,
   rules: Readonly<Record<string, Rule>>,
-  intentOf: (name: string, options: Options | undefined) => Intent,
+  intentOf: (name: string, options: CommandOrReadOptions | undefined) => Intent,
 ): object {
-  const method = (name: string) => (input: unknown, options?: Options) =>
+  const method = (name: string) => (input: unknown, options?: CommandOrReadOptions) =>
     new Promise((resolve, reject) => {
       checkCall(name, options, rules)
       const text = writeValue(input, 'input')
@@ -165,8 +170,11 @@ function methods(
       transport.start(intentOf(name, options), text, resolve, reject, options?.signal)
     })
 
-  // `await` looks for `then`, and `JSON.stringify` for `toJSON`. They must not find methods, so no machine may declare
-  // them.
-  const isName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
-  return new Proxy({}, { get: (_, name) => (typeof name === 'string' && isName(name) ? method(name) : undefined) })
+  // `await` looks for `then` on any object, and `JSON.stringify` for `toJSON`. Those must not become remote calls, so
+  // no machine may declare them. The limit on the length keeps a name within the head of a message.
+  const isMethodName = (name: string): boolean => name !== 'then' && name !== 'toJSON' && name.length <= 1024
+  return new Proxy(
+    {},
+    { get: (_, name) => (typeof name === 'string' && isMethodName(name) ? method(name) : undefined) },
+  )
 }

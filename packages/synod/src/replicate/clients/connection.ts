@@ -21,15 +21,18 @@ import { Share } from './share.ts'
 interface ConnectionParts {
   readonly service: Service
   readonly budget: Budget
+  /** Whether the client may call administrative operations. */
   readonly isAdmin: boolean
+  /** Logs why the connection is being closed. */
   readonly warn: (reason: string) => void
 }
 
-/** A call that the client can cancel, and that may return items. */
+/** A subscription or an administrative call. It may send many items, and the client can cancel it. */
 interface Stream {
   readonly controller: AbortController
   /** The length of the items that the client has not consumed yet. */
   unconsumed: number
+  /** Resumes the stream if it waits for the client to consume items. */
   wake: (() => void) | undefined
 }
 
@@ -39,19 +42,23 @@ export const tickMs = 100
 const callsMax = 2048
 const streamsMax = 256
 /** What a waiting stream reserves for its next item. */
-const itemSize = 64 * 1024
-/**
- * How long a client may stay silent. It pings twice a second while it has calls (`busy`), and otherwise every ten
- * seconds (`idle`). `ending` is the time that it gets to read the last output after `end`.
- */
-const silenceMs = { busy: 15_000, idle: 60_000, ending: 1000 }
+const expectedItemSize = 64 * 1024
+/** How long a client may stay silent before its connection is closed. */
+const silenceMs = {
+  /** While a client has calls, it pings twice a second. */
+  busy: 15_000,
+  /** Otherwise, it pings every ten seconds. */
+  idle: 60_000,
+  /** The time that it gets to read the last output after `end`. */
+  ending: 1000,
+}
 
 /**
  * A member's connection to one client. The `ClientListener` creates it for an authenticated socket.
  *
- * The client sends a hello, and then requests with increasing IDs. For each request, this class checks the limits, waits
- * for memory in its `Share` of the budget, calls the `Service`, and sends back a result or an error. A stream sends items
- * before that.
+ * The client sends a hello, and then requests with increasing IDs. For each request, this class checks the limits,
+ * waits for memory in its `Share` of the budget, calls the `Service`, and sends back a result or an error. A stream
+ * sends items before that.
  */
 export class Connection {
   readonly channel: Channel<MemberMessage>
@@ -59,12 +66,15 @@ export class Connection {
   private readonly parts: ConnectionParts
   private readonly share: Share
   private readonly streams = new Map<number, Stream>()
-  /** Cancels each `vouch` request in flight, by its ID. That is a PBFT client's question for a signed answer. */
-  private readonly questions = new Map<number, AbortController>()
-  /** All requests in flight, including streams and questions. */
+  /**
+   * The controllers that cancel the `vouch` requests in flight, by ID. With such a request, a client that trusts no
+   * single member asks for a signed answer.
+   */
+  private readonly vouchRequests = new Map<number, AbortController>()
+  /** All requests in flight, by ID, including those in the two maps above. */
   private readonly calls = new Map<number, IncomingCall>()
   /** The client's ID, once it has sent its hello. */
-  private client: string | undefined
+  private clientId: string | undefined
   private lastId = 0
   private silentTicks = 0
 
@@ -74,7 +84,7 @@ export class Connection {
     this.share = new Share(parts.budget)
     this.channel = new Channel(socket, {
       message: (head, value) => this.receive(head, value),
-      malformed: ({ message }) => this.refuse(message),
+      malformed: ({ message }) => this.refuseConnection(message),
       received: () => this.checkPartialInput(),
       written: () => this.countBuffers(),
     })
@@ -90,14 +100,14 @@ export class Connection {
     const stream = this.streams.get(id)
     stream?.controller.abort()
     stream?.wake?.()
-    this.questions.get(id)?.abort()
+    this.vouchRequests.get(id)?.abort()
 
     const call = this.calls.get(id)
     if (call !== undefined) call.cancelled = true
   }
 
   /** Ends the connection, and tells the client that another attempt is useless. */
-  private refuse(reason: string): void {
+  private refuseConnection(reason: string): void {
     this.parts.warn(reason)
     this.channel.send({ type: 'refused', reason, permanent: true })
     this.end()
@@ -116,19 +126,19 @@ export class Connection {
   }
 
   sendStatus(): void {
-    if (this.client !== undefined) this.channel.send({ type: 'status', ...this.parts.service.status() })
+    if (this.clientId !== undefined) this.channel.send({ type: 'status', ...this.parts.service.status() })
   }
 
   /**
-   * Acknowledges input, or closes the connection of a silent client. Any input counts, because on a slow link a ping may
-   * wait for long behind a large command.
+   * Closes the connection if the client has been silent for too long, and otherwise tells it that the member is alive.
+   * Any input counts as a sign of life, because on a slow link a ping may be stuck behind a large command.
    */
   tick(): void {
     const { channel } = this
-    const isIdle = this.client !== undefined && this.calls.size === 0
+    const isIdle = this.clientId !== undefined && this.calls.size === 0
     const limit = channel.isOpen ? silenceMs[isIdle ? 'idle' : 'busy'] : silenceMs.ending
 
-    if (channel.hasReceived && this.client !== undefined) {
+    if (channel.hasReceived && this.clientId !== undefined) {
       channel.hasReceived = false
       this.silentTicks = 0
       channel.send({ type: 'alive', commands: this.parts.service.commands })
@@ -142,62 +152,66 @@ export class Connection {
 
   private receive(head: string, value: string): void {
     const message = readClientMessage(head)
-    const { client } = this
+    const { clientId } = this
 
     if (message.type === 'hello') return this.welcome(message.version, message.client)
-    if (client === undefined) throw new Malformed('the first message must be a hello')
+    if (clientId === undefined) throw new Malformed('the first message must be a hello')
     if (message.type === 'ping') return
     if (message.type === 'cancel') return this.cancel(message.id)
     if (message.type === 'consumed') return noteConsumed(this.streams.get(message.id), message.length)
 
-    this.takeId(message.id)
-    const call = new IncomingCall(message, client, head.length, value)
-    const refusal = this.refusalOf(call)
-    if (refusal === undefined) void this.serve(call)
-    else this.respond('error', message.id, writeFailure(refusal))
+    this.acceptNextId(message.id)
+    const call = new IncomingCall(message, clientId, head.length, value)
+    const rejection = this.reasonNotToBegin(call)
+    if (rejection === undefined) void this.serve(call)
+    else this.respond('error', message.id, writeFailure(rejection))
   }
 
-  private takeId(id: number): void {
+  private acceptNextId(id: number): void {
     if (id <= this.lastId) throw new Malformed('the IDs of calls must increase')
     this.lastId = id
   }
 
-  /** Refuses a long message that does not fit before the rest of it has arrived. The connection stays open. */
+  /**
+   * Rejects a long message while it is still arriving, if it is too large or there is no memory for it. The rest of the
+   * message is skipped, and the connection stays open.
+   */
   private checkPartialInput(): void {
     this.countBuffers()
     const { channel } = this
     const { budget } = this.parts
     if (channel.partialInput <= headLengthMax) return
 
-    // Its own length does not count, so one of several long messages always completes.
+    // Only the other connections' partial input counts. So if several long messages arrive at once, one always
+    // completes.
     const isCrowded = budget.partialInput - channel.partialInput >= budget.limits.partialInput
     // Once it is decoded, the text will take at least two bytes for each character.
-    const refusal = this.sizeRefusal(2 * channel.partialInput) ?? (isCrowded ? overloaded() : undefined)
-    if (refusal === undefined) return
+    const rejection = this.rejectionIfTooLarge(2 * channel.partialInput) ?? (isCrowded ? overloaded() : undefined)
+    if (rejection === undefined) return
 
     const message = readClientMessage(channel.skipMessage())
     if (!isRequest(message)) throw new Malformed('a message is too long')
-    this.takeId(message.id)
-    this.respond('error', message.id, writeFailure(refusal))
+    this.acceptNextId(message.id)
+    this.respond('error', message.id, writeFailure(rejection))
   }
 
   private countBuffers(): void {
-    if (!this.socket.destroyed) this.share.count(this.channel)
+    if (!this.socket.destroyed) this.share.updateBuffers(this.channel)
   }
 
-  private welcome(version: number, client: string): void {
-    if (this.client !== undefined) throw new Malformed('the client sent a second hello')
+  private welcome(version: number, clientId: string): void {
+    if (this.clientId !== undefined) throw new Malformed('the client sent a second hello')
     if (version !== protocolVersion)
       throw new Malformed(`the client speaks protocol version ${version}, but the member speaks ${protocolVersion}`)
 
     const { service } = this.parts
     const { cluster, electionTimeout, commands } = service
-    this.client = client
+    this.clientId = clientId
     this.channel.send({ type: 'welcome', cluster, electionTimeout, commands, ...service.status() })
   }
 
   /** Returns why a call must not begin, or undefined if it may. */
-  private refusalOf({ request: { type }, inputSize }: IncomingCall): Rejected | undefined {
+  private reasonNotToBegin({ request: { type }, inputSize }: IncomingCall): Rejected | undefined {
     const { budget, isAdmin } = this.parts
     if (type === 'admin' && !isAdmin) {
       const message = "administration requires a member's certificate or, without TLS, a connection over loopback"
@@ -209,10 +223,10 @@ export class Connection {
     const { limits } = budget
     const isFull = this.calls.size >= callsMax || budget.calls >= limits.calls || budget.input >= limits.input
     // An administrator must be able to inspect an overloaded member.
-    return this.sizeRefusal(inputSize) ?? (isFull && type !== 'admin' ? overloaded() : undefined)
+    return this.rejectionIfTooLarge(inputSize) ?? (isFull && type !== 'admin' ? overloaded() : undefined)
   }
 
-  private sizeRefusal(inputSize: number): Rejected | undefined {
+  private rejectionIfTooLarge(inputSize: number): Rejected | undefined {
     const limit = this.parts.budget.limits.oneDecodedInput
     if (inputSize <= limit) return undefined
     return new Rejected(
@@ -240,14 +254,14 @@ export class Connection {
   }
 
   private sendError(request: IncomingCall['request'], error: unknown): void {
-    const text = writeFailure(isFailure(error) ? error : failureOf(request, error))
+    const text = writeFailure(isFailure(error) ? error : unexpectedFailure(request, error))
     const isShort = text.length <= valueLengthMax
 
-    // The error of a command takes the place of its result, so it counts for the prediction too.
+    // The error that a command throws takes the place of its result, so it counts toward the size expected next time.
     if (request.type === 'command' && error instanceof Rejected && error.detail.code === 'thrown')
       this.parts.budget.commandResults.record(request.name, heapSizeOf(text))
 
-    this.respond('error', request.id, isShort ? text : writeFailure(failureOf(request, new TooLong())))
+    this.respond('error', request.id, isShort ? text : writeFailure(unexpectedFailure(request, new TooLong())))
   }
 
   /** Sends the result, or throws. */
@@ -256,32 +270,34 @@ export class Connection {
     const { service } = this.parts
     switch (request.type) {
       case 'command':
-        return this.command(call, request)
+        return this.serveCommand(call, request)
       case 'query':
-        return this.query(call, request)
+        return this.serveQuery(call, request)
       case 'vouch':
-        return this.vouch(call, request)
+        return this.serveVouch(call, request)
       case 'position':
         return service.position().then((position) => this.sendResult(call, writeValue(position, 'result')))
       case 'subscribe':
-        return this.stream(call, (signal) => service.subscribe(request.after, signal), writeEvent)
+        return this.serveStream(call, (signal) => service.subscribe(request.after, signal), writeEvent)
       case 'admin':
-        return this.stream(call, (signal) => service.admin(request.name, this.inputOf(call), signal), writeItem)
+        return this.serveStream(call, (signal) => service.admin(request.name, this.inputOf(call), signal), writeItem)
     }
   }
 
-  /** A malformed input ends the connection. */
+  /** Decodes a call's input. A malformed one ends the connection. */
   private inputOf(call: IncomingCall): unknown {
     try {
       return readValue(call.input)
     } catch (error) {
-      if (error instanceof Malformed) this.refuse(error.message)
+      if (error instanceof Malformed) this.refuseConnection(error.message)
       throw error
     }
   }
 
-  private async command(call: IncomingCall, request: CommandRequest): Promise<void> {
+  private async serveCommand(call: IncomingCall, request: CommandRequest): Promise<void> {
     const { service, budget } = this.parts
+
+    // The service calls this just before it proposes the command, which waits until there is space for its result.
     const admit = (): Promise<void> | undefined => {
       call.throwIfCancelled()
       return this.share.reserveResult(call, budget.commandResults.expected(request.name))
@@ -294,10 +310,11 @@ export class Connection {
   }
 
   /**
-   * All queries that have waited for the same read become runnable at once. Each therefore checks the budget, runs and
-   * sends its result in one step, so that the next one sees what is left. One that does not fit reads again later.
+   * Many queries may wait for the same linearizable read, and then all become runnable at once. If they all ran before
+   * any result was counted, they could exhaust the memory. So each query checks the budget, runs and sends its result
+   * in one synchronous step, and the next one sees what is left. A query that does not fit waits, and then reads again.
    */
-  private async query(call: IncomingCall, { name, local }: Extract<Request, { type: 'query' }>): Promise<void> {
+  private async serveQuery(call: IncomingCall, { name, local }: Extract<Request, { type: 'query' }>): Promise<void> {
     const { service, budget } = this.parts
 
     /** Runs the query and sends its result. Returns false, without running it, if it must wait for the budget. */
@@ -316,27 +333,31 @@ export class Connection {
       }
     }
 
+    // `service.query` returns what `step` has returned.
     while ((await service.query(name, this.inputOf(call), local, step)) === false) {
       call.throwIfCancelled()
-      await this.share.readTurn(call, budget.queryResults.expected(name))
+      await this.share.waitForReadTurn(call, budget.queryResults.expected(name))
     }
   }
 
-  /** An answer may take any time, so the call ends when its client cancels it. */
-  private async vouch(call: IncomingCall, request: VouchRequest & { readonly id: number }): Promise<void> {
+  /** Sends this member's signed answer. That may take any time, so there is no timeout: the client cancels the call. */
+  private async serveVouch(call: IncomingCall, request: VouchRequest & { readonly id: number }): Promise<void> {
     const controller = new AbortController()
     call.throwIfCancelled()
 
-    this.questions.set(request.id, controller)
+    this.vouchRequests.set(request.id, controller)
     try {
       this.sendResult(call, await this.parts.service.vouch(request, call.input, controller.signal))
     } finally {
-      this.questions.delete(request.id)
+      this.vouchRequests.delete(request.id)
     }
   }
 
-  /** Sends the items if `open` returns an async iterable. Otherwise it sends the result. */
-  private async stream(
+  /**
+   * Calls `open`. If that returns an async iterable, its items are encoded with `write` and sent one by one. Anything
+   * else is sent as a single result, which is what most administrative operations have.
+   */
+  private async serveStream(
     call: IncomingCall,
     open: (signal: AbortSignal) => unknown,
     write: (item: unknown) => string,
@@ -355,7 +376,7 @@ export class Connection {
         // Wait until the client has consumed earlier items, and until the budget has space for another.
         while (!signal.aborted && stream.unconsumed >= streamWindow)
           await new Promise<void>((resolve) => (stream.wake = resolve))
-        while (!signal.aborted && this.share.isCongested) await this.share.readTurn(call, itemSize)
+        while (!signal.aborted && this.share.isCongested) await this.share.waitForReadTurn(call, expectedItemSize)
         if (signal.aborted) break
 
         const text = withinLimit(write(item))
@@ -397,7 +418,10 @@ function writeItem(item: unknown): string {
   return writeValue(item, 'item')
 }
 
-/** Waiting subscribers share the text of an event. Each decodes it only when its turn has come. */
+/**
+ * Encodes an event for the client. The event arrives as text, which all waiting subscribers share. It is decoded only
+ * here, when this subscriber's turn has come, so that waiting costs little memory.
+ */
 function writeEvent(item: unknown): string {
   const { position, event } = item as EncodedEvent
   return writeItem({ position, event: readValue(event) })
@@ -418,8 +442,11 @@ function withinLimit(text: string): string {
   return text
 }
 
-/** Wraps an unexpected error, or a result that cannot be sent. Neither shows that a change was not made. */
-function failureOf({ type }: Request, error: unknown): Failure {
+/**
+ * Turns an unexpected error, or a result that cannot be sent, into a failure for the client. A command or an
+ * administrative call may have taken effect before the error, so its outcome is `Unknown`. A read is simply rejected.
+ */
+function unexpectedFailure({ type }: Request, error: unknown): Failure {
   const message = messageOf(error)
   if (type === 'command' || type === 'admin') return new Unknown(message, { code: 'forgotten' }, error)
   return new Rejected(message, { code: error instanceof TooLong ? 'too-large' : 'thrown' }, error)

@@ -9,21 +9,26 @@ import type { Request } from './messages.ts'
 import { Router, type RouterOptions } from './router.ts'
 import type { Transport } from './transport.ts'
 
+/** The limits on the attempts in flight: their number, and the total length of their inputs. */
 const inFlightMax = 1024
 const lengthInFlightMax = 16 * 2 ** 20
-/** With this much unsent output, calls wait here. In the socket, their outcome would be unknown after a timeout. */
+/**
+ * While the socket has this much unsent output, further calls stay in their queue. A call that times out there is known
+ * not to be applied. Once it is in the socket, its outcome would be unknown.
+ */
 const unsentMax = 2 ** 20
 /** The resolution of timeouts, and the pause before a retry. */
 const tickMs = 50
 /**
  * A call may itself be the reason why its member blocks or crashes, so it must not be carried from member to member
- * without a bound. It is not repeated while this many members are silent with it, and waits for one of them instead.
+ * without a bound. Once this many members have fallen silent after receiving it, it waits for one of them to respond.
  */
 const overdueMax = 2
 /** For the same reason, a call fails once it has lost this many connections. */
 const lossesMax = 5
 /** The timer keeps running this long after the last call. */
 const lingerMs = 200
+/** Shared empty arrays, so that a new call need not allocate its own. */
 const noAttempts: Call['overdue'] = []
 const noLeaders: Call['lostLeaders'] = []
 
@@ -32,8 +37,8 @@ const noLeaders: Call['lostLeaders'] = []
  * repeats them until they have an outcome or time out. A command keeps its sequence number in all attempts, so it is
  * applied at most once.
  *
- * A call waits in one of the `queues` until `advance` sends it. After a transient failure it goes to `retries`, and from
- * there back to its queue at the next `tick`.
+ * A call waits in one of the `queues` until `advance` sends it. After a transient failure it goes to `retries`, and
+ * from there back to its queue at the next `tick`.
  */
 export class Dispatcher implements Transport {
   private readonly router: Router
@@ -41,16 +46,24 @@ export class Dispatcher implements Transport {
   /** All unfinished calls, in the order of their deadlines. */
   private readonly calls = new Set<Call>()
   /**
-   * Calls that wait to be sent. Each queue has its own obstacles, which must not hold up the others. `urgent` has the
-   * repeated commands, and the requests for a position.
+   * The calls that wait to be sent. There are three queues, so that whatever blocks one kind does not block the others.
    */
-  private readonly queues = { urgent: new Set<Call>(), queries: new Set<Call>(), commands: new Set<Call>() }
+  private readonly queues = {
+    /** Commands that were sent before, and requests for a position. */
+    urgent: new Set<Call>(),
+    queries: new Set<Call>(),
+    /** Commands that have never been sent. */
+    commands: new Set<Call>(),
+  }
   /** Calls that are queued again at the next tick. */
   private readonly retries = new Set<Call>()
   /** Subscriptions that wait for a connection. */
   private readonly linkWaiters = new Set<(link: Link | Rejected | undefined) => void>()
-  /** Calls for a subscription's first position. Later calls wait for them, so that it misses none of their events. */
-  private readonly barriers = new Set<Call>()
+  /**
+   * A new subscription first asks for the position of the newest event. Calls that begin later wait until it has the
+   * answer, so that the subscription does not miss their events.
+   */
+  private readonly positionCalls = new Set<Call>()
   private readonly sequences = new Sequences()
   private inFlight = 0
   private lengthInFlight = 0
@@ -84,15 +97,15 @@ export class Dispatcher implements Transport {
     }
 
     this.calls.add(call)
-    if (intent.type === 'position') this.barriers.add(call)
+    if (intent.type === 'position') this.positionCalls.add(call)
     this.queueOf(call).add(call)
 
     if (this.isClosed) this.fail(call, closed())
-    else if (signal !== undefined) this.abortWith(call, signal)
+    else if (signal !== undefined) this.failOnAbort(call, signal)
     this.schedule()
   }
 
-  private abortWith(call: Call, signal: AbortSignal): void {
+  private failOnAbort(call: Call, signal: AbortSignal): void {
     const abort = (): void =>
       this.fail(call, new Rejected('the signal was aborted', { code: 'aborted' }, signal.reason))
     if (signal.aborted) return abort()
@@ -102,11 +115,11 @@ export class Dispatcher implements Transport {
   }
 
   follow(after: string, signal: AbortSignal): AsyncGenerator<Emitted<unknown>> {
-    return followEvents(async (given) => this.connected(given), after, signal)
+    return followEvents(async (waitSignal) => this.waitForLink(waitSignal), after, signal)
   }
 
   /** Waits for a connection without a timeout. Returns undefined if the signal is aborted. */
-  private async connected(signal: AbortSignal): Promise<Link | Rejected | undefined> {
+  private async waitForLink(signal: AbortSignal): Promise<Link | Rejected | undefined> {
     return new Promise((resolve) => {
       const abort = (): void => done(undefined)
       const done = (link: Link | Rejected | undefined): void => {
@@ -138,6 +151,7 @@ export class Dispatcher implements Transport {
     process.nextTick(this.advance)
   }
 
+  /** Lets the router connect, sends what can be sent, and keeps the timer running while there is work. */
   private readonly advance = (): void => {
     this.isScheduled = false
     if (this.isClosed) return
@@ -150,6 +164,7 @@ export class Dispatcher implements Transport {
       this.sendQueued(link)
     }
 
+    // An idle client must not keep the process alive.
     if (!this.isBusy) {
       this.timer?.unref()
       return
@@ -161,17 +176,24 @@ export class Dispatcher implements Transport {
   private sendQueued(link: Link): void {
     const { queues } = this
 
-    // A command that is held back from a member without a quorum can still be rejected with certainty.
+    // A member that reports a problem, such as no quorum, gets only queries. A command that is held back can still be
+    // rejected with certainty when it times out.
     const isReady = link.status.problem === undefined
-    if (isReady) this.sendFrom(queues.urgent, link)
+    if (isReady) this.sendQueue(queues.urgent, link)
 
-    // The queue with the oldest call goes first, so that neither starves the other.
-    if (isReady && queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries))
-      this.sendFrom(queues.commands, link)
-    this.sendFrom(queues.queries, link)
-    if (isReady) this.sendFrom(queues.commands, link)
+    // Queries normally go before commands. If the oldest waiting call is a command, commands go first, so that neither
+    // kind starves the other.
+    const isCommandOldest = queues.queries.size > 0 && firstDeadline(queues.commands) < firstDeadline(queues.queries)
+    if (isReady && isCommandOldest) this.sendQueue(queues.commands, link)
+    this.sendQueue(queues.commands, link)
+    this.sendQueue(queues.queries, link)
+    if (isReady) this.sendQueue(queues.commands, link)
   }
 
+  /**
+   * Fails the calls whose time is up, queues the retries, and stops the timer once the client has been idle for a
+   * while.
+   */
   private tick(): void {
     const now = performance.now()
     for (const call of this.calls) {
@@ -183,7 +205,7 @@ export class Dispatcher implements Transport {
     this.retries.clear()
     this.advance()
 
-    // A connection to the leader gets some time to complete, even if the call that prompted it has finished.
+    // Linger, so that a connection to the leader can complete even if the call that prompted it has finished.
     if (this.isBusy) return
     this.idleTicks++
     if (this.idleTicks * tickMs < lingerMs + (this.router.link?.handshakeMs ?? 0)) return
@@ -202,23 +224,24 @@ export class Dispatcher implements Transport {
       return new Rejected(`${prefix}: ${reason}`, { code: 'unreachable' })
     }
 
-    const known = this.router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
-    if (known !== undefined) return new Rejected(`${prefix}: ${known.message}`, known.detail)
+    const knownCause = this.router.obstacle ?? (lastFailure instanceof Rejected ? lastFailure : undefined)
+    if (knownCause !== undefined) return new Rejected(`${prefix}: ${knownCause.message}`, knownCause.detail)
 
-    const waitsFor = link ?? overdue[0]?.link
-    if (waitsFor === undefined && lastFailure === undefined)
+    // Without an attempt, the call has never left its queue.
+    const awaitedLink = link ?? overdue[0]?.link
+    if (awaitedLink === undefined && lastFailure === undefined)
       return new Rejected(`${prefix} while earlier calls were in flight`, { code: 'overloaded' })
 
-    const reason = lastFailure?.message ?? `member ${waitsFor?.status.member} has not completed the call`
+    const reason = lastFailure?.message ?? `member ${awaitedLink?.status.member} has not completed the call`
     return new Rejected(`${prefix}: ${reason}`, { code: 'no-leader' })
   }
 
-  private sendFrom(queue: Set<Call>, link: Link): void {
+  /** Sends the queue's calls in order, until one of them has to wait. */
+  private sendQueue(queue: Set<Call>, link: Link): void {
     for (const call of queue) {
       if (this.inFlight >= inFlightMax || this.lengthInFlight >= lengthInFlightMax) return
       if (link.channel.unsent >= unsentMax) return
-      // All calls have the same timeout, so a later deadline means that the call began after the barrier.
-      if (this.barriers.size > 0 && queue !== this.queues.urgent && call.until >= firstDeadline(this.barriers)) return
+      if (queue !== this.queues.urgent && this.beganAfterPositionCall(call)) return
 
       const request = this.requestFor(call, link)
       if (request === undefined) return
@@ -238,6 +261,11 @@ export class Dispatcher implements Transport {
     }
   }
 
+  /** All calls have the same timeout, so a later deadline means a later start. */
+  private beganAfterPositionCall(call: Call): boolean {
+    return this.positionCalls.size > 0 && call.until >= firstDeadline(this.positionCalls)
+  }
+
   /** Returns undefined if a command must wait for a sequence number. */
   private requestFor(call: Call, link: Link): Request | undefined {
     const { intent } = call
@@ -248,8 +276,9 @@ export class Dispatcher implements Transport {
       call.sequence = this.sequences.begin()
     }
 
-    // `since` is frozen once an attempt may have been applied. With a later count, members that have forgotten this
-    // client would apply the command a second time.
+    // `since` tells the members that no attempt was applied before the cluster had this many commands. That stops being
+    // true of newer counts once an attempt is in doubt. With a newer count, members that have forgotten this client
+    // would apply the command a second time.
     if (!call.isInDoubt) call.since = link.commands
 
     const { sequence, since } = call
@@ -266,6 +295,7 @@ export class Dispatcher implements Transport {
     if (call.overdue.length < overdueMax) this.retries.add(call)
   }
 
+  /** Records the failure of one attempt, and then repeats the call, fails it, or waits for another attempt. */
   private attemptFailed(call: Call, link: Link, failure: Failure): void {
     // This is either the attempt in flight, or an earlier one that was overdue.
     if (call.link === link) this.releaseAttempt(call)
@@ -276,9 +306,12 @@ export class Dispatcher implements Transport {
 
     // `expired`: the members have forgotten this client. If nothing is in doubt, a retry with a new `since` is safe.
     const mayRetry = isTransient(failure) || (failure.detail.code === 'expired' && !call.isInDoubt)
-    // A later attempt is in flight. It may yet turn a command's unknown outcome into a known one.
+
+    // If a later attempt is in flight, it serves as the retry. A command waits for that attempt in any case, because it
+    // may yet turn an unknown outcome into a known one.
     if (call.link !== undefined && (mayRetry || call.intent.type === 'command')) return
 
+    // A call that is already in its queue, after an overdue attempt, needs no further retry.
     if (!mayRetry) this.fail(call, failure)
     else if (call.lostLeaders.length >= lostLeadersMax) this.fail(call, abandoned())
     else if (call.losses >= lossesMax) this.fail(call, lostTooOften(failure))
@@ -298,20 +331,24 @@ export class Dispatcher implements Transport {
     if (call.link !== undefined) {
       call.link.cancel(call.id)
       this.releaseAttempt(call)
-    } else if (!this.retries.delete(call)) this.queueOf(call).delete(call)
+    } else {
+      // The call is waiting, either for a retry or in its queue.
+      const wasAwaitingRetry = this.retries.delete(call)
+      if (!wasAwaitingRetry) this.queueOf(call).delete(call)
+    }
     for (const { link, id } of call.overdue) link.cancel(id)
     this.schedule()
 
-    if (call.intent.type === 'position') this.barriers.delete(call)
+    if (call.intent.type === 'position') this.positionCalls.delete(call)
     this.calls.delete(call)
     if (call.sequence > 0) this.sequences.finish(call.sequence)
     call.stopListening?.()
   }
 
   private fail(call: Call, failure: Failure): void {
-    const final = finalFailure(call, failure)
+    const callerFailure = finalFailure(call, failure)
     this.finish(call)
-    call.reject(final)
+    call.reject(callerFailure)
   }
 
   private failAll(failure: Rejected): void {
@@ -336,6 +373,7 @@ function noteLoss(call: Call, { status }: Link): void {
   const { member, leader, runsOnLeader } = status
   call.losses++
 
+  // A leader that runs commands before they are in the log may have been crashed by this one.
   const mayHaveRun = call.intent.type === 'command' && runsOnLeader === true && member === leader
   if (mayHaveRun && !call.lostLeaders.includes(member)) call.lostLeaders = [...call.lostLeaders, member]
 }

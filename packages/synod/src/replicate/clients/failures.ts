@@ -16,20 +16,23 @@ const transientCodes = new Set(['no-leader', 'overloaded', 'repairing', 'stoppin
 
 /** Whether the same call may succeed later, or on another member. */
 export function isTransient({ detail }: Failure): boolean {
-  // The call was rejected for lack of time. Another attempt would have even less, and would take the place of a call
-  // that can still succeed.
+  // `deadline` means that the member could not have finished the call before the client's timeout. Another attempt
+  // would have even less time, and would take the place of a call that can still succeed.
   if (detail.code === 'overloaded' && detail.limit === 'deadline') return false
   return transientCodes.has(detail.code)
 }
 
 /** Encodes a failure for a client. Stack traces stay on the member. */
 export function writeFailure({ name, message, detail, cause }: Failure): string {
-  const thrown = isError(cause) ? { ...fieldsOf(cause), name: cause.name, message: cause.message } : undefined
-  return writeValue({ name, message, detail: fieldsOf(detail), cause: thrown }, 'error')
+  // An error's `name` and `message` are not enumerable, so they are copied explicitly.
+  const sendableCause = isError(cause)
+    ? { ...sendableFieldsOf(cause), name: cause.name, message: cause.message }
+    : undefined
+  return writeValue({ name, message, detail: sendableFieldsOf(detail), cause: sendableCause }, 'error')
 }
 
-/** Returns the fields that can be sent. */
-function fieldsOf(object: object): object {
+/** Returns the object's fields, without a stack trace and without values that cannot be encoded. */
+function sendableFieldsOf(object: object): object {
   return Object.fromEntries(Object.entries(object).filter(([name, value]) => name !== 'stack' && isEncodable(value)))
 }
 
@@ -40,17 +43,18 @@ export function readFailure(text: string): Failure {
   if (typeof message !== 'string' || !isRecord(detail) || typeof detail['code'] !== 'string')
     throw new Malformed('an error has no message or no code')
 
-  const thrown = isPlainObject(cause) ? errorWith(cause) : undefined
+  const rebuiltCause = isPlainObject(cause) ? rebuildError(cause) : undefined
   return name === 'Rejected'
-    ? new Rejected(message, detail as RejectedDetail, thrown)
-    : new Unknown(message, detail, thrown)
+    ? new Rejected(message, detail as RejectedDetail, rebuiltCause)
+    : new Unknown(message, detail, rebuiltCause)
 }
 
 /**
- * Rebuilds a failure's cause. A faulty member may send any fields, so none is converted, and none may replace the
- * prototype.
+ * Turns the fields of a failure's cause back into an `Error`. They normally include a `message`, which replaces the
+ * placeholder. A faulty member may send any fields, so they are only copied, without being converted to strings, and
+ * `__proto__` is left out, because assigning it would replace the error's prototype.
  */
-function errorWith(fields: object): Error {
-  const ordinary = Object.entries(fields).filter(([name]) => name !== '__proto__')
-  return Object.assign(new Error('unknown error'), Object.fromEntries(ordinary))
+function rebuildError(fields: object): Error {
+  const safeFields = Object.entries(fields).filter(([name]) => name !== '__proto__')
+  return Object.assign(new Error('unknown error'), Object.fromEntries(safeFields))
 }

@@ -7,28 +7,32 @@ import { stream } from './stream.ts'
 const retryMs = 100
 
 /**
- * Yields the events after the position `start`, and resumes after the last one whenever the connection changes.
- * `connected` waits for a connection to a member. It returns undefined if the signal is aborted, and an error if it is
- * useless to wait.
+ * Yields the events after the position `start`, until the signal is aborted. If the connection is lost, it subscribes
+ * again on the next one, after the last event that it has yielded. No event is therefore missed or repeated.
+ *
+ * `waitForLink` returns a connection to a member, as soon as there is one. It returns undefined if the signal is
+ * aborted, and an error if no connection can be expected.
  */
 export async function* followEvents(
-  connected: (signal: AbortSignal) => Promise<Link | Rejected | undefined>,
+  waitForLink: (signal: AbortSignal) => Promise<Link | Rejected | undefined>,
   start: string,
   signal: AbortSignal,
 ): AsyncGenerator<Emitted<unknown>> {
   let after = start
   while (!signal.aborted) {
-    const link = await connected(signal)
+    const link = await waitForLink(signal)
     if (link === undefined) return
     if (isError(link)) throw link
 
     try {
-      for await (const item of stream(link, { type: 'subscribe', after }, '', signal)) {
+      const noInput = ''
+      for await (const item of stream(link, { type: 'subscribe', after }, noInput, signal)) {
         const emitted = item as Emitted<unknown>
         after = emitted.position
         yield emitted
       }
     } catch (error) {
+      // A transient failure, such as a lost connection, only leads to the next round.
       if (!isFailure(error) || !isTransient(error)) throw error
     }
 

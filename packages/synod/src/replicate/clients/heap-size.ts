@@ -4,14 +4,15 @@ const containerBytes = 64
 const elementBytes = 24
 
 /**
- * Estimates how many bytes of heap an encoded value takes once it is decoded. Its length alone would not do: an array
- * of empty objects takes twenty times as much.
+ * Estimates how many bytes of heap a JSON text takes once it is parsed, without parsing it. The text's length alone
+ * would not do: an array of empty objects takes twenty times as much.
  */
 export function heapSizeOf(text: string): number {
   // A character of a string takes up to two bytes.
   let bytes = 2 * text.length
   for (let at = 0; at < text.length; at++) {
     const character = text[at]
+    // Skip strings, because brackets and commas in them are only text.
     if (character === '"') at = endOfString(text, at)
     else if (character === '{' || character === '[') bytes += containerBytes
     else if (character === ',' || character === ':') bytes += elementBytes

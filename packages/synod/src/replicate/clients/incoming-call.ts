@@ -3,20 +3,25 @@ import { heapSizeOf } from './heap-size.ts'
 import type { Request } from './messages.ts'
 import { cancelled, type Claim } from './share.ts'
 
-/** A client's call that is in flight on a member. `Claim` describes the fields with which the budget counts it. */
+/** A client's call that is in flight on a member, with the sizes that count against the member's memory budget. */
 export class IncomingCall implements Caller, Claim {
   readonly request: Request & { readonly id: number }
   /** The ID of the client. */
   readonly client: string
   /** The encoded input. */
   readonly input: string
+  /** The length of the whole message. */
   readonly length: number
+  /** The estimated bytes of heap that the input takes once it is decoded. */
   readonly inputSize: number
   readonly isCommand: boolean
+  /** Whether the budget already counts `inputSize`. */
   isDecoded = false
+  /** The size that the budget has reserved for the response. */
   reserved = 0
+  /** Set when the client cancels the call or disconnects. */
   cancelled = false
-  /** When the client stops waiting, by `performance.now()`. Only commands tell that. */
+  /** When the client stops waiting, by `performance.now()`. Only the request for a command says how long it waits. */
   private readonly deadline: number | undefined
 
   constructor(request: IncomingCall['request'], client: string, headLength: number, input: string) {

@@ -5,22 +5,28 @@ import { Channel } from './channel.ts'
 import { dial } from './dial.ts'
 import { readFailure } from './failures.ts'
 import { protocolVersion, readMemberMessage, readValue } from './messages.ts'
-import type { ClientMessage, MemberStatus, Request } from './messages.ts'
+import type { ClientMessage, MemberMessage, MemberStatus, Request } from './messages.ts'
 
 /** Receives the responses to one request. */
 export interface Responses {
-  /** Only streams have it. */
+  /** Gets each item of a stream. Other requests do not have this method. */
   item?(text: string): void
-  /** The result is passed to one of these two: decoded, or as it has arrived. */
+  /** Gets the decoded result. */
   result?(value: unknown): void
+  /** Gets the result as it has arrived, for a caller that needs the exact text instead. */
   text?(text: string): void
   failed(failure: Failure): void
   /** The member has fallen silent. It may be dead, or only busy, so a response may still follow. */
   overdue?(): void
 }
 
-/** Why a connection has ended. After `silent`, the next one waits longer. Retrying does not help after `denied`. */
+/** Why a connection has ended. */
 export interface LinkEnd {
+  /**
+   * - `closed`: the ordinary case.
+   * - `silent`: the member has stopped responding. The next connection to it is given more time.
+   * - `denied`: one side does not accept the other, so trying again is useless.
+   */
   readonly kind: 'closed' | 'silent' | 'denied'
   readonly reason: string
 }
@@ -28,18 +34,24 @@ export interface LinkEnd {
 interface LinkOptions {
   readonly address: string
   readonly tls: SecureContext | undefined
+  /** The ID of this client. */
   readonly client: string
   /** How long the member may stay silent, in milliseconds. It is raised for slow links and long election timeouts. */
   readonly silenceMs: number
+  /** The handshake is complete, and the link accepts requests. */
   welcomed(link: Link): void
   /** The member's status has changed, or the link accepts more output. */
   changed?(link: Link): void
-  /** If this is set, a connection with calls in flight stays open for their responses when its member falls silent. */
+  /**
+   * The member has fallen silent while calls are in flight. If this method exists, the connection then stays open for
+   * their responses. Otherwise, it is closed.
+   */
   fellSilent?(link: Link, end: LinkEnd): void
   ended(link: Link, end: LinkEnd): void
 }
 
 const tickMs = 250
+/** The interval between two pings while calls are in flight. */
 const busyPingTicks = 2
 /** Keeps an idle connection open through load balancers, so that the client hears of membership changes. */
 const idlePingTicks = 40
@@ -47,6 +59,8 @@ const idlePingTicks = 40
 const handshakeAllowanceMaxMs = 5000
 /** How long a silent member may keep calls waiting for their responses. */
 const overdueMs = 60_000
+
+const addressAdvice = "check that this is a member's `clients.listen` address"
 
 /**
  * A client's connection to one member. It performs the handshake (a hello, and the member's welcome), matches responses
@@ -57,9 +71,11 @@ const overdueMs = 60_000
 export class Link {
   readonly address: string
   readonly channel: Channel<ClientMessage>
-  /** These three are set when the member has welcomed the client. */
+  /** The ID of the member's cluster. Empty until the member has welcomed the client. */
   cluster = ''
+  /** What the member has last reported. It is a placeholder until the welcome. */
   status: MemberStatus = { member: '', addresses: {} }
+  /** How long it took from dialing until the welcome. */
   handshakeMs = 0
   /** A recent count of the commands that the member has applied. */
   commands = 0
@@ -96,12 +112,17 @@ export class Link {
     })
     this.channel = new Channel(this.socket, {
       message: (head, value) => this.receive(head, value),
-      malformed: ({ message }) =>
-        this.isWelcomed ? this.close(message) : this.close(`${message}: ${addressAdvice}`, 'denied'),
+      malformed: ({ message }) => {
+        // If even the first message is malformed, the address probably leads to some other service.
+        if (this.isWelcomed) this.close(message)
+        else this.close(`${message}: ${addressAdvice}`, 'denied')
+      },
     })
 
-    this.socket.on('error', (error) => this.failed(error))
-    this.socket.on('end', () => this.lose(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`))
+    this.socket.on('error', (error) => this.onSocketError(error))
+    this.socket.on('end', () =>
+      this.closeAsLost(`it closed the connection${this.isWelcomed ? '' : `: ${addressAdvice}`}`),
+    )
     this.socket.on('drain', () => options.changed?.(this))
     this.timer = setInterval(() => this.tick(), tickMs)
   }
@@ -118,7 +139,7 @@ export class Link {
   request(request: Request, value: string, responses: Responses): number {
     const id = ++this.lastId
     if (this.end !== undefined) {
-      responses.failed(this.disconnected(this.end.reason))
+      responses.failed(this.disconnectedError(this.end.reason))
       return id
     }
 
@@ -130,7 +151,7 @@ export class Link {
 
   /** Ignores further responses to a call. A command may still be applied. */
   cancel(id: number): void {
-    if (this.take(id) !== undefined) this.channel.send({ type: 'cancel', id })
+    if (this.removeCall(id) !== undefined) this.channel.send({ type: 'cancel', id })
   }
 
   /** Ends the streams, so that they continue on another connection. */
@@ -138,12 +159,12 @@ export class Link {
     for (const [id, responses] of this.calls) {
       if (responses.item === undefined) continue
       this.cancel(id)
-      responses.failed(this.disconnected('the client has moved to another member'))
+      responses.failed(this.disconnectedError('the client has moved to another member'))
     }
   }
 
   /** Removes a call, and returns its receiver. */
-  private take(id: number): Responses | undefined {
+  private removeCall(id: number): Responses | undefined {
     const responses = this.calls.get(id)
     if (this.calls.delete(id) && this.isIdle) this.timer.unref()
     return responses
@@ -153,34 +174,28 @@ export class Link {
     const message = readMemberMessage(head)
     if (message.type === 'refused') return this.close(message.reason, message.permanent ? 'denied' : 'closed')
     // The first message must be a welcome, and no later one may be.
-    if (this.isWelcomed === (message.type === 'welcome')) throw new Malformed(`it sent an unexpected ${message.type}`)
+    const isExpected = message.type === 'welcome' ? !this.isWelcomed : this.isWelcomed
+    if (!isExpected) throw new Malformed(`it sent an unexpected ${message.type}`)
 
     switch (message.type) {
-      // Values are decoded first, so that a call with a malformed response fails with the connection.
+      // A value is decoded before its call is removed. If it is malformed, the call then fails with the connection.
       case 'result': {
-        const result = this.calls.get(message.id)?.result === undefined ? undefined : readValue(value)
-        const responses = this.take(message.id)
+        const needsDecoding = this.calls.get(message.id)?.result !== undefined
+        const result = needsDecoding ? readValue(value) : undefined
+        const responses = this.removeCall(message.id)
         this.hasServed = true
         responses?.text?.(value)
         return responses?.result?.(result)
       }
       case 'error': {
         const failure = readFailure(value)
-        return this.take(message.id)?.failed(failure)
+        return this.removeCall(message.id)?.failed(failure)
       }
       case 'item':
         this.hasServed = true
         return this.calls.get(message.id)?.item?.(value)
       case 'welcome':
-        this.commands = message.commands
-        this.cluster = message.cluster
-        this.status = message
-        this.handshakeMs = performance.now() - this.startedAt
-        this.silenceMs =
-          Math.max(this.silenceMs, 2 * message.electionTimeout) + Math.min(this.handshakeMs, handshakeAllowanceMaxMs)
-        this.socket.unref()
-        this.timer.unref()
-        return this.options.welcomed(this)
+        return this.onWelcome(message)
       case 'status':
         this.status = message
         return this.options.changed?.(this)
@@ -189,6 +204,24 @@ export class Link {
     }
   }
 
+  private onWelcome(message: Extract<MemberMessage, { type: 'welcome' }>): void {
+    this.commands = message.commands
+    this.cluster = message.cluster
+    this.status = message
+    this.handshakeMs = performance.now() - this.startedAt
+
+    // Tolerate a silence of at least two election timeouts, and more if the handshake has shown that the network is
+    // slow.
+    const networkAllowanceMs = Math.min(this.handshakeMs, handshakeAllowanceMaxMs)
+    this.silenceMs = Math.max(this.silenceMs, 2 * message.electionTimeout) + networkAllowanceMs
+
+    // From now on, only calls in flight keep the process alive.
+    this.socket.unref()
+    this.timer.unref()
+    this.options.welcomed(this)
+  }
+
+  /** Measures the member's silence, and sends pings. */
   private tick(): void {
     const { channel } = this
     if (channel.hasReceived && this.isWelcomed) {
@@ -212,11 +245,15 @@ export class Link {
     this.channel.send({ type: 'ping' })
   }
 
-  /** Closes the connection, unless its owner wants to keep it open for the calls in flight. */
+  /**
+   * Called when the member has been silent for too long. The first time, a connection with calls in flight gets
+   * `overdueMs` more, if its owner wants that. In any other case it is closed.
+   */
   private fallSilent(): void {
     const { options } = this
     const reason = `it has not responded for ${this.silentTicks * tickMs} ms`
-    if (this.isIdle || this.hasFallenSilent || options.fellSilent === undefined) return this.lose(reason, 'silent')
+    if (this.isIdle || this.hasFallenSilent || options.fellSilent === undefined)
+      return this.closeAsLost(reason, 'silent')
 
     this.hasFallenSilent = true
     this.silenceMs += overdueMs
@@ -224,22 +261,25 @@ export class Link {
     for (const responses of this.calls.values()) responses.overdue?.()
   }
 
-  private failed(error: NodeJS.ErrnoException): void {
-    // A failure of TLS during the handshake is permanent. Any other error only loses the connection.
-    const reason = this.isWelcomed ? undefined : tlsFailure(error)
-    // The error of a host with several addresses has no message.
-    if (reason === undefined) return this.lose(error.message === '' ? String(error.code) : error.message)
+  private onSocketError(error: NodeJS.ErrnoException): void {
+    const tlsProblem = this.isWelcomed ? undefined : tlsFailure(error)
+    if (tlsProblem === undefined) {
+      // If a host has several addresses and all of them fail, Node.js reports an error with a code but no message.
+      return this.closeAsLost(error.message === '' ? String(error.code) : error.message)
+    }
 
-    const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(reason)
-    this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : reason, 'denied')
+    // A failure of TLS during the handshake is permanent. OpenSSL gives these two codes if the response is not TLS at
+    // all.
+    const isPlaintext = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(tlsProblem)
+    this.close(isPlaintext ? 'it does not use TLS, but this client has the `tls` option' : tlsProblem, 'denied')
   }
 
-  private disconnected(reason: string): Unknown {
+  private disconnectedError(reason: string): Unknown {
     return new Unknown(`lost the connection to ${this.address}: ${reason}`, { code: 'disconnected' })
   }
 
   /** Closes a connection that the member or the network has ended. */
-  private lose(reason: string, kind?: LinkEnd['kind']): void {
+  private closeAsLost(reason: string, kind?: LinkEnd['kind']): void {
     if (this.end !== undefined) return
     this.isLost = true
     this.close(reason, kind)
@@ -253,9 +293,7 @@ export class Link {
     this.socket.destroy()
     this.options.ended(this, this.end)
 
-    const failure = this.disconnected(reason)
-    for (const id of this.calls.keys()) this.take(id)?.failed(failure)
+    const failure = this.disconnectedError(reason)
+    for (const id of this.calls.keys()) this.removeCall(id)?.failed(failure)
   }
 }
-
-const addressAdvice = "check that this is a member's `clients.listen` address"

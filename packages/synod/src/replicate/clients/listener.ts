@@ -17,10 +17,11 @@ import type { Service } from './service.ts'
 const connectionsMax = 4096
 /** Beyond this, the oldest handshake is dropped, so that sockets without credentials cannot keep clients out. */
 const handshakesMax = 1024
-const handshakeMs = 15_000
+const handshakeTimeoutMs = 15_000
+/** Repeated warnings about clients are limited in each period of a minute. */
 const warningPeriodTicks = 60_000 / tickMs
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
-const tlsHandshake = 22
+const tlsHandshakeByte = 22
 
 /**
  * A member's port for clients. It accepts sockets, authenticates them if the member has TLS, and gives each to a
@@ -28,15 +29,18 @@ const tlsHandshake = 22
  */
 export class ClientListener {
   private readonly server: Server = createServer({ noDelay: true }, (socket) => this.accept(socket))
+  /** Listens on no port. `server` accepts all sockets, and hands over those that begin a TLS handshake. */
   private readonly tlsServer: TlsServer | undefined
   private readonly log: Logger
   private readonly warnings: ConnectionWarnings
   private readonly connections = new Set<Connection>()
-  /** Sockets that are not authenticated, oldest first, by `keyOf`. */
-  private readonly handshakes = new Map<string, { readonly socket: Socket; readonly tick: number }>()
+  /**
+   * The sockets that are not authenticated yet, oldest first, by `keyOf`. Each has the tick at which it was accepted.
+   */
+  private readonly handshakes = new Map<string, { readonly socket: Socket; readonly acceptedAtTick: number }>()
   private readonly budget = new Budget(limitsFor(oldGenerationBytes()))
   private readonly service: Service
-  private status: MemberStatus | undefined
+  private announcedStatus: MemberStatus | undefined
   private timer: NodeJS.Timeout | undefined
   private closing: Promise<void> | undefined
   private ticks = 0
@@ -54,7 +58,8 @@ export class ClientListener {
       this.authenticate(socket),
     )
 
-    const setCertificates = (): void => setServerCertificates(server, tls.options(), true)
+    const verifiesClients = true
+    const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
     setCertificates()
     tls.onRenewed(setCertificates)
 
@@ -73,13 +78,14 @@ export class ClientListener {
 
   private accept(socket: Socket): void {
     const { tlsServer, handshakes } = this
-    socket.on('error', this.lost)
+    socket.on('error', this.logSocketError)
 
     const key = keyOf(socket)
     const [oldest] = handshakes.keys()
     if (oldest !== undefined && handshakes.size >= handshakesMax) this.dropHandshake(oldest)
-    handshakes.set(key, { socket, tick: this.ticks })
+    handshakes.set(key, { socket, acceptedAtTick: this.ticks })
     socket.on('close', () => {
+      // A new connection from the same port may already have taken over the key.
       if (handshakes.get(key)?.socket === socket) handshakes.delete(key)
     })
 
@@ -91,17 +97,21 @@ export class ClientListener {
 
     // Look at the first byte, so that a client without TLS gets a refusal that it can read.
     socket.once('data', (first: Buffer) => {
-      if (first[0] !== tlsHandshake)
+      if (first[0] !== tlsHandshakeByte)
         return this.refuse(socket, 'the member requires TLS and a client certificate', { permanent: true })
+
+      // Put the bytes back, and let the TLS server take over. It calls `authenticate` after the handshake.
       socket.pause().unshift(first)
       tlsServer.emit('connection', socket)
     })
   }
 
-  private readonly lost = (error: Error): void => this.log.debug('lost a client connection', { error })
+  private readonly logSocketError = (error: Error): void => this.log.debug('lost a client connection', { error })
 
   private authenticate(socket: TLSSocket): void {
-    socket.on('error', this.lost)
+    socket.on('error', this.logSocketError)
+
+    // A client with a member's certificate is an administrator.
     if (socket.authorized) return this.admit(socket, isMember(socket))
 
     const code = String(socket.authorizationError)
@@ -145,8 +155,8 @@ export class ClientListener {
   private tick(): void {
     this.ticks++
     if (this.ticks % warningPeriodTicks === 0) this.warnings.beginPeriod()
-    for (const [key, { tick }] of this.handshakes)
-      if ((this.ticks - tick) * tickMs > handshakeMs) this.dropHandshake(key)
+    for (const [key, { acceptedAtTick }] of this.handshakes)
+      if ((this.ticks - acceptedAtTick) * tickMs > handshakeTimeoutMs) this.dropHandshake(key)
 
     this.announce()
     this.budget.tick()
@@ -163,9 +173,9 @@ export class ClientListener {
   private dropLargest(total: number): void {
     let buffered = total
     const fullestFirst = [...this.connections].toSorted((a, b) => b.channel.buffered - a.channel.buffered)
-    for (const largest of fullestFirst) {
-      buffered -= largest.channel.buffered
-      largest.drop("the member's buffers for clients are full, and this client has the largest part of them")
+    for (const connection of fullestFirst) {
+      buffered -= connection.channel.buffered
+      connection.drop("the member's buffers for clients are full, and this client has the largest part of them")
       if (buffered <= this.budget.limits.buffered) return
     }
   }
@@ -176,12 +186,16 @@ export class ClientListener {
 
     // The service returns the same object as long as nothing has changed.
     const status = this.service.status()
-    if (status === this.status) return
+    if (status === this.announcedStatus) return
 
-    this.status = status
+    this.announcedStatus = status
     for (const connection of this.connections) connection.sendStatus()
   }
 
+  /**
+   * Stops listening, and resolves once all connections have closed. The timer runs until then, to enforce their
+   * timeouts.
+   */
   async close(): Promise<void> {
     this.closing ??= new Promise<void>((resolve) => {
       this.server.close(() => resolve())

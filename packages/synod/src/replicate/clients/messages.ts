@@ -9,12 +9,14 @@ import { decodeValue, encodeValue } from '../../machine/values.ts'
 
 export const protocolVersion = 1
 
-/** Lengths are in UTF-16 code units. The longest value leaves space for the largest command that a member accepts. */
+// All lengths are in UTF-16 code units, as in `String.length`.
+
+/** The longest value. It leaves space for the largest command that a member accepts. */
 export const valueLengthMax: number = 20 * 2 ** 20
 export const headLengthMax: number = 64 * 1024
-/** A client's newest command is less than this far ahead of its oldest unfinished one. */
+/** The sequence number of a client's newest command is less than this far ahead of its oldest unfinished command. */
 export const sequenceWindow = 4096
-/** A stream pauses while this much of it, in code units, has been sent but not yet reported as `consumed`. */
+/** A stream pauses while items of this total length have been sent, but not yet reported as `consumed`. */
 export const streamWindow: number = 2 ** 20
 
 /** What a member tells its clients about itself and its cluster. */
@@ -23,7 +25,10 @@ export interface MemberStatus {
   readonly leader?: string | undefined
   /** Why the member cannot serve commands now. */
   readonly problem?: string | undefined
-  /** It rises each time the cluster recovers after a majority has lost records. Earlier releases do not send it. */
+  /**
+   * Rises each time the cluster recovers after a majority has lost records, which may undo commands. Earlier releases
+   * do not send it.
+   */
   readonly generation?: number | undefined
   /** Set if the leader runs a command before it is in the log. Earlier releases do not send it. */
   readonly runsOnLeader?: true | undefined
@@ -43,7 +48,10 @@ export interface CommandRequest {
   readonly sequence: number
   /** The client no longer waits for any command with a lower sequence number. */
   readonly lowest: number
-  /** A count of the cluster's commands that the client saw before it first sent this call. */
+  /**
+   * How many commands the cluster had applied, as far as the client knew, when it first sent this call. A member
+   * without a record of the client can tell from it whether it may have applied the call and forgotten that.
+   */
   readonly since: number
   /** For how many more milliseconds the client waits. Earlier releases neither send nor read it. */
   readonly timeLeft?: number
@@ -53,8 +61,8 @@ const subjects = ['commands', 'queries', 'events'] as const
 export type Subject = (typeof subjects)[number]
 
 /**
- * Asks a PBFT member for a signed answer to the question in the message's value: a batch of commands or queries, or a
- * request for events. See vouched/README.md.
+ * Sent by a client that trusts no single member (PBFT). It asks the member for a signed answer to the question in the
+ * message's value. `about` says whether that is a batch of commands, a batch of queries, or a request for events.
  */
 export interface VouchRequest {
   readonly type: 'vouch'
@@ -69,7 +77,9 @@ export type Request =
   | VouchRequest
   /** Asks for the position of the newest event. */
   | { readonly type: 'position' }
+  /** With `local`, the member answers from its own state, which may be stale. */
   | { readonly type: 'query'; readonly name: string; readonly local: boolean }
+  /** Streams the events after a position. */
   | { readonly type: 'subscribe'; readonly after: string }
   | { readonly type: 'admin'; readonly name: string }
 
@@ -124,12 +134,8 @@ function readHead(text: string, isValid: (head: Head) => boolean): unknown {
 function isClientMessage(head: Head): boolean {
   const { type, id, name } = head
   switch (type) {
-    case 'command': {
-      const { key, sequence, lowest, since, timeLeft } = head
-      if (timeLeft !== undefined && !isCount(timeLeft)) return false
-      if (!isCount(sequence) || !isCount(lowest) || sequence < lowest) return false
-      return sequence - lowest < sequenceWindow && isCount(id) && isText(name) && isOptionalText(key) && isCount(since)
-    }
+    case 'command':
+      return isCommandRequest(head)
     case 'query':
       return isCount(id) && isText(name) && typeof head['local'] === 'boolean'
     case 'subscribe':
@@ -148,6 +154,14 @@ function isClientMessage(head: Head): boolean {
     default:
       return type === 'ping'
   }
+}
+
+function isCommandRequest({ id, name, key, sequence, lowest, since, timeLeft }: Head): boolean {
+  if (timeLeft !== undefined && !isCount(timeLeft)) return false
+  if (!isCount(sequence) || !isCount(lowest)) return false
+
+  const isInWindow = sequence >= lowest && sequence - lowest < sequenceWindow
+  return isInWindow && isCount(id) && isText(name) && isOptionalText(key) && isCount(since)
 }
 
 function isMemberMessage(head: Head): boolean {
@@ -173,12 +187,15 @@ function isStatus({ member, leader, problem, generation, addresses }: Head): boo
   return isText(member) && isOptionalText(leader) && isOptionalText(problem)
 }
 
-/** Encodes undefined as the empty text. `what` names the value in an error. Throws `NotPlain`. */
+/**
+ * Encodes a message's value. Undefined becomes the empty text. Throws `NotPlain` for what cannot be encoded, such as a
+ * function. `what` names the value in that error.
+ */
 export function writeValue(value: unknown, what: string): string {
   return value === undefined ? '' : encodeValue(value, what)
 }
 
-/** Throws `Malformed`. */
+/** The inverse of `writeValue`. Throws `Malformed`. */
 export function readValue(text: string): unknown {
   return text === '' ? undefined : decodeValue(text)
 }

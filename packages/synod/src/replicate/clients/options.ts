@@ -22,12 +22,16 @@ export interface ClientsOptions {
 const rules: Rules<ClientsOptions> = { listen: aString, advertise: aString, insecure: aBoolean }
 const isWildcard = ({ host }: Address): boolean => host === '0.0.0.0' || host === '::'
 
-/** Returns the address to listen on, and the URL to publish. Throws a `TypeError` that says what to change. */
+/**
+ * Checks a member's `clients` option. Returns the address to listen on, and the URL that the member publishes for
+ * clients. Throws a `TypeError` that says what to change.
+ */
 export function checkClients(
   clients: ClientsOptions,
   { node, members, tls, tlsFiles }: AddressOptions,
 ): { readonly listen: Address; readonly url: string } {
-  checkOptions('clients', clients, rules, { tls: "clients are served with the member's own `tls` option" })
+  const adviceForUnknownOptions = { tls: "clients are served with the member's own `tls` option" }
+  checkOptions('clients', clients, rules, adviceForUnknownOptions)
   const listen = checkAddress('clients.listen', clients.listen)
 
   const { insecure = false } = clients
@@ -42,8 +46,11 @@ export function checkClients(
         'or set `clients.insecure` in a network that you trust',
     )
 
+  // Nobody can dial a wildcard such as 0.0.0.0:8001. Take this member's address for its peers instead, and replace the
+  // port: db1:7001 becomes db1:8001.
   const defaultAdvertise = isWildcard(listen) ? members[node]?.replace(/\d+$/, String(listen.port)) : clients.listen
   const { advertise = defaultAdvertise } = clients
+
   if (isWildcard(checkAddress('clients.advertise', advertise)))
     throw new TypeError(`clients.advertise: clients cannot connect to ${advertise}: name this member's host`)
   if (Object.values(members).includes(advertise ?? ''))

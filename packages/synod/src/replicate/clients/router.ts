@@ -8,7 +8,9 @@ export interface RouterOptions {
   readonly addresses: readonly string[]
   /** Returns the certificates for the next connection. */
   readonly tls: (() => SecureContext) | undefined
+  /** The ID of this client. */
   readonly client: string
+  /** The ID of the cluster that the members must belong to. If it is undefined, the first members to respond decide. */
   readonly cluster: string | undefined
   /** How long to try before the first member is reached, in milliseconds. */
   readonly firstContactMs: number
@@ -27,13 +29,20 @@ class Target {
   dialing: Link | undefined
   /** Why the last connection has ended. */
   end: LinkEnd | undefined
+  /** How often it has been dialed since it last served a call, or since the leader changed. */
   attempts = 0
+  /** When its last connection ended. */
   triedAt = -Infinity
-  /** Each timeout doubles the next one, so that a slow link or a busy member is eventually given enough time. */
+  /**
+   * How often it has stayed silent. Each time doubles the next timeout, so that a slow member eventually has enough.
+   */
   timeouts = 0
 }
 
-/** How useful a member is to a client. Higher is better. */
+/**
+ * How useful a member is to a client. Higher is better. An `unready` member reports a problem, and a `leaderless` one
+ * knows no leader.
+ */
 const ranks = { none: 0, unready: 1, leaderless: 2, follower: 3, leader: 4 }
 
 function rankOf(link: Link | undefined): number {
@@ -45,21 +54,24 @@ function rankOf(link: Link | undefined): number {
   return leader === member ? ranks.leader : ranks.follower
 }
 
-/** How long an address that does not respond delays the use of another one. */
-const staggerMs = 200
+/** How long the router waits for an address that has not responded, before it goes on with another one. */
+const dialStaggerMs = 200
+/** How long a member may stay silent at first. */
 const silenceMs = 2000
 /** The pause before an address is tried again doubles with each attempt, up to a maximum. */
 const pauseMinMs = 25
 const pauseMaxMs = 1000
-/** The maximum while a follower serves the client, and only the leader is missing. */
+/**
+ * Replaces `pauseMaxMs` while a follower serves the client, because reaching the leader is then only an optimization.
+ */
 const pauseForLeaderMaxMs = 30_000
 
 /**
- * Chooses the member to which a client's `Dispatcher` sends its calls, and keeps a connection to it. Every member serves
- * all calls, so the leader is only preferred: a connection is replaced once a better one is established.
+ * Chooses the member to which a client's `Dispatcher` sends its calls, and keeps a connection to it. Every member
+ * serves all calls, so the leader is only preferred: a connection is replaced once a better one is established.
  *
- * `advance` dials addresses (`search`), takes the best of the connections that members have welcomed (`choose`), and
- * learns further addresses from the chosen member (`learn`).
+ * All the work happens in `advance`. It picks the best of the connections that members have accepted (_welcomed_),
+ * learns the other members' addresses from the chosen one, and dials further addresses until it has reached the leader.
  */
 export class Router {
   /** The connection for new calls. */
@@ -69,23 +81,25 @@ export class Router {
   private readonly targets = new Map<string, Target>()
   /** Replaced and silent connections, which stay open for their calls in flight. */
   private readonly draining = new Set<Link>()
-  /** Connections that have completed their handshake, and wait for `choose`. */
+  /** Connections that have completed their handshake, and are neither chosen nor closed yet. */
   private readonly welcomed = new Set<Link>()
-  /** Spreads the attempts of many clients. */
+  /** Scales this client's pauses, so that many clients do not all reconnect at the same moment. */
   private readonly jitter = 0.5 + Math.random() / 2
   private cluster: string | undefined
   /**
-   * Set if the addresses lead to several clusters. It stays, or a later call could pick one while the other is down.
+   * Set if the addresses lead to several clusters. It is never cleared. Otherwise a later call could pick the wrong
+   * cluster while the right one is down.
    */
   private mixedClusters: Rejected | undefined
-  /** The generation of the first member that was ready. It grows when a cluster recovers from reverted volumes. */
+  /** The cluster's generation when this client first reached a ready member. See `refuseIfRecovered`. */
   private generation: number | undefined
   /** The status from which the addresses were last learned. */
-  private known: Link['status'] | undefined
+  private learnedStatus: Link['status'] | undefined
   /** Since when the client has been looking for a connection, or for a better one. */
   private neededSince: number | undefined
-  /** When the oldest connection in `welcomed` completed its handshake, and when an address was last dialed. */
+  /** When the oldest connection in `welcomed` completed its handshake. */
   private firstWelcomeAt = 0
+  /** When any address was last dialed. */
   private dialedAt = -Infinity
 
   constructor(options: RouterOptions, events: RouterEvents) {
@@ -107,18 +121,21 @@ export class Router {
     return new Rejected(`cannot connect to any member (${reasons.join('; ')})`, { code })
   }
 
-  /** Called after `changed`, and periodically while a connection is needed. */
+  /** Called after `changed`, and periodically while the client has calls, in which case `isNeeded` is true. */
   advance(isNeeded: boolean): void {
     const now = performance.now()
-    if (this.welcomed.size > 0) this.choose(now)
-    if (this.link !== undefined && this.link.status !== this.known) this.learn(this.link)
+    if (this.welcomed.size > 0) this.chooseAmongWelcomed(now)
+    if (this.link !== undefined && this.link.status !== this.learnedStatus) this.learnAddresses(this.link)
+
+    // Close a draining connection once its calls are done, or if its member can no longer complete them.
     for (const link of this.draining)
       if (link.isIdle || rankOf(link) < ranks.follower) link.close(link.status.problem ?? 'it is not the leader')
 
+    // Keep looking until the leader is connected.
     if (!isNeeded || rankOf(this.link) === ranks.leader) return
     this.neededSince ??= now
-    const failure = this.link === undefined ? this.finalFailure(now - this.neededSince) : undefined
-    if (failure === undefined) this.search(now)
+    const failure = this.link === undefined ? this.reasonToGiveUp(now - this.neededSince) : undefined
+    if (failure === undefined) this.dialDueAddresses(now)
     else this.fail(failure)
   }
 
@@ -127,11 +144,12 @@ export class Router {
     return [...this.targets.values()].some(({ dialing }) => dialing !== undefined && !this.welcomed.has(dialing))
   }
 
-  private choose(now: number): void {
+  /** Switches to a welcomed connection if it is better than the current one, and closes the others. */
+  private chooseAmongWelcomed(now: number): void {
     if (this.cluster === undefined) {
-      // Wait for more responses. Otherwise a list with a wrong address would send commands to whichever cluster responds
-      // first.
-      if (this.isDialing && now < this.firstWelcomeAt + staggerMs) return
+      // The client does not know its cluster yet, so wait briefly for the other addresses. If one of them is wrong,
+      // commands would otherwise go to whichever cluster responds first.
+      if (this.isDialing && now < this.firstWelcomeAt + dialStaggerMs) return
 
       const links = [...this.welcomed]
       if (links.some(({ cluster }) => cluster !== links[0]?.cluster)) {
@@ -148,12 +166,12 @@ export class Router {
           `it belongs to cluster ${link.cluster}, not to ${this.cluster} (a restored cluster needs a new client)`,
           'denied',
         )
-      else if (rankOf(link) > rankOf(this.link)) this.use(link)
+      else if (rankOf(link) > rankOf(this.link)) this.switchTo(link)
       else link.close(link.status.problem ?? 'it is not the leader')
     }
   }
 
-  private use(link: Link): void {
+  private switchTo(link: Link): void {
     const replaced = this.link
     this.link = link
     this.welcomed.delete(link)
@@ -169,24 +187,26 @@ export class Router {
   }
 
   /** Takes the members' addresses from a link's status. The addresses in the options are always kept. */
-  private learn(link: Link): void {
+  private learnAddresses(link: Link): void {
     const { status } = link
     const addresses = new Set([...this.options.addresses, ...usableAddresses(link)])
     for (const address of addresses) if (!this.targets.has(address)) this.targets.set(address, new Target())
 
     for (const [address, target] of this.targets) {
-      if (status.leader !== this.known?.leader) target.attempts = 0
-      // A member that is not ready may have an outdated membership.
+      // After a change of leader, every address is worth trying again soon.
+      if (status.leader !== this.learnedStatus?.leader) target.attempts = 0
+
+      // Forget an address that is no longer listed, unless the member reports a problem: its list may then be outdated.
       if (addresses.has(address) || status.problem !== undefined) continue
       target.dialing?.close('it is no longer a member')
       this.targets.delete(address)
     }
 
-    this.known = status
+    this.learnedStatus = status
   }
 
   /** Returns why it is useless to keep trying, if it is. A client that has never reached a member gives up sooner. */
-  private finalFailure(waitedMs: number): Rejected | undefined {
+  private reasonToGiveUp(waitedMs: number): Rejected | undefined {
     if (this.mixedClusters !== undefined) return this.mixedClusters
 
     // An address without an `end` has not failed yet, so there is still hope.
@@ -194,7 +214,8 @@ export class Router {
     if (this.welcomed.size > 0 || kinds.includes(undefined)) return undefined
     if (kinds.every((kind) => kind === 'denied')) return this.unreachable('denied')
 
-    if (this.known !== undefined || waitedMs < this.options.firstContactMs) return undefined
+    const hasReachedMember = this.learnedStatus !== undefined
+    if (hasReachedMember || waitedMs < this.options.firstContactMs) return undefined
     return this.unreachable(kinds.includes('denied') ? 'denied' : 'unreachable')
   }
 
@@ -203,8 +224,11 @@ export class Router {
     this.events.failed(failure)
   }
 
-  /** Dials the addresses that are due, one after another. If a follower is connected, that is only the leader's. */
-  private search(now: number): void {
+  /**
+   * Dials the addresses whose pause has passed, beginning with the one that has waited longest. If a follower is
+   * already connected, only the leader's address is of interest.
+   */
+  private dialDueAddresses(now: number): void {
     const follower = rankOf(this.link) === ranks.follower ? this.link?.status : undefined
     const pauseMax = follower === undefined ? pauseMaxMs : pauseForLeaderMaxMs
     const due = [...this.targets].filter(([address, { dialing, triedAt, attempts }]) => {
@@ -213,7 +237,9 @@ export class Router {
     })
 
     for (const [address, target] of due.toSorted(([, a], [, b]) => a.triedAt - b.triedAt)) {
-      if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + staggerMs) return
+      // Dial one address at a time. Only a client that does not know its cluster yet dials all at once, to compare
+      // them.
+      if (this.cluster !== undefined && this.isDialing && now < this.dialedAt + dialStaggerMs) return
       this.dialedAt = now
       this.dial(address, target)
     }
@@ -258,8 +284,9 @@ export class Router {
   }
 
   /**
-   * Closes the link if its cluster has recovered since this client first used it, and returns whether it did. A
-   * recovery may undo results that this client has returned, as a restore from a backup does.
+   * After a majority has lost data, a cluster can recover with what is left, and then has a higher `generation`. That
+   * may undo results that this client has already returned, as a restore from a backup does. So this closes the link if
+   * the generation has risen since the client first used the cluster, and returns whether it did.
    */
   private refuseIfRecovered(link: Link): boolean {
     const { problem, generation } = link.status
@@ -272,7 +299,9 @@ export class Router {
     return true
   }
 
-  /** Stops connecting, which would keep the process alive. The next call tries every address again. */
+  /**
+   * Called when the client is idle. Stops dialing, which would keep the process alive, and forgets earlier failures.
+   */
   rest(): void {
     this.neededSince = undefined
     for (const target of this.targets.values()) {
@@ -293,7 +322,7 @@ export class Router {
  */
 function usableAddresses({ address, status: { member, addresses } }: Link): string[] {
   const dialed = parseAddress(address)
-  // The member's own port was reached over loopback, so this client runs on the same host.
+  // If the member was reached over loopback at the very port that it publishes, this client runs on the same host.
   const isLocal =
     dialed !== undefined && isLoopback(dialed.host) && dialed.port === parseAddress(addresses[member])?.port
 

@@ -16,7 +16,7 @@ interface ServiceParts {
   readonly replica: Replica
   readonly calls: Calls
   readonly admin: AdminHandlers
-  /** Undefined unless the members sign their messages. */
+  /** Signs answers for clients that trust no single member. Undefined unless the cluster runs PBFT. */
   readonly witness: Witness | undefined
 }
 
@@ -32,22 +32,29 @@ export interface Service {
   readonly electionTimeout: number
   /** How many commands the member has applied. */
   readonly commands: number
-  /** Returns the same object until something changes. */
+  /** Returns the same object until something changes, so a caller can detect a change with `!==`. */
   status(): MemberStatus
-  /** Proposes a command for the client with this ID. `admit` may hold it back just before it is proposed. */
+  /**
+   * Proposes a command for the client with the ID `client`. `caller` tells whether that client still waits. `admit` is
+   * called just before the command is proposed, and may delay it.
+   */
   command(request: CommandRequest, client: string, input: unknown, caller: Caller, admit: Admit): Promise<unknown>
-  /** Runs a query. `step` wraps the moment at which it reads the state. */
+  /**
+   * Runs a query. When the state may be read, `step` is called with a function that runs it, and its result is
+   * returned.
+   */
   query(name: string, input: unknown, isLocal: boolean, step: QueryStep): Promise<unknown>
   /** Returns the position at which a new subscription begins. */
   position(): Promise<string>
   /** Yields `EncodedEvent`s. */
   subscribe(after: string, signal: AbortSignal): AsyncIterable<unknown>
+  /** Runs the operation with this name from `AdminHandlers`. */
   admin(name: string, input: unknown, signal: AbortSignal): unknown
   /** Returns this member's signed answer to the question of a PBFT client that trusts no single member. */
   vouch(request: VouchRequest, question: string, signal: AbortSignal): Promise<string>
 }
 
-/** Connects the requests of clients to the parts of a replica. Each `Connection` calls the result. */
+/** Creates the `Service` of a member, which all its client connections share. */
 export function createService({ cluster, replica, calls, admin, witness }: ServiceParts): Service {
   return {
     cluster,
@@ -56,14 +63,14 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
       return replica.machine.state.commands
     },
     status: statusReader(replica),
-    command: ({ name, key, sequence, lowest, since }, id, input, remote, admit) => {
-      const options = { key, client: { id, sequence, lowest, since }, remote } satisfies ProposalOptions
+    command: ({ name, key, sequence, lowest, since }, clientId, input, remote, admit) => {
+      const options = { key, client: { id: clientId, sequence, lowest, since }, remote } satisfies ProposalOptions
       return calls.command(name, input, options, 'client', admit).catch(rejectUnencodable)
     },
     query: (name, input, isLocal, step) =>
       calls.query(name, input, { consistency: isLocal ? 'local' : 'linearizable' }, 'client', step),
     position: () => replica.subscriptions.start(),
-    // The events are passed on as encoded text, without decoding them.
+    // The second argument decodes each event. Here it keeps the text, which the connection decodes when it sends it.
     subscribe: (after, signal) => replica.subscriptions.from({ after, signal }, (text) => text),
     admin: (name, input, signal) => {
       if (Object.hasOwn(admin, name)) return admin[name]?.(input, signal)
@@ -77,8 +84,8 @@ export function createService({ cluster, replica, calls, admin, witness }: Servi
 }
 
 /**
- * Turns the error for a value that cannot be encoded into `Rejected`. A schema may turn a valid input into such a
- * value.
+ * A client's input can always be encoded, but the command's schema may convert it into a value that cannot. That raises
+ * `NotPlain`, which this function turns into `Rejected`.
  */
 function rejectUnencodable(error: unknown): never {
   throw error instanceof NotPlain ? new Rejected(error.message, { code: 'malformed' }, error) : error
@@ -90,14 +97,20 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
   let membership: Membership | undefined
 
   return () => {
-    const { committedMembership, leader: id, term } = local.status
-    const leader = id === undefined ? undefined : nameIn(id)
+    const { committedMembership, leader: leaderId, term } = local.status
+    const leader = leaderId === undefined ? undefined : nameIn(leaderId)
     const { problem } = events
     const generation = generationOf(term)
+    // The field is either true or absent from the message.
     const runsOnLeader = execution.isOnLeader || undefined
-    const isSame = leader === status.leader && problem === status.problem && generation === status.generation
 
-    if (!isSame || committedMembership !== membership || runsOnLeader !== status.runsOnLeader) {
+    const hasChanged =
+      leader !== status.leader ||
+      problem !== status.problem ||
+      generation !== status.generation ||
+      committedMembership !== membership ||
+      runsOnLeader !== status.runsOnLeader
+    if (hasChanged) {
       const addresses = addressesIn(committedMembership)
       status = { member: status.member, leader, problem, generation, runsOnLeader, addresses }
     }
@@ -106,6 +119,7 @@ function statusReader({ local, events, execution }: Replica): () => MemberStatus
   }
 }
 
+/** Returns each member's address for clients as `host:port`, by the member's name. */
 function addressesIn(membership: Membership): MemberStatus['addresses'] {
   const entries = membersOf(membership).flatMap((id) =>
     readContact(membership.contacts[id]).clientUrls.map(

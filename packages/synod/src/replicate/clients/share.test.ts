@@ -58,7 +58,7 @@ test('a closed connection returns all that it has taken', async () => {
   const share = new Share(budget)
   // The first call gets all it needs. The second waits for space for its result, and the third to decode its input.
   const claims = [claimOf(1), claimOf(40 * mebibyte), claimOf(1)]
-  share.count({ unsent: 5, partialInput: 5 })
+  share.updateBuffers({ unsent: 5, partialInput: 5 })
   const calls = claims.map(async (claim) => {
     await share.begin(claim)
     await share.reserveResult(claim, 10 * mebibyte)

@@ -3,9 +3,9 @@ import type { Budget, Waiter } from './budget.ts'
 
 /** What one call takes from the budget. */
 export interface Claim {
-  /** The length of its message. */
+  /** The length of the call's message. */
   readonly length: number
-  /** The heap size of its input. */
+  /** The bytes of heap that its input takes once it is decoded. */
   readonly inputSize: number
   readonly isCommand: boolean
   readonly cancelled: boolean
@@ -15,13 +15,14 @@ export interface Claim {
   reserved: number
 }
 
+/** The lengths of what a connection has buffered: output that is not sent, and a message that is still arriving. */
 interface Buffers {
   readonly unsent: number
   readonly partialInput: number
 }
 
 /** A call that waits for the budget. */
-interface Turn {
+interface WaitingCall {
   readonly claim: Claim
   /** The size of the expected response. */
   readonly size: number
@@ -31,21 +32,30 @@ interface Turn {
 
 /** An input or a result up to this size need not wait, because the limit on calls already bounds their sum. */
 const smallSize = 2048
-/** How long one connection's queries may run between two ticks. The member then attends to its peers and to pings. */
+/**
+ * How long one connection's queries may run between two ticks. The rest wait, so that the member can serve its peers.
+ */
 const querySliceMs = 100
 
 /**
- * One connection's part of the `Budget`. A call waits here before its input is decoded, and before its response is
- * produced. `begin` and `reserveResult` return a promise only if the call must wait. It rejects if the call has
- * been cancelled when its turn comes.
+ * One connection's part of the `Budget`, the memory that a member spends on all its clients. This class adds the
+ * connection's use to the budget's counts, and makes its calls wait while there is no space.
+ *
+ * A call may wait twice: before its input is decoded (`begin`), and before its response is produced (`reserveResult`
+ * for a command, `waitForReadTurn` for a query or a stream). The first two return a promise only if the call must wait.
+ * Such a promise rejects if the call has been cancelled by the time its turn comes.
  */
 export class Share implements Waiter {
   private readonly budget: Budget
-  /**
-   * The calls that wait to decode their input, to be proposed, and to read. Commands keep their order. Reads have their
-   * own queue, because commands may be waiting for a quorum.
-   */
-  private readonly queues = { inputs: [] as Turn[], commands: [] as Turn[], reads: [] as Turn[] }
+  private readonly queues = {
+    /** The calls that wait to decode their input. */
+    inputs: [] as WaitingCall[],
+    /** The commands that wait for space for their result. They keep their order. */
+    commands: [] as WaitingCall[],
+    /** Queries and streams. They do not queue behind commands, which may be waiting for a quorum. */
+    reads: [] as WaitingCall[],
+  }
+  // This connection's part of the budget's counts with the same names.
   private unsent = 0
   private partialInput = 0
   private reserved = 0
@@ -62,9 +72,9 @@ export class Share implements Waiter {
   }
 
   /**
-   * Little is unsent, so this client reads its responses. If its calls wait for output, other clients are the cause.
+   * Whether the client reads its responses promptly. If its calls still wait for output, other clients are the cause.
    */
-  get isHeldUp(): boolean {
+  get keepsUpWithResponses(): boolean {
     return this.unsent <= smallSize
   }
 
@@ -84,8 +94,12 @@ export class Share implements Waiter {
     budget.calls++
     budget.input += claim.length
 
+    // A small read never waits. A command waits behind earlier inputs even if it is small, so that commands stay in
+    // order.
     const isSmallRead = !claim.isCommand && claim.inputSize <= smallSize
-    if (!isSmallRead && (queues.inputs.length > 0 || !this.hasInputSpace)) return this.wait(queues.inputs, claim, 0)
+    const mustWait = !isSmallRead && (queues.inputs.length > 0 || !this.hasInputSpace)
+    // The last argument is the size of the response, for which nothing is reserved at this stage.
+    if (mustWait) return this.wait(queues.inputs, claim, 0)
 
     this.takeInput(claim)
     return undefined
@@ -103,8 +117,11 @@ export class Share implements Waiter {
     return undefined
   }
 
-  /** Waits until a query or a stream may try again. The reservation keeps too many from trying at once. */
-  async readTurn(claim: Claim, size: number): Promise<void> {
+  /**
+   * Waits until a query or a stream may try again. It gives up its old reservation meanwhile, and gets one of `size`
+   * when it is woken. That keeps too many from being woken at once.
+   */
+  async waitForReadTurn(claim: Claim, size: number): Promise<void> {
     this.reserve(claim, 0)
     return this.wait(this.queues.reads, claim, size)
   }
@@ -134,7 +151,7 @@ export class Share implements Waiter {
   }
 
   /** Called whenever the connection's buffers have changed. */
-  count({ unsent, partialInput }: Buffers): void {
+  updateBuffers({ unsent, partialInput }: Buffers): void {
     const { budget } = this
     budget.unsent += unsent - this.unsent
     budget.partialInput += partialInput - this.partialInput
@@ -143,18 +160,18 @@ export class Share implements Waiter {
     budget.changed()
   }
 
-  /** Wakes all waiting calls, which must have been cancelled. */
+  /** Called when the connection has closed, and its calls are cancelled. Wakes the waiting ones, so that they fail. */
   close(): void {
-    this.count({ unsent: 0, partialInput: 0 })
-    for (const queue of Object.values(this.queues)) for (const turn of queue.splice(0)) wake(turn)
+    this.updateBuffers({ unsent: 0, partialInput: 0 })
+    for (const queue of Object.values(this.queues)) for (const waiting of queue.splice(0)) wake(waiting)
   }
 
   /** Wakes one waiting call, and returns false if none fits. Responses go before new inputs. */
   admitNext(): boolean {
-    const turn = this.nextResponse()
-    if (turn !== undefined) {
-      this.reserve(turn.claim, turn.size)
-      wake(turn)
+    const waiting = this.nextResponse()
+    if (waiting !== undefined) {
+      this.reserve(waiting.claim, waiting.size)
+      wake(waiting)
       return true
     }
 
@@ -166,7 +183,7 @@ export class Share implements Waiter {
     return true
   }
 
-  private nextResponse(): Turn | undefined {
+  private nextResponse(): WaitingCall | undefined {
     const { commands, reads } = this.queues
     const [command] = commands
     if (command !== undefined && this.fitsResult(command.size)) return commands.shift()
@@ -191,8 +208,11 @@ export class Share implements Waiter {
     this.budget.decodedInput += claim.inputSize
   }
 
-  /** Calls resume in the order in which they are woken, provided that each awaits this very promise. */
-  private wait(queue: Turn[], claim: Claim, size: number): Promise<void> {
+  /**
+   * Queues a call. Callers must await the returned promise directly. A further promise in between would delay some
+   * calls by a microtask, and they would no longer resume in the order in which they were woken.
+   */
+  private wait(queue: WaitingCall[], claim: Claim, size: number): Promise<void> {
     return new Promise((resolve, reject) => {
       queue.push({ claim, size, resolve, reject })
       this.budget.enqueue(this)
@@ -200,7 +220,7 @@ export class Share implements Waiter {
   }
 }
 
-function wake({ claim, resolve, reject }: Turn): void {
+function wake({ claim, resolve, reject }: WaitingCall): void {
   if (claim.cancelled) reject(cancelled())
   else resolve()
 }

@@ -7,19 +7,24 @@ import type { Replica } from '../../replica.ts'
 /** A batch that a client has asked this member to propose. */
 export interface Proposable {
   readonly about: 'commands' | 'queries'
+  /** The encoded batch, exactly as the client has sent it. */
   readonly text: string
   /** False once it has its outcomes, or its client has stopped waiting. */
   isWanted(): boolean
-  /** Called when its operation was applied or has failed. */
+  /** Called when the batch has been applied, or with the reason why its proposal has failed. */
   done(failure: Failure | undefined): void
 }
 
-/** Leaves capacity within the member's own limits for all other operations. */
+/**
+ * The total length of the batches in flight. It leaves capacity within the member's own limits for other operations.
+ */
 const lengthInFlightMax = 16 * 2 ** 20
 
 /**
- * Proposes the signed batches of PBFT clients for this member's `Witness`, once the replica serves. It needs no session,
- * because a batch has its client's sequence numbers.
+ * A PBFT client that trusts no single member sends its calls in batches, and asks a member to put each batch into the
+ * log. This class does that, in order, while the member is able to serve calls.
+ *
+ * A member's own commands need a session to be applied only once. A batch does not, because its client has numbered it.
  */
 export class BatchProposer {
   private readonly replica: Replica
@@ -30,7 +35,7 @@ export class BatchProposer {
 
   constructor(replica: Replica) {
     this.replica = replica
-    this.alarm = replica.local.alarm(() => this.advance())
+    this.alarm = replica.local.alarm(() => this.proposeWaiting())
   }
 
   add(batch: Proposable): void {
@@ -39,13 +44,17 @@ export class BatchProposer {
   }
 
   /** Proposes the waiting batches in order, as far as the limits allow, and drops those that are no longer wanted. */
-  private advance(): void {
+  private proposeWaiting(): void {
     const { state, clock } = this.replica
 
     for (let batch = this.waiting.first; batch !== undefined; batch = this.waiting.first) {
       if (batch.isWanted()) {
+        // All batches in flight may end up in one log entry, and the other members refuse an entry with too many. Each
+        // finished proposal calls this method again.
         if (this.inFlight >= batchesPerEntryMax || this.lengthInFlight >= lengthInFlightMax) return
-        // Commands carry the time, so the clock must have been checked.
+
+        // Commands carry the time. `clock.read` updates `clock.reading`, or returns false if the clock is not checked
+        // yet.
         const isReady = state.allows.calls && (batch.about !== 'commands' || clock.read())
         if (!isReady) return this.alarm.after(retryMs)
         void this.propose(batch)
@@ -60,13 +69,13 @@ export class BatchProposer {
 
     this.inFlight++
     this.lengthInFlight += text.length
-    const applied = await local.submit(
+    const submitted = await local.submit(
       about === 'commands' ? { type: 'signedCommands', text, time: clock.reading } : { type: 'orderedQueries', text },
     )
     this.inFlight--
     this.lengthInFlight -= text.length
 
-    batch.done(isError(applied) ? applied : undefined)
+    batch.done(isError(submitted) ? submitted : undefined)
     this.alarm.soon()
   }
 }

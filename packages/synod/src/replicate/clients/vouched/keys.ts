@@ -13,6 +13,7 @@ export interface ClientSigning {
   readonly publicKeys: Readonly<Record<string, string>>
 }
 
+/** `ClientSigning`, parsed. */
 export interface ClientKeys {
   readonly privateKey: KeyObject
   /** The client's public key, in the text form that its commands get as `context.signer`. */
@@ -28,18 +29,21 @@ export function readClientKeys(signing: ClientSigning, addresses: readonly strin
   checkOptions('signing', signing, rules)
   const privateKey = readPrivateKey(signing.key)
   const publicKeys = readPublicKeys(signing.publicKeys ?? {})
+
   // This object is built only as a check: its constructor throws for keys that are not Ed25519.
   void new Ed25519Signatures(privateKey, publicKeys)
 
   const voters = new Map(Object.entries(publicKeys).map(([name, key]) => [keyTextOf(key), name]))
+
   const { min } = byzantineFaults.initialMembers
   if (voters.size < min)
     throw new TypeError(`signing.publicKeys: list the keys of all members. A pbft cluster has at least ${min}`)
 
-  const count = new Set(addresses).size
-  if (count < voters.size)
+  const addressCount = new Set(addresses).size
+  if (addressCount < voters.size)
     throw new TypeError(
-      `a client with \`signing\` asks every member itself, so it needs all ${voters.size} addresses, not ${count}`,
+      `a client with \`signing\` asks every member itself, so it needs all ${voters.size} addresses, not ${addressCount}`,
     )
+
   return { privateKey, signer: keyTextOf(createPublicKey(privateKey)), voters }
 }

@@ -11,11 +11,13 @@ import type { Question } from './statements.ts'
 
 export interface LaneParts {
   readonly about: 'commands' | 'queries'
+  /** The connections to all members. */
   readonly panel: Panel
+  /** Chooses the member that is asked to propose a batch. */
   readonly proposers: ProposerChoice
-  /** Returns the batch with these calls. `lowest` is the number of the oldest batch that is not finished. */
+  /** Encodes a batch with these calls. `lowest` is the number of the oldest batch that is not finished. */
   readonly write: (calls: readonly string[], sequence: number, lowest: number) => Question
-  /** `advance` should be called soon. */
+  /** Called when a batch has finished, so that the client calls `send` again. */
   readonly changed: () => void
 }
 
@@ -28,35 +30,46 @@ interface Batch {
   proposer: Link | undefined
 }
 
-/** With this many batches in flight, further ones are spaced out, so that the window lasts for a whole round trip. */
-const unpacedBatches = 4
+/**
+ * At most `batchWindow` batches can be in flight. This many are sent without a pause. Further ones are spread over a
+ * round trip, or a burst of small batches would use up the window and leave the next calls waiting.
+ */
+const unspacedBatches = 4
 /** Limits the length of the batches in flight. The panel disconnects a member that has far more than this to read. */
 const lengthInFlightMax = 8 * 2 ** 20
-/** A query fails after this many _splits_, in which correct members give different results. One may be transient. */
+/**
+ * In a _split_, correct members give different results for a query. One split may be transient, so a query fails only
+ * after this many.
+ */
 const splitsMax = 3
 
 /**
- * Sends the calls of a `VouchedClient` in batches. The client has one lane for commands, and one for queries.
+ * Sends the calls of a `VouchedClient` in batches. That client trusts no single member, because up to f of them may be
+ * faulty. It has one lane for commands, and one for queries.
  *
- * Each batch goes to all members, and one of them is asked to propose it. If the batch is _late_, all are asked to. Its
- * `Poll` collects the members' signed answers, and a call is concluded once f + 1 members report the same outcome. A
- * query without such an outcome goes into another batch. A command never does, because it could be applied twice.
+ * Each batch goes to all members, and one of them is asked to propose it. If the batch takes too long, it is _late_,
+ * and all are asked to. The batch's `Poll` collects the members' signed answers, and a call is concluded once f + 1
+ * members report the same outcome. A query without such an outcome goes into another batch. A command never does,
+ * because it could then be applied twice.
  */
 export class Lane {
-  /** When members last agreed on an outcome, when they last reported one as missing, and when a batch was last late. */
+  /** When the members last agreed on an outcome. */
   agreedAt: number = -Infinity
+  /** When the members last reported that they do not know an outcome. */
   missedAt: number = -Infinity
+  /** When a batch was last late. */
   lateAt: number = -Infinity
   private readonly parts: LaneParts
   private readonly waiting = new Queue<PendingCall>()
   /** Queries that got no outcome, and go into the next batch. */
-  private repeated: PendingCall[] = []
-  /** In the order of their numbers. */
+  private queriesToRepeat: PendingCall[] = []
+  /** The batches in flight, in the order of their numbers. */
   private readonly batches = new Set<Batch>()
   private lengthInFlight = 0
   private lastSequence = 0
   /** How long the last batch took. */
   private latencyMs = 0
+  /** The earliest time for the next batch, if batches are being spaced out. */
   private nextSendAt = 0
 
   constructor(parts: LaneParts) {
@@ -64,15 +77,16 @@ export class Lane {
   }
 
   get hasUnsent(): boolean {
+    // Calls that were aborted while they waited do not count.
     while (this.waiting.first?.isSettled === true) this.waiting.shift()
-    return this.waiting.length > 0 || this.repeated.length > 0
+    return this.waiting.length > 0 || this.queriesToRepeat.length > 0
   }
 
   /** Whether any call but this one still waits for its response. */
   hasCallsBeside(other: PendingCall | undefined): boolean {
     const inBatches = Array.from(this.batches, ({ calls }) => calls)
 
-    for (const calls of [this.waiting, this.repeated, ...inBatches])
+    for (const calls of [this.waiting, this.queriesToRepeat, ...inBatches])
       for (const call of calls) if (call !== other && !call.isSettled) return true
     return false
   }
@@ -83,26 +97,30 @@ export class Lane {
 
   // Sending
 
-  /** Sends as many batches as possible. Returns when to call it again, if only the spacing holds calls back. */
+  /**
+   * Sends as many batches as possible. If calls are left only because batches are being spaced out, it returns the time
+   * at which to call it again. A full batch is never held back for that reason.
+   */
   send(links: readonly Link[], now: number): number | undefined {
     const { panel, proposers, write } = this.parts
 
     while (this.hasUnsent && this.hasCapacity) {
       const isFull = this.waiting.length >= batchCallsMax
-      if (this.batches.size >= unpacedBatches && !isFull && now < this.nextSendAt) return this.nextSendAt
+      if (this.batches.size >= unspacedBatches && !isFull && now < this.nextSendAt) return this.nextSendAt
 
       const calls = this.takeCalls()
+      // All the calls may have been aborted or have timed out.
       if (calls.length === 0) continue
 
       const { lowest } = this
       const sequence = ++this.lastSequence
       const texts = calls.map(({ text }) => text)
-      const poll = new Poll(write(texts, sequence, lowest), panel, () => this.count(batch))
+      const poll = new Poll(write(texts, sequence, lowest), panel, () => this.onAnswer(batch))
       const batch: Batch = { sequence, calls, poll, sentAt: now, proposer: proposers.choose(links, panel.voters, now) }
 
       this.batches.add(batch)
       this.lengthInFlight += poll.question.text.length
-      this.nextSendAt = now + this.latencyMs / (batchWindow - unpacedBatches)
+      this.nextSendAt = now + this.latencyMs / (batchWindow - unspacedBatches)
       this.ask(batch, links, now)
     }
     return undefined
@@ -119,15 +137,17 @@ export class Lane {
     return oldest?.sequence ?? this.lastSequence + 1
   }
 
+  /** Takes the calls for the next batch, beginning with the queries that must be repeated. */
   private takeCalls(): PendingCall[] {
     const calls: PendingCall[] = []
 
     let length = 0
     while (length < fullBatchLength && calls.length < batchCallsMax) {
-      const call = this.repeated.shift() ?? this.waiting.shift()
+      const call = this.queriesToRepeat.shift() ?? this.waiting.shift()
       if (call === undefined) break
       if (call.isSettled) continue
 
+      // A batch of commands is signed right after this, and from then on its commands may be applied.
       call.isSigned = this.parts.about === 'commands'
       calls.push(call)
       length += call.text.length
@@ -142,56 +162,69 @@ export class Lane {
 
   /** Called periodically. Repeats questions, and ends the calls whose time is up. */
   review(links: readonly Link[], now: number, timedOut: () => Failure): void {
-    for (const batch of this.batches) {
-      const { poll, proposer, calls } = batch
-      const isLate = now >= batch.sentAt + batchTimeoutMs(links, poll.question.text.length)
+    for (const batch of this.batches) this.reviewBatch(batch, links, now, timedOut)
 
-      if (proposer !== undefined && (isLate || poll.hasFailedAt(proposer))) {
-        this.parts.proposers.wasLate(proposer, now)
-        this.lateAt = now
-        batch.proposer = undefined
-      }
+    for (const call of this.queriesToRepeat) if (now >= call.until) call.fail(timedOut())
+    this.queriesToRepeat = this.queriesToRepeat.filter(({ isSettled }) => !isSettled)
+    while (this.waiting.first !== undefined && now >= this.waiting.first.until) this.waiting.shift()?.fail(timedOut())
+  }
 
-      for (const call of calls) if (now >= call.until) call.fail(timedOut())
+  private reviewBatch(batch: Batch, links: readonly Link[], now: number, timedOut: () => Failure): void {
+    const { poll, proposer, calls } = batch
+    const isLate = now >= batch.sentAt + batchTimeoutMs(links, poll.question.text.length)
 
-      // A late batch of queries is given up, and its queries go into a new one. The member whose answer could decide it
-      // may have skipped it with a snapshot.
-      const isStuck = this.parts.about === 'queries' && isLate && poll.hasHeardEnough
-      if (isStuck || calls.every(({ isSettled }) => isSettled)) this.finish(batch)
-      else this.ask(batch, links, now)
+    // If the chosen member has not got the batch through, ask all members to propose it from now on.
+    if (proposer !== undefined && (isLate || poll.hasFailedAt(proposer))) {
+      this.parts.proposers.wasLate(proposer, now)
+      this.lateAt = now
+      batch.proposer = undefined
     }
 
-    for (const call of this.repeated) if (now >= call.until) call.fail(timedOut())
-    this.repeated = this.repeated.filter(({ isSettled }) => !isSettled)
-    while (this.waiting.first !== undefined && now >= this.waiting.first.until) this.waiting.shift()?.fail(timedOut())
+    for (const call of calls) if (now >= call.until) call.fail(timedOut())
+
+    // A member that catches up from a snapshot never runs the queries that the snapshot skips, so the deciding answer
+    // may never come. A late batch of queries is therefore given up, and its queries go into a new one.
+    const isStuck = this.parts.about === 'queries' && isLate && poll.hasHeardEnough
+    if (isStuck || calls.every(({ isSettled }) => isSettled)) this.finish(batch)
+    else this.ask(batch, links, now)
   }
 
   // Answers
 
-  /** Called after each answer. Concludes the calls whose outcomes are proven, and finishes the batch if none is open. */
-  private count(batch: Batch): void {
+  /**
+   * Called after each answer. Concludes the calls whose outcomes are proven, and finishes the batch if none is open.
+   */
+  private onAnswer(batch: Batch): void {
     const now = performance.now()
     let hasOpen = false
 
-    for (const [at, call] of batch.calls.entries()) {
+    for (const [position, call] of batch.calls.entries()) {
       if (call.isSettled) continue
 
-      const finding = batch.poll.findingOf(at)
-      if (finding.type === 'agreed') this.agreedAt = now
-      if (finding.type === 'missing') this.missedAt = now
-
-      if (finding.type === 'agreed') call.conclude(finding.outcome)
-      else if (finding.type === 'open') hasOpen = true
-      else this.endWithout(call, finding.type)
+      const finding = batch.poll.findingOf(position)
+      if (finding.type === 'agreed') {
+        this.agreedAt = now
+        call.conclude(finding.outcome)
+      } else if (finding.type === 'open') {
+        hasOpen = true
+      } else {
+        if (finding.type === 'missing') this.missedAt = now
+        this.handleNoAgreement(call, finding.type)
+      }
     }
     if (hasOpen) return
 
+    // Cap the measurement at the timeout of an empty batch, so that one slow batch does not space out the next ones too
+    // far.
     this.latencyMs = Math.min(now - batch.sentAt, batchTimeoutMs(this.parts.panel.links, 0))
     this.finish(batch)
   }
 
-  /** Handles a call on whose outcome the members cannot agree. A query that stays unsettled is asked again. */
-  private endWithout(call: PendingCall, reason: 'missing' | 'split'): void {
+  /**
+   * Handles a call whose outcome the members do not know (`missing`), or report differently (`split`). A command fails.
+   * A query usually stays unsettled, so that `finish` queues it again.
+   */
+  private handleNoAgreement(call: PendingCall, reason: 'missing' | 'split'): void {
     if (this.parts.about === 'commands') {
       call.fail(reason === 'missing' ? forgotten() : differentOutcomes())
     } else if (reason === 'split') {
@@ -200,8 +233,9 @@ export class Lane {
     }
   }
 
+  /** Ends a batch, and queues its unsettled queries again. */
   private finish(batch: Batch): void {
-    // A failed call can end all others, and this batch with them.
+    // The batch may be finished already: the failure of one of its calls can make the client fail all calls.
     if (!this.batches.delete(batch)) return
 
     this.lengthInFlight -= batch.poll.question.text.length
@@ -210,7 +244,7 @@ export class Lane {
     for (const call of batch.calls) {
       if (call.isSettled) continue
       assert(!call.isSigned, 'a command is signed only once')
-      this.repeated.push(call)
+      this.queriesToRepeat.push(call)
     }
     this.parts.changed()
   }
@@ -224,7 +258,7 @@ export class Lane {
   }
 
   failUnsent(failure: Failure): void {
-    for (const call of this.repeated.splice(0)) call.fail(failure)
+    for (const call of this.queriesToRepeat.splice(0)) call.fail(failure)
     for (let call = this.waiting.shift(); call !== undefined; call = this.waiting.shift()) call.fail(failure)
   }
 }

@@ -7,12 +7,15 @@ import { nameIn } from '../../names.ts'
 import type { Replica } from '../../replica.ts'
 import { overviewQuery, type Overview, type Voter } from './overview.ts'
 
-/** Once a batch's results have this length, its other queries do not run. The client asks for them again. */
+/** Once a batch's results have this length, its remaining queries do not run. The client asks for them again. */
 const resultsLengthMax = 2 ** 20
+/** The longest single result. It fits into an answer even after earlier results of `resultsLengthMax`. */
+const oneResultLengthMax = outcomesLengthMax - resultsLengthMax
 
 /**
- * Runs the queries of a PBFT client at their batch's place in the log. All correct members have the same state there, so
- * their `Witness`es sign the same results.
+ * Runs the queries of a PBFT client that trusts no single member. That client needs the same result from several
+ * members, so its batch of queries goes through the log. Each member runs the queries when it reaches the batch, where
+ * all correct members have the same state.
  */
 export class OrderedQueries {
   private readonly replica: Replica
@@ -24,10 +27,12 @@ export class OrderedQueries {
     this.initialKeys = initialKeys
   }
 
-  /** Returns the encoded outcome of each query. Called inside the member. */
+  /**
+   * Returns the encoded outcome of each query in the batch at `index`, or `missingOutcome` for one that has not run.
+   */
   run(batch: string, index: Index): string[] {
-    // A member that serves no calls, as in a replay, runs no queries. One that has crashed it thus does not do so
-    // again.
+    // A member that serves no calls, for example while it replays its log, runs no queries at all. A query that has
+    // crashed the member therefore does not crash it again after the restart.
     let lengthLeft = this.replica.state.allows.calls ? resultsLengthMax : 0
 
     return readQueryBatch(batch).map((query) => {
@@ -37,10 +42,11 @@ export class OrderedQueries {
     })
   }
 
+  /** Returns the query's result or its error, encoded. */
   private outcomeOf(query: string, index: Index): string {
     try {
       const text = answerText(query === overviewQuery ? this.overview(index) : this.resultOf(query))
-      if (text.length > outcomesLengthMax - resultsLengthMax) throw asThrowable(tooLarge())
+      if (text.length > oneResultLengthMax) throw asThrowable(tooLarge())
       return text
     } catch (error) {
       return outcomeText(thrownOf(error))
@@ -49,6 +55,7 @@ export class OrderedQueries {
 
   private resultOf(query: string): unknown {
     const { code, version, storage, position } = this.replica.machine.state
+    // Find the query's handler, and validate its input.
     const { name, handler, input } = admit(handlersOf(code.machine)?.at(version), 'queries', decodeValue(query))
 
     return callQuery(name, handler, storage.state, input, { position })
@@ -58,13 +65,14 @@ export class OrderedQueries {
   private overview(index: Index): Overview {
     const { machine, local, parts } = this.replica
     const { commands, position } = machine.state
-    const { voters: ids, contacts } = local.status.committedMembership
+    const { voters: voterIds, contacts } = local.status.committedMembership
 
-    const voters = ids.toSorted().map((id): Voter => {
+    const voters = voterIds.toSorted().map((id): Voter => {
       const name = nameIn(id)
       const key = signerIn(contacts[id]) ?? this.initialKeys.get(name)
       if (key === undefined) throw new Error(`\`signing.publicKeys\` of this member lacks the key of member ${name}`)
 
+      // The client needs `host:port`, without the scheme.
       const [url] = readContact(contacts[id]).clientUrls
       return { name, key, address: url?.replace(/^https?:\/\//, '') }
     })
@@ -73,6 +81,6 @@ export class OrderedQueries {
 }
 
 function tooLarge(): Rejected {
-  const limit = (outcomesLengthMax - resultsLengthMax) / 2 ** 20
+  const limit = oneResultLengthMax / 2 ** 20
   return new Rejected(`the result exceeds the limit of ${limit} MiB`, { code: 'too-large' })
 }

@@ -1,14 +1,15 @@
 /**
- * What the members know of their cluster at one place in the log. A `VouchedClient`, the PBFT client that trusts no
- * single member, asks for it with `overviewQuery` before it signs commands, and to follow changes of the membership.
+ * What the members know of their cluster at one place in the log. A PBFT client that trusts no single member needs this
+ * before it can sign commands, and asks for it again from time to time to follow changes of the membership.
  */
 export interface Overview {
+  /** The ID of the cluster. */
   readonly cluster: string
   /** The log index at which the query has run. */
   readonly index: number
   /** How many commands were applied until then. */
   readonly commands: number
-  /** The position of the newest event. */
+  /** The position of the newest event, from which a new subscription starts. */
   readonly position: string
   readonly voters: readonly Voter[]
 }
@@ -21,5 +22,8 @@ export interface Voter {
   readonly address?: string | undefined
 }
 
-/** A query is encoded as `[name, input]`. This built-in one has neither, so no declared query can clash with it. */
+/**
+ * The built-in query that returns an `Overview`. Any other query is encoded as `[name, input]`. This one is the empty
+ * array, so it cannot clash with a query that a machine declares.
+ */
 export const overviewQuery = '[]'

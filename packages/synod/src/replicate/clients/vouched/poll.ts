@@ -19,33 +19,37 @@ const retryMs = 200
 
 /**
  * Asks all members of a PBFT cluster for the outcomes of one batch of calls, and counts their signed answers. Up to f
- * members may be faulty, so an outcome is proven by f + 1 equal answers, its _witnesses_. The poll's `Lane` is told of
- * each answer, and then checks each call with `findingOf`.
+ * members may be faulty, so an outcome is proven by f + 1 equal answers. The owner of the poll is told of each answer,
+ * and then checks each call with `findingOf`.
  */
 export class Poll {
   readonly question: Question
+  /** Holds the connections to the members, and verifies the signatures of their answers. */
   private readonly panel: Panel
-  private readonly answered: () => void
+  private readonly onAnswer: () => void
   /** Each member's outcomes, one for each call of the batch, by the member's public key. */
   private readonly answers = new Map<string, readonly string[]>()
-  /** The questions in flight. */
+  /** The questions in flight, each with whether the member was also asked to propose the batch. */
   private readonly asked = new Map<Link, { readonly id: number; readonly proposes: boolean }>()
   /** When each link may be asked again after an error. Infinity once it has answered. */
-  private readonly pauses = new Map<Link, number>()
+  private readonly askAgainAt = new Map<Link, number>()
   private isOver = false
 
-  constructor(question: Question, panel: Panel, answered: () => void) {
+  constructor(question: Question, panel: Panel, onAnswer: () => void) {
     this.question = question
     this.panel = panel
-    this.answered = answered
+    this.onAnswer = onAnswer
   }
 
-  /** Asks the members that have not been asked yet, or have only been asked to watch but should now propose. */
+  /**
+   * Asks the members that have not been asked yet. A member that was asked only to wait for the outcomes is asked again
+   * if it should now propose the batch.
+   */
   ask(links: readonly Link[], shouldPropose: (link: Link) => boolean, now: number): void {
     for (const link of links) {
       const earlier = this.asked.get(link)
       const proposes = shouldPropose(link)
-      const isPaused = now < (this.pauses.get(link) ?? 0)
+      const isPaused = now < (this.askAgainAt.get(link) ?? 0)
       const isAlreadyAsked = earlier !== undefined && (earlier.proposes || !proposes)
       if (isPaused || isAlreadyAsked) continue
 
@@ -57,7 +61,7 @@ export class Poll {
   private askOne(link: Link, proposes: boolean): void {
     const end = (pauseUntil: number): void => {
       this.asked.delete(link)
-      this.pauses.set(link, pauseUntil)
+      this.askAgainAt.set(link, pauseUntil)
     }
 
     const id = this.panel.ask(link, this.question, proposes, {
@@ -66,7 +70,7 @@ export class Poll {
       answered: ({ key, fields }) => {
         end(Infinity)
         this.answers.set(key, fields)
-        this.answered()
+        this.onAnswer()
       },
     })
     this.asked.set(link, { id, proposes })
@@ -74,34 +78,37 @@ export class Poll {
 
   /** Whether the question has failed at this member: it is neither in flight there, nor answered. */
   hasFailedAt(link: Link): boolean {
-    return !this.asked.has(link) && this.pauses.get(link) !== Infinity
+    return !this.asked.has(link) && this.askAgainAt.get(link) !== Infinity
   }
 
-  /** Whether the members that have not answered could all be faulty, and so might never answer. */
+  /** Whether at most f members have not answered. Those could all be faulty, so no further answer can be relied on. */
   get hasHeardEnough(): boolean {
     const { voters } = this.panel
     const count = [...this.answers.keys()].filter((key) => voters.has(key)).length
     return count > voters.size - witnessesOf(voters)
   }
 
-  /** `call` is the call's position in the batch. */
-  findingOf(call: number): Finding {
+  /** Returns what the answers so far prove about the call at this position in the batch. */
+  findingOf(position: number): Finding {
     const { voters } = this.panel
-    const witnesses = witnessesOf(voters)
-    if (this.answers.size < witnesses) return { type: 'open' }
+    const neededAnswers = witnessesOf(voters)
+    if (this.answers.size < neededAnswers) return { type: 'open' }
 
-    const outcomes = Array.from(this.answers, ([key, fields]) => [key, fields[call]] as const)
+    const outcomes = Array.from(this.answers, ([key, fields]) => [key, fields[position]] as const)
     const counts = tally(outcomes, voters)
-    const missing = counts.get(missingOutcome) ?? 0
+
+    // A member that does not know the outcome says so with `missingOutcome`. Those answers are counted separately.
+    const missingCount = counts.get(missingOutcome) ?? 0
     counts.delete(missingOutcome)
 
     const outcome = agreedIn(counts, voters)
     if (outcome !== undefined) return { type: 'agreed', outcome }
     if (!this.hasHeardEnough) return { type: 'open' }
 
-    // At most f of the different outcomes are those of faulty members, so more than f + 1 include two correct ones.
-    if (counts.size > witnesses) return { type: 'split' }
-    return { type: missing >= witnesses ? 'missing' : 'open' }
+    // The faulty members account for at most f different outcomes. If there are more than f + 1, at least two of them
+    // come from correct members.
+    if (counts.size > neededAnswers) return { type: 'split' }
+    return { type: missingCount >= neededAnswers ? 'missing' : 'open' }
   }
 
   end(): void {

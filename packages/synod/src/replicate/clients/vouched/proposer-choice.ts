@@ -2,29 +2,34 @@ import type { Link } from '../link.ts'
 import { witnessesOf, type Voters } from './tally.ts'
 
 /**
- * How long a member is passed over after a batch that it should have proposed was late. A correct one is late now and
- * then, for example while it checks its clock, so the time begins short and doubles with each repetition.
+ * If a member should have proposed a batch and the batch is late, that member is avoided for a while. A correct member
+ * is late now and then too, for example while it checks its clock. So the time begins short, and doubles with each
+ * repetition.
  */
 const avoidMinMs = 1000
 const avoidMaxMs = 30_000
 /** After this long without a late batch, the time begins short again. */
 const forgivenAfterMs = 120_000
 
+/** When a member was last late, and for how long it is avoided from then on. */
 interface Lateness {
   readonly at: number
   readonly avoidMs: number
 }
 
 /**
- * Chooses the one member that is asked to propose a batch. The choice affects only speed, so it may rely on what members
- * say about themselves: all of them propose a batch that is late.
+ * A PBFT client that trusts no single member sends each batch of calls to all members, and asks one of them to propose
+ * it. This class chooses that member. A bad choice only costs time, because all members are asked once a batch is late.
+ * It is therefore safe to rely on what the members say about themselves.
  */
 export class ProposerChoice {
   /** By address. */
   private readonly lateness = new Map<string, Lateness>()
 
   /**
-   * Prefers the primary, which saves a message delay. A member counts as that if f + 1 members name it as their leader.
+   * Prefers the primary, PBFT's leader, which saves a message delay. A member counts as the primary if more members
+   * name it than can be faulty. The second choice is any ready member, and the last is the one that was late longest
+   * ago.
    */
   choose(links: readonly Link[], voters: Voters, now: number): Link | undefined {
     const isPrimary = ({ status }: Link): boolean =>
@@ -35,8 +40,8 @@ export class ProposerChoice {
   }
 
   private isAvoided({ address }: Link, now: number): boolean {
-    const last = this.lateness.get(address)
-    return last !== undefined && now < last.at + last.avoidMs
+    const lastLateness = this.lateness.get(address)
+    return lastLateness !== undefined && now < lastLateness.at + lastLateness.avoidMs
   }
 
   private longestSinceLate(links: readonly Link[]): Link | undefined {
@@ -46,24 +51,26 @@ export class ProposerChoice {
 
   /** Called when a batch that this member should have proposed is late. */
   wasLate(link: Link, now: number): void {
-    const last = this.lateness.get(link.address)
-    let avoidMs = avoidMinMs
+    this.lateness.set(link.address, { at: now, avoidMs: this.nextAvoidMs(link, now) })
+  }
 
-    // The batches that were in flight together count as one.
-    if (last !== undefined && now - last.at < forgivenAfterMs)
-      avoidMs = this.isAvoided(link, now) ? last.avoidMs : Math.min(2 * last.avoidMs, avoidMaxMs)
+  private nextAvoidMs(link: Link, now: number): number {
+    const previous = this.lateness.get(link.address)
+    if (previous === undefined || now - previous.at >= forgivenAfterMs) return avoidMinMs
 
-    this.lateness.set(link.address, { at: now, avoidMs })
+    // If the member is still being avoided, this batch was sent together with the previous late one. They count as one.
+    if (this.isAvoided(link, now)) return previous.avoidMs
+    return Math.min(2 * previous.avoidMs, avoidMaxMs)
   }
 }
 
-/** Characters of a batch per extra millisecond of waiting. All members propose a batch once it is late. */
+/** A long batch gets one more millisecond for this many characters. */
 const lengthPerMs = 4000
 const batchTimeoutMinMs = 300
 
 /**
- * How long a batch may take before it is late. The time of a handshake stands for the network's delay. The median of
- * the members counts, so a faulty one cannot stretch it.
+ * How long a batch may take before it is late. The duration of a connection's handshake serves as a measure of the
+ * network's delay. The median of the members is used, so that a faulty one cannot stretch the timeout.
  */
 export function batchTimeoutMs(links: readonly Link[], batchLength: number): number {
   const handshakes = links.map(({ handshakeMs }) => handshakeMs).toSorted((a, b) => a - b)

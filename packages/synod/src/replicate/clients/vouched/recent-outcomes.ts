@@ -1,22 +1,25 @@
-/**
- * The limits on the number of batches and on their outcomes' total length. Both allow for several seconds of traffic.
- */
+// Both limits allow for several seconds of traffic.
 const batchesMax = 16_384
-const lengthMax = 32 * 2 ** 20
+const totalLengthMax = 32 * 2 ** 20
+
+/** The memory that a string and its reference take, beside the characters. */
+const textOverhead = 32
 
 /**
- * Caches the outcomes of the latest batches that PBFT clients have signed, by the batch's digest. The member's
- * `Witness` answers clients from it. A batch may be applied before its client's request has reached this member, and
- * the replicated table of outcomes keeps neither those of queries nor long results.
+ * Caches the outcomes of the latest batches of calls from PBFT clients, by the batch's digest.
+ *
+ * Such a client asks every member for the outcomes, and another member may get the batch applied before the client's
+ * request has reached this one. The replicated state keeps some outcomes for that case, but neither those of queries
+ * nor long results. This cache has all of them.
  */
 export class RecentOutcomes {
   private readonly outcomes = new Map<string, readonly string[]>()
-  /** The digests in the order of their arrival, in a ring. */
+  /** The digests in the order of their arrival. The array is a ring of `batchesMax` slots. */
   private readonly digests: string[] = []
   /** How many batches were ever added. Modulo `batchesMax`, it is the next position in the ring. */
-  private added = 0
+  private addedCount = 0
   /** The total length of the cached outcomes. */
-  private length = 0
+  private totalLength = 0
 
   get(digest: string): readonly string[] | undefined {
     return this.outcomes.get(digest)
@@ -26,25 +29,29 @@ export class RecentOutcomes {
     if (this.outcomes.has(digest)) return
 
     const length = lengthOf(outcomes)
-    while (this.outcomes.size === batchesMax || (this.outcomes.size > 0 && this.length + length > lengthMax))
-      this.removeOldest()
+    while (!this.hasSpaceFor(length)) this.removeOldest()
 
-    this.digests[this.added % batchesMax] = digest
-    this.added++
+    this.digests[this.addedCount % batchesMax] = digest
+    this.addedCount++
     this.outcomes.set(digest, outcomes)
-    this.length += length
+    this.totalLength += length
+  }
+
+  /** An empty cache takes outcomes of any length. */
+  private hasSpaceFor(length: number): boolean {
+    if (this.outcomes.size === batchesMax) return false
+    return this.outcomes.size === 0 || this.totalLength + length <= totalLengthMax
   }
 
   private removeOldest(): void {
-    const digest = this.digests[(this.added - this.outcomes.size) % batchesMax] ?? ''
+    // The cached batches are the last `outcomes.size` that were added.
+    const oldestSlot = (this.addedCount - this.outcomes.size) % batchesMax
+    const digest = this.digests[oldestSlot] ?? ''
 
-    this.length -= lengthOf(this.outcomes.get(digest) ?? [])
+    this.totalLength -= lengthOf(this.outcomes.get(digest) ?? [])
     this.outcomes.delete(digest)
   }
 }
-
-/** A string and its reference take this much beside its characters. */
-const textOverhead = 32
 
 function lengthOf(outcomes: readonly string[]): number {
   return outcomes.reduce((length, text) => length + text.length + textOverhead, 0)

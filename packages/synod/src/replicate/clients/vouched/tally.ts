@@ -9,12 +9,15 @@ import { byzantineFaults } from '../../../core/index.ts'
 /** The name of each voting member, by its public key. */
 export type Voters = ReadonlyMap<string, string>
 
-/** Returns f + 1, because that many members include a correct one. */
+/** Returns f + 1, the number of equal answers that prove something, because that many members include a correct one. */
 export function witnessesOf(voters: Voters): number {
   return byzantineFaults.witnesses(voters.size)
 }
 
-/** What each member has reported about one call or event, by its public key. An undefined text does not count. */
+/**
+ * What the members have reported about one call or event, as pairs of a member's public key and its text. The text is
+ * undefined if the member has said nothing about it.
+ */
 export type Statements = Iterable<readonly [key: string, text: string | undefined]>
 
 /** Counts how many of the current voters have reported each text. */

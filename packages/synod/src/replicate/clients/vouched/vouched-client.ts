@@ -22,22 +22,25 @@ import { VouchedEvents } from './vouched-events.ts'
 /** The resolution of timeouts. */
 const tickMs = 50
 /**
- * A faulty member can make the others forget a client, by having 100,000 batches applied. After this long without a
- * batch of its own, the client therefore gets a new overview before it signs the next.
+ * The members remember only a limited number of clients, and a faulty member can push this one out by having 100,000
+ * batches applied. A forgotten client's batch is applied only if it was signed with a recent overview. So after this
+ * long without an applied batch of its own, the client gets a new overview before it signs the next.
  */
 const forgottenAfterMs = 5000
-/** How often a busy client looks for a new membership, and how often while its batches are late. */
+/** How often a busy client gets a new overview, to notice changes of the membership. */
 const overviewEveryMs = 30_000
+/** The same while its batches are late, because a change of the membership may be the reason. */
 const overviewWhileLateMs = 2000
 /** The connections that are being established get this long to complete after the last call. */
 const lingerMs = 500
 
 /**
- * The transport of a `connect()` client with `signing`. It trusts no single member: it signs its commands, and accepts
- * only what f + 1 members have signed. README.md describes the protocol.
+ * The transport of a `connect()` client with `signing`. Up to f members may be faulty, so it trusts no single one: it
+ * signs its commands, and accepts only what f + 1 members have signed. README.md describes the protocol.
  *
  * Its `Panel` holds the connections, and two `Lane`s send the commands and the queries in batches. This class drives
- * them, and keeps a recent _overview_: the cluster's ID, its voters and its count of commands, which a signed batch needs.
+ * them, and keeps a recent _overview_: the cluster's ID, its voters and its count of commands, which a signed batch
+ * needs.
  */
 export class VouchedClient implements Transport {
   private readonly options: RouterOptions
@@ -46,18 +49,22 @@ export class VouchedClient implements Transport {
   private readonly panel: Panel
   private readonly commands: Lane
   private readonly queries: Lane
-  /** Each wakes a subscription. */
-  private readonly subscriptions = new Set<() => void>()
+  /** For each subscription, a function that makes it check for new events. */
+  private readonly subscriptionWakers = new Set<() => void>()
   private overview: Overview | undefined
+  /** When the last overview arrived. */
   private overviewAt = -Infinity
-  /** The query for an overview that the client needs itself, and when the last one began. */
-  private refresh: PendingCall | undefined
-  private refreshedAt = -Infinity
-  /** The subscriptions that wait for their first position. Commands wait for them, so that they miss no event. */
-  private barriers = 0
+  /** The query in flight with which the client refreshes its overview, if any. */
+  private refreshCall: PendingCall | undefined
+  private refreshBeganAt = -Infinity
+  /**
+   * How many new subscriptions still wait for the position at which they start. No commands are sent meanwhile, so that
+   * those subscriptions do not miss the commands' events.
+   */
+  private pendingPositions = 0
   private timer: NodeJS.Timeout | undefined
   /** Calls `advance` when a lane may send its next batch. */
-  private pacer: NodeJS.Timeout | undefined
+  private nextBatchTimer: NodeJS.Timeout | undefined
   /** When the client last had calls or subscriptions. */
   private busyAt = 0
   private isScheduled = false
@@ -82,6 +89,7 @@ export class VouchedClient implements Transport {
 
   private signCommands(commands: readonly string[], sequence: number, lowest: number): Question {
     const { signer, privateKey } = this.keys
+    // Commands are sent only once there is an overview (see `maySign`), so the defaults are never used.
     const { cluster = '', commands: since = 0 } = this.overview ?? {}
 
     const head = { cluster, signer, id: this.options.client, sequence, lowest, since }
@@ -106,19 +114,20 @@ export class VouchedClient implements Transport {
   private add(lane: Lane, call: PendingCall, signal?: AbortSignal): void {
     if (this.isClosed) return call.fail(closed())
 
-    if (signal !== undefined) call.abortWith(signal)
+    if (signal !== undefined) call.failOnAbort(signal)
     lane.add(call)
     this.schedule()
   }
 
+  /** Finds the position of the newest event, at which a new subscription starts. An overview contains it. */
   private findPosition(resolve: Call['resolve'], reject: Call['reject'], signal: AbortSignal | undefined): void {
     const call = this.overviewCall((overview) => {
-      this.barriers--
+      this.pendingPositions--
       if (isError(overview)) reject(overview)
       else resolve(overview.position)
     })
 
-    this.barriers++
+    this.pendingPositions++
     this.add(this.queries, call, signal)
   }
 
@@ -148,22 +157,24 @@ export class VouchedClient implements Transport {
   private refreshIfDue(now: number): void {
     const { commands, queries, overviewAt } = this
     const isLate = Math.max(commands.lateAt, queries.lateAt) > overviewAt
-    const isOld = now - Math.max(overviewAt, this.refreshedAt) >= (isLate ? overviewWhileLateMs : overviewEveryMs)
+    const isOld = now - Math.max(overviewAt, this.refreshBeganAt) >= (isLate ? overviewWhileLateMs : overviewEveryMs)
     const isNeeded = commands.hasUnsent && !this.maySign(now)
-    if (this.refresh !== undefined || !(isOld || isNeeded)) return
+    if (this.refreshCall !== undefined || !(isOld || isNeeded)) return
 
-    this.refreshedAt = now
-    this.refresh = this.overviewCall((overview) => {
-      this.refresh = undefined
-      // A timeout (`no-leader`) fails no other call, because those that began later still have time left.
+    this.refreshBeganAt = now
+    this.refreshCall = this.overviewCall((overview) => {
+      this.refreshCall = undefined
+      // If no overview can be had, the waiting calls fail for the same reason. The exception is a timeout
+      // (`no-leader`), because calls that began later still have time left.
       if (isError(overview) && overview.detail.code !== 'no-leader') this.failWaiting(overview)
     })
-    this.add(queries, this.refresh)
+    this.add(queries, this.refreshCall)
   }
 
   /**
-   * Whether the overview is recent enough for another batch of commands. If the members have reported outcomes as
-   * missing, the batch's overview may have been so old that they had forgotten this client, and a new one is needed.
+   * Whether the overview is recent enough to sign another batch of commands with it. It is not after `forgottenAfterMs`
+   * without a new overview or an agreed outcome. Nor is it if the members have since reported an outcome as missing,
+   * which may mean that they have forgotten this client.
    */
   private maySign(now: number): boolean {
     const { agreedAt, missedAt } = this.commands
@@ -179,7 +190,7 @@ export class VouchedClient implements Transport {
     const wake = (): void => resume?.()
     const events = new VouchedEvents(this.panel, after, wake)
 
-    this.subscriptions.add(wake)
+    this.subscriptionWakers.add(wake)
     signal.addEventListener('abort', wake)
     this.schedule()
     try {
@@ -190,6 +201,7 @@ export class VouchedClient implements Transport {
           continue
         }
 
+        // No event is proven yet. Ask the members for more, and sleep until an answer or the next tick.
         const now = performance.now()
         const failure = this.panel.finalFailure(now)
         if (failure !== undefined) throw failure
@@ -199,17 +211,20 @@ export class VouchedClient implements Transport {
       }
     } finally {
       signal.removeEventListener('abort', wake)
-      this.subscriptions.delete(wake)
+      this.subscriptionWakers.delete(wake)
       events.end()
     }
   }
 
   // The loop
 
-  /** The client's own query does not count, because it must not keep the process alive. */
+  /**
+   * Whether the user has calls or subscriptions. `refreshCall` does not count, because it must not keep the process
+   * alive.
+   */
   private get isBusy(): boolean {
-    const { subscriptions, commands, queries, refresh } = this
-    return subscriptions.size > 0 || commands.hasCallsBeside(refresh) || queries.hasCallsBeside(refresh)
+    const { subscriptionWakers, commands, queries, refreshCall } = this
+    return subscriptionWakers.size > 0 || commands.hasCallsBeside(refreshCall) || queries.hasCallsBeside(refreshCall)
   }
 
   private schedule(): void {
@@ -218,6 +233,7 @@ export class VouchedClient implements Transport {
     process.nextTick(this.advance)
   }
 
+  /** Connects, sends the batches that can be sent, and keeps the timer running while the client is busy. */
   private readonly advance = (): void => {
     const { panel } = this
     const now = performance.now()
@@ -237,21 +253,23 @@ export class VouchedClient implements Transport {
     const { links } = panel
     if (links.length < witnessesOf(panel.voters)) return
 
-    const mayCommand = this.barriers === 0 && this.maySign(now)
+    const maySendCommands = this.pendingPositions === 0 && this.maySign(now)
+    // `send` returns the time at which its lane wants to send the next batch, if it has one.
     const queriesAt = this.queries.send(links, now) ?? Infinity
-    const commandsAt = (mayCommand ? this.commands.send(links, now) : undefined) ?? Infinity
+    const commandsAt = (maySendCommands ? this.commands.send(links, now) : undefined) ?? Infinity
     this.advanceAt(Math.min(queriesAt, commandsAt), now)
   }
 
   private advanceAt(time: number, now: number): void {
-    if (time === Infinity || this.pacer !== undefined) return
+    if (time === Infinity || this.nextBatchTimer !== undefined) return
 
-    this.pacer = setTimeout(() => {
-      this.pacer = undefined
+    this.nextBatchTimer = setTimeout(() => {
+      this.nextBatchTimer = undefined
       this.advance()
     }, time - now)
   }
 
+  /** Ends the calls whose time is up, repeats questions, and stops the timer once the client is idle. */
   private tick(): void {
     const { panel } = this
     const now = performance.now()
@@ -260,10 +278,12 @@ export class VouchedClient implements Transport {
     if (failure !== undefined) this.failWaiting(failure)
 
     for (const lane of [this.commands, this.queries]) lane.review(panel.links, now, this.timedOut)
-    for (const wake of this.subscriptions) wake()
+    for (const wake of this.subscriptionWakers) wake()
     this.advance()
 
-    if (this.isBusy || (failure === undefined && now - this.busyAt < lingerMs)) return
+    if (this.isBusy) return
+    // Linger for the connections that are being established, unless it is known that they are useless.
+    if (failure === undefined && now - this.busyAt < lingerMs) return
 
     // The client is idle, so the only query that can be left is its own request for an overview.
     this.queries.failAll(closed())
@@ -278,7 +298,10 @@ export class VouchedClient implements Transport {
     return this.panel.failure(message, 'no-leader')
   }
 
-  /** The commands that are signed keep waiting, since their outcomes may still be learned. */
+  /**
+   * Fails all calls but the commands that are already signed. Those keep waiting, since their outcomes may yet be
+   * learned.
+   */
   private failWaiting(failure: Failure): void {
     this.commands.failUnsent(failure)
     this.queries.failAll(failure)
@@ -290,12 +313,15 @@ export class VouchedClient implements Transport {
     this.queries.failAll(closed())
 
     clearInterval(this.timer)
-    clearTimeout(this.pacer)
+    clearTimeout(this.nextBatchTimer)
     this.panel.close()
   }
 }
 
-/** Returns the encoded `[name, input]`. A plain input need not be decoded for that. */
+/**
+ * Returns the encoded `[name, input]`, given the encoded input. Plain JSON can simply be spliced in. A _rich_ text,
+ * with values such as a Map or a Date, has its own format, and must be decoded and encoded again.
+ */
 function callText(name: string, input: string): string {
   if (input === '') return JSON.stringify([name])
   return isRichText(input) ? writeValue([name, readValue(input)], 'input') : `[${JSON.stringify(name)},${input}]`

@@ -9,31 +9,42 @@ import { eventIn, writeEventsQuestion } from './questions.ts'
 import { newNonce, questionOf, type Answer } from './statements.ts'
 import { agreedIn, tally } from './tally.ts'
 
-/** The events that follow the subscription's position, according to one member. Each field is an event or a rejection. */
+/**
+ * What one member says about the events after the subscription's position. Each field is an encoded event, or a
+ * rejection if the member cannot continue from that position.
+ */
 interface Claim {
   readonly fields: readonly string[]
-  /** The first field that the subscription has not passed. */
+  /** The index of the first field that the subscription has not passed. */
   next: number
+}
+
+/** How the last question on a link has ended. */
+interface LastResponse {
+  /** The public key of the member that has answered. Undefined after an error. */
+  readonly key?: string
+  /** When the link may be asked again. */
+  readonly askAt: number
 }
 
 /** The pause before a member is asked again after an error. */
 const retryMs = 200
 
 /**
- * One subscription of a `VouchedClient`. It asks every member for the events after its position, and yields an event once
- * f + 1 of them report it as the next one. Each member is asked again as soon as its own events are used up, so a slow
- * one delays nothing.
+ * One subscription of a client that trusts no single member, because up to f of them may be faulty. It asks every
+ * member for the events after its position, and yields an event once f + 1 members report it as the next one. Each
+ * member is asked again as soon as its own events are used up, so a slow member delays nothing.
  */
 export class VouchedEvents {
   private readonly panel: Panel
   private readonly changed: () => void
+  /** The position of the last event that was returned, or at first the position at which the subscription starts. */
   private position: string
   /** By the member's public key. */
   private readonly claims = new Map<string, Claim>()
   /** The ID of the question in flight on each link. */
   private readonly asked = new Map<Link, number>()
-  /** For each link, the key of the member whose answer it has brought last, and when it may be asked again. */
-  private readonly sources = new WeakMap<Link, { readonly key?: string; readonly askAt: number }>()
+  private readonly lastResponses = new WeakMap<Link, LastResponse>()
 
   /** `changed` is called when `next` may have an event. */
   constructor(panel: Panel, after: string, changed: () => void) {
@@ -42,19 +53,22 @@ export class VouchedEvents {
     this.changed = changed
   }
 
-  /** Returns undefined if the members have not agreed on the next event yet. Throws if they agree that there is none. */
+  /**
+   * Returns the next event, or undefined if the members have not agreed on one yet. Throws if they agree that the
+   * subscription cannot continue.
+   */
   next(): Emitted<unknown> | undefined {
     const { voters } = this.panel
-    const heads = Array.from(this.claims, ([key, { fields, next }]) => [key, fields[next]] as const)
-    const field = agreedIn(tally(heads, voters), voters)
+    const nextFields = Array.from(this.claims, ([key, { fields, next }]) => [key, fields[next]] as const)
+    const field = agreedIn(tally(nextFields, voters), voters)
     if (field === undefined) return undefined
     if (isRejection(field)) throw rejectionIn(field)
 
-    // Pass the event in every claim. One that has reported another event is dropped, like one that is used up.
+    // Move every claim past this event. Drop a claim that had another event here, or that has no more.
     for (const [key, claim] of this.claims) {
-      const isRight = claim.fields[claim.next] === field
+      const agrees = claim.fields[claim.next] === field
       claim.next++
-      if (!isRight || claim.next === claim.fields.length) this.claims.delete(key)
+      if (!agrees || claim.next === claim.fields.length) this.claims.delete(key)
     }
 
     const { position, text } = eventIn(field)
@@ -65,7 +79,8 @@ export class VouchedEvents {
   /** Asks the members whose events are used up. */
   ask(now: number): void {
     for (const link of this.panel.links) {
-      const { key = '', askAt = 0 } = this.sources.get(link) ?? {}
+      // A link without an answer has no key, and may be asked at once.
+      const { key = '', askAt = 0 } = this.lastResponses.get(link) ?? {}
       if (!this.asked.has(link) && now >= askAt && !this.hasEventsOf(key)) this.askOne(link)
     }
   }
@@ -83,36 +98,41 @@ export class VouchedEvents {
     const after = this.position
     const question = questionOf('events', writeEventsQuestion(newNonce(), after))
 
-    // A question on a closed link fails before `ask` returns.
-    let isOpen = true
-    const end = (source: { readonly key?: string; readonly askAt: number }): void => {
-      isOpen = false
+    // On a closed link, the question fails before `panel.ask` returns. It must then not be recorded as in flight.
+    let isPending = true
+    const end = (response: LastResponse): void => {
+      isPending = false
       this.asked.delete(link)
-      this.sources.set(link, source)
+      this.lastResponses.set(link, response)
       this.changed()
     }
 
+    // A question about events has nothing to put into the log.
     const proposes = false
     const id = this.panel.ask(link, question, proposes, {
       isWaiting: () => true,
       failed: () => end({ askAt: performance.now() + retryMs }),
       answered: (answer) => {
-        const isUseful = this.take(answer, after)
-        end({ key: answer.key, askAt: isUseful ? 0 : performance.now() + retryMs })
+        const mayAskAtOnce = this.storeClaim(answer, after)
+        end({ key: answer.key, askAt: mayAskAtOnce ? 0 : performance.now() + retryMs })
       },
     })
-    if (isOpen) this.asked.set(link, id)
+    if (isPending) this.asked.set(link, id)
   }
 
-  /** Stores the events that the subscription has not passed. Returns whether to ask the member again without a pause. */
-  private take({ key, fields }: Answer, after: string): boolean {
-    const hasMoved = after !== this.position
-    // The number of fields up to and including the event at the current position, or 0 if that is not among them.
-    const passed = hasMoved ? fields.findIndex((field) => field.startsWith(`${this.position} `)) + 1 : 0
-
-    // The subscription may have passed all of these events meanwhile.
-    const hasNews = !hasMoved || (passed > 0 && passed < fields.length)
-    if (hasNews) this.claims.set(key, { fields, next: passed })
+  /**
+   * Stores a member's answer to the question for the events after `after`. Returns whether the member may be asked
+   * again without a pause, which is so unless it has sent a rejection.
+   */
+  private storeClaim({ key, fields }: Answer, after: string): boolean {
+    if (after === this.position) {
+      this.claims.set(key, { fields, next: 0 })
+    } else {
+      // The subscription has moved on since it asked. Keep the answer only if it goes beyond the current position.
+      const current = fields.findIndex((field) => field.startsWith(`${this.position} `))
+      const next = current + 1
+      if (current >= 0 && next < fields.length) this.claims.set(key, { fields, next })
+    }
     return !isRejection(fields[0] ?? '')
   }
 

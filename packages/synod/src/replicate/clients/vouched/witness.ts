@@ -15,20 +15,23 @@ import { digestOf, keyTextOf, questionOf, writeAnswer, type Question } from './s
 
 /** A request that waits for the outcomes of its batch. */
 interface Waiter {
+  /** The hash of the batch's text, which identifies the batch. */
   readonly digest: string
-  /** Undefined for queries. */
+  /** The parsed batch if it has commands, or undefined if it has queries. */
   readonly commands: CommandBatch | undefined
   readonly resolve: (outcomes: readonly string[]) => void
   readonly reject: (failure: Failure) => void
 }
 
-/** An answer ends with the event that takes it beyond this length. */
+/** No more events are added to an answer once it has this length. */
 const eventsLengthMax = 256 * 1024
 
 /**
- * A member's side of the PBFT clients that trust no single member. Such a client asks every member the same _question_:
- * a batch of commands or queries, or a request for events. The witness waits until the log has the outcomes or events, and
- * returns them with its signature. If the client asks for it, the witness also proposes the batch. See README.md.
+ * Serves the PBFT clients that trust no single member. Such a client asks every member the same _question_: a batch of
+ * commands, a batch of queries, or a request for events. It accepts only what enough members have signed.
+ *
+ * The witness waits until this member knows the outcomes or the events from the log, and returns them with the member's
+ * signature. If the client asks for it, the witness also proposes the batch.
  */
 export class Witness {
   private readonly replica: Replica
@@ -39,7 +42,7 @@ export class Witness {
   private readonly queries: OrderedQueries
   private readonly alarm: Alarm
   private readonly recent = new RecentOutcomes()
-  /** By the digests of their batches. */
+  /** The waiting requests, by the digest of their batch. */
   private readonly waiters = new Map<string, Set<Waiter>>()
 
   constructor(replica: Replica, { privateKey, publicKeys }: SigningKeys) {
@@ -50,23 +53,28 @@ export class Witness {
     this.key = keyTextOf(createPublicKey(privateKey))
     this.proposer = new BatchProposer(replica)
     this.queries = new OrderedQueries(replica, initialKeys)
-    this.alarm = replica.local.alarm(() => this.reviewAll())
+    this.alarm = replica.local.alarm(() => this.resolveAllKnown())
 
     const { signals, state } = replica
-    signals.batchApplied.on(({ text, outcomes }) => this.learn(digestOf(text), outcomes))
+    signals.batchApplied.on(({ text, outcomes }) => this.recordOutcomes(digestOf(text), outcomes))
     signals.queriesOrdered.on(({ text, index }) => {
+      // Several members may have proposed the same batch. Its queries run only at its first place in the log.
       const digest = digestOf(text)
-      if (this.recent.get(digest) === undefined) this.learn(digest, this.queries.run(text, index))
+      if (this.recent.get(digest) === undefined) this.recordOutcomes(digest, this.queries.run(text, index))
     })
+
+    // A waiter may also be resolved when a snapshot replaces the state, or when the member begins to serve calls.
     signals.replaced.on(this.alarm.soon)
     state.changed.on(this.alarm.soon)
   }
 
-  /** Returns a signed answer. What it throws is not signed, so it is only a hint for the client. */
+  /** Returns a signed answer. An error that it throws is not signed, so the client can take it only as a hint. */
   async vouch({ about, proposes }: VouchRequest, text: string, signal: AbortSignal): Promise<string> {
     const question = questionOf(about, text)
     const fields =
-      about === 'events' ? await this.events(text, signal) : await this.outcomes(question, proposes, signal)
+      about === 'events'
+        ? await this.waitForEvents(text, signal)
+        : await this.waitForOutcomes(question, proposes, signal)
 
     const { cluster } = this.replica.parts.settings
     return writeAnswer(question, { key: this.key, cluster, fields }, this.privateKey)
@@ -74,9 +82,13 @@ export class Witness {
 
   // Batches
 
-  private async outcomes(question: Question, proposes: boolean, signal: AbortSignal): Promise<readonly string[]> {
+  private async waitForOutcomes(
+    question: Question,
+    proposes: boolean,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
     const { text, digest } = question
-    const commands = this.checkedBatch(question)
+    const commands = this.parseBatch(question)
 
     return new Promise((resolve, reject) => {
       const waiter = { digest, commands, resolve, reject }
@@ -85,27 +97,29 @@ export class Witness {
       this.waiters.set(digest, waiters)
 
       signal.addEventListener('abort', () => this.fail(waiter, cancelled()))
-      this.review(waiter)
+      this.resolveIfKnown(waiter)
       if (!proposes) return
 
       this.proposer.add({
         about: commands === undefined ? 'queries' : 'commands',
         text,
         isWanted: () => this.waiters.get(digest)?.has(waiter) === true,
-        done: (failure) => this.proposed(waiter, failure),
+        done: (failure) => this.onProposalEnded(waiter, failure),
       })
     })
   }
 
   /**
-   * Returns the parsed batch if it has commands. Throws `Rejected` if it is invalid, because the other members would skip
-   * the whole entry in which this member proposed it.
+   * Checks a batch. Returns it parsed if it has commands, and undefined if it has queries. Throws `Rejected` if it is
+   * invalid. Such a batch must not be proposed, because the other members would skip the whole log entry that holds it.
    */
-  private checkedBatch({ about, text }: Question): CommandBatch | undefined {
+  private parseBatch({ about, text }: Question): CommandBatch | undefined {
     const { machine, state, transitions } = this.replica
     if (!machine.state.rules.signedBatches) {
+      // The cluster seems not to support signed batches. If this member does not serve calls, its state may simply be
+      // behind, so it reports why it does not serve instead.
       const obstacle = state.allows.calls ? undefined : transitions.obstacle
-      throw obstacle === undefined ? needsLevel() : new Rejected(obstacle, { code: 'no-leader' })
+      throw obstacle === undefined ? needsUpgrade() : new Rejected(obstacle, { code: 'no-leader' })
     }
 
     try {
@@ -123,33 +137,34 @@ export class Witness {
   }
 
   /**
-   * Called once the proposal has ended. If the waiter still has no outcomes although its batch was applied, the batch
-   * had an invalid signature. `fail` does nothing to a waiter that `review` has resolved.
+   * Called once this member's proposal of the batch has ended. Normally that resolves the waiter, and the calls of
+   * `fail` below then do nothing. If the batch was applied and still has no outcomes, its signature was invalid.
    */
-  private proposed(waiter: Waiter, failure: Failure | undefined): void {
-    this.review(waiter)
+  private onProposalEnded(waiter: Waiter, failure: Failure | undefined): void {
+    this.resolveIfKnown(waiter)
     if (failure !== undefined) return this.fail(waiter, failure)
 
-    // A member that has stopped serving meanwhile withholds the outcomes, so their absence says nothing about the batch.
+    // A member that has stopped serving meanwhile withholds the outcomes, so their absence says nothing about the
+    // batch.
     if (this.replica.state.allows.calls) this.fail(waiter, forged())
   }
 
-  /** Called inside the member. */
-  private learn(digest: string, outcomes: readonly string[]): void {
+  private recordOutcomes(digest: string, outcomes: readonly string[]): void {
     this.recent.add(digest, outcomes)
-    for (const waiter of this.waiters.get(digest) ?? []) this.review(waiter)
+    for (const waiter of this.waiters.get(digest) ?? []) this.resolveIfKnown(waiter)
   }
 
-  private reviewAll(): void {
-    for (const waiters of this.waiters.values()) for (const waiter of waiters) this.review(waiter)
+  private resolveAllKnown(): void {
+    for (const waiters of this.waiters.values()) for (const waiter of waiters) this.resolveIfKnown(waiter)
   }
 
   /** Resolves a waiter if its outcomes are known. A member whose state is not confirmed signs nothing. */
-  private review(waiter: Waiter): void {
+  private resolveIfKnown(waiter: Waiter): void {
     const { machine, state } = this.replica
     const { digest, commands } = waiter
     if (!state.allows.calls) return
 
+    // The replicated state keeps the outcomes of commands too, also after they have left the cache.
     const outcomes = this.recent.get(digest) ?? (commands && machine.state.signedBatches.outcomesOf(commands))
     if (outcomes !== undefined && this.remove(waiter)) waiter.resolve(outcomes)
   }
@@ -158,7 +173,7 @@ export class Witness {
     if (this.remove(waiter)) waiter.reject(failure)
   }
 
-  /** Returns false if it had its response already. */
+  /** Returns false if the waiter has had its response already. */
   private remove(waiter: Waiter): boolean {
     const waiters = this.waiters.get(waiter.digest)
     const wasWaiting = waiters?.delete(waiter) === true
@@ -169,17 +184,19 @@ export class Witness {
 
   // Events
 
-  /** Waits for the events after a position. A position that is expired or unknown gets a signed rejection. */
-  private async events(question: string, signal: AbortSignal): Promise<readonly string[]> {
+  /** Waits until there are events after the question's position, and returns as many as fit into an answer. */
+  private async waitForEvents(question: string, signal: AbortSignal): Promise<readonly string[]> {
     const { subscriptions, machine } = this.replica
     const after = readEventsQuestion(question)
 
     try {
-      // The subscription only waits for the first event.
+      // The subscription serves only to wait for the first event, so the event is neither decoded nor used.
       for await (const _ of subscriptions.from({ after, signal }, (text) => text)) break
     } catch (error) {
-      const isFinal = error instanceof Rejected && error.detail.code.startsWith('position-')
-      if (isFinal) return [outcomeText(thrownOf(asThrowable(error)))]
+      // If the position is expired or unknown, the client needs proof of that. So this rejection becomes the signed
+      // answer.
+      const isBadPosition = error instanceof Rejected && error.detail.code.startsWith('position-')
+      if (isBadPosition) return [outcomeText(thrownOf(asThrowable(error)))]
       throw error
     }
 
@@ -187,7 +204,7 @@ export class Witness {
     let length = 0
     while (length < eventsLengthMax) {
       const next = machine.state.system.events.after(events.at(-1)?.position ?? after)
-      // A string says why the position cannot be served.
+      // The event log returns a string instead of events if it cannot serve the position.
       if (typeof next === 'string' || next.length === 0) break
 
       for (const event of next) length += event.position.length + event.text.length
@@ -203,7 +220,7 @@ function forged(): Rejected {
   return new Rejected('the batch has no valid signature for this cluster', { code: 'denied' })
 }
 
-function needsLevel(): Rejected {
+function needsUpgrade(): Rejected {
   return new Rejected(
     'a client with `signing` needs a finalized upgrade: run this Synod release on all members, and finalize it',
     { code: 'denied' },
