@@ -2,6 +2,9 @@
  * `collections()`, with which a user defines a state machine whose state is a set of ordered in-memory tables. This
  * file validates the definition and links it to its earlier versions. table-storage.ts holds the data.
  *
+ * A machine keeps all its versions, because a member may have to replay old commands with old code. The earliest
+ * versions may be _plain_: their state is one immutable value instead of tables.
+ *
  * @module
  */
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn, ExecutionOption } from '../handler-types.ts'
@@ -35,15 +38,19 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
 
-/** One version with tables. `source` is the text of its code, by which a member notices that the code has changed. */
-type Version = TablesDefinition & { readonly source: string }
+/** One version of the machine that has tables. */
+type Version = TablesDefinition & {
+  /** The text of the user's code. A member compares it to notice that the code has changed. */
+  readonly source: string
+}
 type AnyOptions = CollectionsOptions<TableSchema, unknown, unknown, unknown>
 
 /** The result of `collections`: all versions of the machine, oldest first. */
 class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly versions: readonly number[]
-  /** The versions from before the machine had tables. A _plain_ machine's state is one immutable value. */
+  /** The plain versions, which come first. There may be none. */
   readonly plain: PlainMachine
+  /** The versions with tables. */
   readonly definitions: readonly Version[]
   /** The declared commands and queries of the newest version. Undefined if it has an `apply` function instead. */
   readonly handlers: Handlers | undefined
@@ -55,16 +62,15 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
     this.versions = [...plain.versions, ...definitions.map(({ version }) => version)]
   }
 
+  /** Returns the text of this version's code. */
   sourceOf(version: number): string {
-    const found = this.definitions.find((definition) => definition.version === version)
-    return found === undefined ? this.plain.sourceOf(version) : found.source
+    const definition = this.definitionOf(version)
+    return definition === undefined ? this.plain.sourceOf(version) : definition.source
   }
 
+  /** Returns the text of this version's `migrate`. */
   migrationOf(version: number): string | undefined {
-    return (
-      this.definitions.find((definition) => definition.version === version)?.migration ??
-      this.plain.migrationOf(version)
-    )
+    return this.definitionOf(version)?.migration ?? this.plain.migrationOf(version)
   }
 
   kindOf(version: number): string {
@@ -73,8 +79,15 @@ class TablesMachine implements StorageMachine<unknown, unknown, unknown, unknown
 
   open(options: StorageOptions): Storage<unknown, unknown, unknown, unknown> {
     const tables = new TableStorage(this.definitions, options.checksum, options.rules)
-    const lastPlain = this.plain.versions.at(-1)
-    return lastPlain === undefined ? tables : new ConvertingStorage(this.plain.open(options), tables, lastPlain)
+    const lastPlainVersion = this.plain.versions.at(-1)
+    if (lastPlainVersion === undefined) return tables
+
+    return new ConvertingStorage(this.plain.open(options), tables, lastPlainVersion)
+  }
+
+  /** Returns undefined for a plain version. */
+  private definitionOf(version: number): Version | undefined {
+    return this.definitions.find((definition) => definition.version === version)
   }
 }
 
@@ -127,8 +140,8 @@ export function collections<
  * Throws a `TypeError` if the definition is invalid.
  */
 export function collections<
-  // The tables and handlers of this version. `Inputs` has the handlers' input schemas, and `Internal` the names of the
-  // handlers that the definition lists as `internal`.
+  // The types of this version: its tables, its commands, its queries, the schemas that validate their inputs, and the
+  // names that the definition lists as `internal`.
   Schema extends TableSchema,
   Commands extends HandlersFor<'command', Tables<Schema>, Inputs>,
   Queries extends HandlersFor<'query', ReadonlyTables<Schema>, Inputs>,
@@ -157,14 +170,15 @@ export function collections<
   EffectIn<Commands> | EffectOf<OldResult> | OldEffect
 > &
   Declares<ApiOf<Commands, Queries, Inputs, Internal, OldApi>>
-// The implementation of both overloads. `handlers` is undefined for the first, which has a single `apply` function.
+// The implementation of both overloads.
 export function collections(
   schema: TableSchema,
   applyOrDefinition: TablesDefinition['apply'] | (GivenDeclarations & AnyOptions),
   options?: AnyOptions,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
-  if (typeof applyOrDefinition === 'function') return tablesMachine(schema, applyOrDefinition, options ?? {}, undefined)
+  if (typeof applyOrDefinition === 'function') return tablesMachine(schema, applyOrDefinition, options ?? {})
 
+  // The cast allows for a JavaScript caller who has omitted the argument.
   if ((applyOrDefinition as GivenDeclarations | undefined)?.commands === undefined)
     throw new TypeError('the second argument of `collections` must be a function, or an object with `commands`')
   if (options !== undefined) throw new TypeError('pass the options beside `commands`, not as a third argument')
@@ -173,23 +187,27 @@ export function collections(
   return tablesMachine(schema, handlers.apply, applyOrDefinition, handlers)
 }
 
-/** Validates one version, and returns a machine with that version after all those of `options.previous`. */
+/**
+ * Validates one version, and returns a machine with that version after all those of `options.previous`. `handlers` is
+ * given if the user has declared commands. `apply` is then Synod's own function that dispatches to them.
+ */
 function tablesMachine(
   schema: TableSchema,
   apply: TablesDefinition['apply'],
   options: AnyOptions,
-  handlers: Handlers | undefined,
+  handlers?: Handlers,
 ): TablesMachine {
   const { version = 1, previous } = options
   checkDefinition(schema, options, handlers === undefined ? [] : declarationFields)
 
   const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
   // Versions must be consecutive. Without `previous`, any version is allowed.
-  const last = earlier.versions.at(-1) ?? version - 1
-  if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
+  const last = earlier.versions.at(-1)
+  if (last !== undefined && last !== version - 1)
+    throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
 
   const migrate = options.migrate?.bind(options)
-  // The `apply` of declared commands is Synod's own dispatcher, so the text of the commands stands in for it.
+  // The text of Synod's dispatcher says nothing about the user's code, so the text of the commands is used instead.
   const userCode = handlers ? { ...options, apply: handlers.source } : { apply, migrate }
   const definition = {
     version,

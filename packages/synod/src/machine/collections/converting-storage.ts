@@ -5,16 +5,18 @@ import type { CommandContext, DigestSource, Storage } from '../storage.ts'
 import type { TableStorage } from './table-storage.ts'
 
 /**
- * The storage of a machine whose early versions have an immutable state (they are _plain_), and whose later ones have
- * tables. It forwards each call to whichever of the two storages is active, and switches when a migration or a snapshot
- * crosses that border. A command or a migration is _tentative_ until `commit` or `rollback` ends it.
+ * The storage of a machine that has changed its kind. Its early versions are _plain_, which means that their state is
+ * one immutable value, and its later versions have tables. This class holds one storage of each kind, and forwards each
+ * call to the active one. It switches when a migration or a snapshot brings a version of the other kind.
+ *
+ * The change that a command or a migration makes is _tentative_ until `commit` keeps it or `rollback` undoes it.
  */
 export class ConvertingStorage implements Storage<unknown, unknown, unknown, unknown>, RecordingStorage {
   private readonly plain: PlainStorage
   private readonly tables: TableStorage
   private readonly lastPlainVersion: number
   private active: PlainStorage | TableStorage
-  /** Whether the tentative change is a migration from the immutable state to tables. */
+  /** Whether the tentative change is a migration from plain to tables. `plain` stays active until it is committed. */
   private isConverting = false
 
   constructor(plain: PlainStorage, tables: TableStorage, lastPlainVersion: number) {
@@ -28,7 +30,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     return this.active.state
   }
 
-  /** Only tables can record a command's writes for `execution: 'leader'`, so it is undefined at a plain version. */
+  /** With `execution: 'leader'`, this records what a command writes. Only the tables have a recorder. */
   get writeRecorder(): WriteRecorder | undefined {
     return this.active === this.tables ? this.tables.writeRecorder : undefined
   }
@@ -43,10 +45,12 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
       return
     }
 
-    // Migrate to the last plain version, from there to the first one with tables, and then to the target.
+    // The conversion has three steps: up to the last plain version, from there into the first version with tables, and
+    // on to `version`.
     this.isConverting = true
     this.plain.migrate(this.lastPlainVersion, context)
-    this.tables.adopt(this.plain.next, context)
+    const tentativePlainState = this.plain.next
+    this.tables.adopt(tentativePlainState, context)
     this.tables.migrate(version, context)
   }
 
@@ -58,6 +62,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
   }
 
   rollback(): void {
+    // A conversion has changed both storages. The last line rolls back the plain one, which is still active.
     if (this.isConverting) this.tables.rollback()
     this.isConverting = false
     this.active.rollback()
@@ -76,6 +81,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     return this.active.snapshot()
   }
 
+  /** Returns a sink for a snapshot of this version. The active storage changes only once the snapshot is complete. */
   install(version: number): SnapshotSink {
     const storage = this.storageOf(version)
     const sink = storage.install(version)
@@ -89,6 +95,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
     }
   }
 
+  /** Both storages are in memory, so there is nothing to release. */
   close(): void {}
 
   private storageOf(version: number): PlainStorage | TableStorage {
@@ -98,7 +105,7 @@ export class ConvertingStorage implements Storage<unknown, unknown, unknown, unk
   private activate(storage: PlainStorage | TableStorage): void {
     this.active = storage
 
-    // Frees the immutable state.
+    // The plain state is no longer needed. Resetting it frees its memory.
     if (storage === this.tables) this.plain.reset(this.lastPlainVersion)
   }
 }

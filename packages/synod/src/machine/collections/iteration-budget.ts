@@ -1,20 +1,27 @@
-// These limits and the error decide the outcomes of commands, so they must never change.
+/**
+ * Stops an endless iteration over a table. A command that adds a later entry for each entry that it reads never reaches
+ * the end of the table, and would block every member forever.
+ *
+ * The limits and the error in this file decide the outcomes of commands. A replayed log must have the same outcomes, so
+ * they must never change.
+ *
+ * @module
+ */
 import type { Tree } from './tree.ts'
 
 /**
- * Reading a row costs its length in characters, plus this much. If only the rows were counted, a command whose keys keep
- * growing would exhaust the memory before its budget.
+ * A row is the text of one entry. Reading it costs its length in characters, plus this fixed amount. The length counts
+ * because a command whose keys keep growing would otherwise exhaust the memory before its budget.
  */
-const rowCost = 160
-/** About 100,000 short rows. */
+const fixedCostPerRow = 160
+/** Enough for about 100,000 short rows. */
 const initialBudget = 16 * 1024 * 1024
-/** How often an iteration may read the whole table, once it has spent the initial budget. */
+/** The second budget is enough to read the whole table this many times. */
 const passesMax = 10
 
 /**
- * Limits one iteration over a table inside a command. An iteration that keeps reaching the entries that its command
- * adds would otherwise block every member forever. It starts with a fixed budget, which is extended once to fit the
- * table.
+ * The budget of one iteration. Measuring a table takes time, so the iteration starts with a fixed budget. If it spends
+ * that, it gets a second and last budget, which depends on the size of the table.
  */
 export class IterationBudget {
   private readonly table: string
@@ -25,9 +32,9 @@ export class IterationBudget {
     this.table = table
   }
 
-  /** Throws a `TypeError` once the budget is spent. Only a long iteration pays for measuring the table. */
+  /** Pays for reading a row of `tree`, which holds the table. Throws a `TypeError` once both budgets are spent. */
   spend(row: string, tree: Tree): void {
-    this.left -= row.length + rowCost
+    this.left -= row.length + fixedCostPerRow
     if (this.left >= 0) return
 
     if (this.isExtended)
@@ -35,8 +42,13 @@ export class IterationBudget {
         `the iteration over table ${this.table} keeps reaching entries that were added meanwhile: copy the range into an array first`,
       )
 
-    const tableCost = tree.pages().reduce((sum, page) => sum + page.length, rowCost * tree.size)
-    this.left = passesMax * tableCost
+    this.left = passesMax * costOfOnePass(tree)
     this.isExtended = true
   }
+}
+
+function costOfOnePass(tree: Tree): number {
+  // Each page is a string of several rows.
+  const lengthOfAllRows = tree.pages().reduce((sum, page) => sum + page.length, 0)
+  return lengthOfAllRows + fixedCostPerRow * tree.size
 }

@@ -13,11 +13,16 @@ function isPart(value: unknown): boolean {
 }
 
 function isKey(value: unknown): value is TableKey {
-  // `findIndex` also visits the holes of a sparse array.
-  return Array.isArray(value) ? value.findIndex((part) => !isPart(part)) < 0 : isPart(value)
+  if (!Array.isArray(value)) return isPart(value)
+
+  // `every` would skip the holes of a sparse array, and so accept them. `findIndex` visits them.
+  return value.findIndex((part) => !isPart(part)) < 0
 }
 
-/** Throws a `TypeError` for an invalid key. That can become a command's outcome, which is stored. Do not reword it. */
+/**
+ * Throws a `TypeError` for an invalid key. Do not reword its message: the error can become a command's stored outcome,
+ * which must be the same in every release.
+ */
 export function checkKey(key: unknown, table: string): void {
   if (isKey(key)) return
 
@@ -25,20 +30,24 @@ export function checkKey(key: unknown, table: string): void {
   throw new TypeError(`a key of table ${table} must be a string, a finite number or an array of those, not ${found}`)
 }
 
-/** Throws `Malformed`. The result shares no memory with `text`. */
+/** Parses a key from its JSON, or throws `Malformed`. Unlike a slice, the result does not keep `text` in memory. */
 export function parseKey(text: string): TableKey {
   const key = decodeValue(text)
   if (!isKey(key)) throw new Malformed('a table has an invalid key')
   return key
 }
 
+/** Returns a negative number if `a` comes first, a positive one if `b` does, and 0 if the keys are equal. */
 export function compareKeys(a: TableKey, b: TableKey): number {
   if (typeof a !== typeof b) return rankOf(a) - rankOf(b)
-  if (typeof a !== 'object' || typeof b !== 'object') {
-    if (a === b) return 0
-    return a < b ? -1 : 1
-  }
+  if (typeof a === 'object' && typeof b === 'object') return compareArrays(a, b)
 
+  if (a === b) return 0
+  return a < b ? -1 : 1
+}
+
+/** The first elements that differ decide. If one array ends before that, the shorter array comes first. */
+function compareArrays(a: readonly (string | number)[], b: readonly (string | number)[]): number {
   for (let i = 0; ; i++) {
     const left = a[i]
     const right = b[i]

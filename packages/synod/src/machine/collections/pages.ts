@@ -1,20 +1,25 @@
+/**
+ * The text form in which a table of `collections` keeps its entries.
+ *
+ * A _row_ is one entry as a line of text: the key as JSON, a tab, the encoded value, and a line break. A _page_ is a
+ * string of rows in key order, such as `"a"\t1\n"b"\t2\n`. Pages are the leaves of the table's B+ tree.
+ *
+ * Strings have two advantages over objects here. They are immutable, so a snapshot can keep the old pages while commands
+ * replace them. And a million rows are only some tens of thousands of objects for the garbage collector.
+ *
+ * @module
+ */
 import { parseKey, type TableKey } from './keys.ts'
 
-/**
- * The leaves of the B+ tree that holds a table of `collections`.
- *
- * A row is a line of text: the key as JSON, a tab, the encoded value, and a line break. A page is a string of rows in key
- * order. Strings are immutable, so a snapshot can keep pages while commands replace them. A million rows are only some
- * tens of thousands of objects for the garbage collector.
- */
 export type Page = string
 
-/** Maximum length of a page with more than one row. A write copies one page. */
+/** Pages are short, because each write copies one. Only a page that consists of a single row may be longer. */
 export const pageLengthMax = 1024
 
+/** The character code of `\n`. */
 export const lineBreak = 0x0a
 
-/** Splits the keys in two: it is true for all keys up to some point, and false for the rest. */
+/** Describes a _boundary_, a place between two keys. It returns true for the keys before that place. */
 export type IsBefore = (key: TableKey) => boolean
 
 export function rowOf(key: TableKey, encodedValue: string): string {
@@ -40,21 +45,26 @@ export function rowEnd(page: Page, position: number): number {
   return page.indexOf('\n', position) + 1
 }
 
+function isSingleLongRow(page: Page): boolean {
+  return page.length > pageLengthMax
+}
+
 /** Where the row with this key begins, or -1. Equal keys have equal texts, so no key has to be parsed. */
 export function findRow(page: Page, key: TableKey): number {
   const text = `${JSON.stringify(key)}\t`
   if (page.startsWith(text)) return 0
+  if (isSingleLongRow(page)) return -1
 
-  // A page beyond the limit has only one row, so there is no other to search for.
-  const lineBreakAt = page.length > pageLengthMax ? -1 : page.indexOf(`\n${text}`)
+  // Every row but the first follows a line break.
+  const lineBreakAt = page.indexOf(`\n${text}`)
   return lineBreakAt < 0 ? -1 : lineBreakAt + 1
 }
 
-/** The position after the last row whose key `isBefore` accepts. */
+/** Returns the position of a boundary in the page: the end of the last row whose key is before it. */
 export function boundaryIn(page: Page, isBefore: IsBefore): number {
-  // A page beyond the limit has only one row. Otherwise, do a binary search over the page's characters.
-  if (page.length > pageLengthMax) return isBefore(keyAt(page, 0)) ? page.length : 0
+  if (isSingleLongRow(page)) return isBefore(keyAt(page, 0)) ? page.length : 0
 
+  // A binary search over positions. Each step tests the row that contains the middle character.
   let low = 0
   let high = page.length
   while (low < high) {
@@ -69,22 +79,30 @@ export function boundaryIn(page: Page, isBefore: IsBefore): number {
 export function paginate(rows: string): Page[] {
   if (rows.length <= pageLengthMax) return [rows]
 
-  // Cut before the middle row, or after it if it is the first. A single row stays whole.
+  // Cut before the row that contains the middle character, or after that row if it is the first.
   const middle = rows.length >>> 1
-  const at = rowStart(rows, middle) || rowEnd(rows, middle)
-  return at === rows.length ? [rows] : [...paginate(rows.slice(0, at)), ...paginate(rows.slice(at))]
+  const middleRowStart = rowStart(rows, middle)
+  const cut = middleRowStart > 0 ? middleRowStart : rowEnd(rows, middle)
+
+  const isSingleRow = cut === rows.length
+  return isSingleRow ? [rows] : [...paginate(rows.slice(0, cut)), ...paginate(rows.slice(cut))]
 }
 
-/** The sum of the rows' hashes, modulo 2³². Snapshots store it, so it must never change. */
+/**
+ * Hashes each row by itself, and returns the sum of the hashes modulo 2³². Being a sum, a table's checksum can be updated
+ * for one row at a time. Snapshots store it, so this function must never change.
+ */
 export function sumOf(rows: string): number {
   let sum = 0
   let hash = 0
   for (let at = 0; at < rows.length; at++) {
     const code = rows.charCodeAt(at)
+    // A multiplicative hash, with the usual prime near 2³² divided by the golden ratio.
     hash = Math.imul(hash + code, 0x9e37_79b1)
     hash ^= hash >>> 15
     if (code !== lineBreak) continue
 
+    // The row is complete.
     sum = (sum + hash) | 0
     hash = 0
   }

@@ -24,12 +24,15 @@ import { compareKeys, parseKey, type TableKey } from './keys.ts'
 import { lineBreak, pageLengthMax, rowEnd, type Page } from './pages.ts'
 import { Tree } from './tree.ts'
 
-/** The rows of each table, by name. */
+/** The tables by name. A `Tree` holds the rows of one table in _pages_, which are strings of a few rows each. */
 export type Trees = ReadonlyMap<string, Tree>
 
+/** What the header says about one table. */
 interface TableSummary {
   readonly name: string
+  /** The number of rows. */
   readonly size: number
+  /** The checksum of the rows, as an unsigned integer. A tree's `sum` is signed, and `>>> 0` converts it. */
   readonly sum: number
 }
 
@@ -48,7 +51,7 @@ export function headerOf(trees: Trees): string {
 
 /** Writes the header and then the rows of each table, as UTF-8. The bytes do not depend on where pages were split. */
 export class TablesSource implements SnapshotSource {
-  /** The texts that remain, last first. A page is released once it is written. */
+  /** The header and the pages that are still to be written, in reverse order, so that `pop` takes and frees the next. */
   private texts: Page[]
   /** Encoded bytes that did not fit into the previous chunk. */
   private pending: Uint8Array = new Uint8Array(0)
@@ -74,22 +77,23 @@ export class TablesSource implements SnapshotSource {
 }
 
 /**
- * Takes the bytes of a `TablesSource`. Checking and indexing the rows is slower than reading them, so `prepare` does it
- * one chunk at a time. `done` gets the trees once they are complete. Any call may throw `Malformed`.
+ * Rebuilds the tables from the bytes of a `TablesSource`, in two phases. `write` only decodes the bytes into texts.
+ * Checking the rows and adding them to trees is slower, so `prepare` does that later, for one text in each call.
+ * `finish` passes the complete trees to `done`. Any method may throw `Malformed`.
  */
 export class TablesSink implements SnapshotSink {
   private readonly done: (trees: Trees) => void
   private readonly trees = new Map<string, Tree>()
-  /** The tables that are not complete yet. It is undefined until the header is read. */
-  private expected: TableSummary[] | undefined
-  /** The rows that have arrived. The pages are slices of these texts, so the state is not held twice. */
+  /** The header's tables that still lack rows. The first is being filled. Undefined until the header is read. */
+  private incompleteTables: TableSummary[] | undefined
+  /** The rows that have arrived. The trees' pages are slices of these texts, so the state is not held twice. */
   private readonly texts: string[] = []
-  /** How many of those texts are in the trees. */
-  private indexed = 0
+  /** How many of those texts `prepare` has added to the trees. */
+  private textsAdded = 0
   /** The last key that was read in the current table. The next one must be greater. */
   private lastKey: TableKey | undefined
-  /** The beginning of a line whose end has not arrived. */
-  private partial: Uint8Array[] = []
+  /** The pieces of a line whose end has not arrived. */
+  private unfinishedLine: Uint8Array[] = []
 
   constructor(done: (trees: Trees) => void) {
     this.done = done
@@ -99,33 +103,36 @@ export class TablesSink implements SnapshotSink {
     // Only whole lines are decoded, because a chunk may end within a character.
     const end = bytes.lastIndexOf(lineBreak) + 1
     if (end > 0) {
-      const lines = joinBytes([...this.partial.splice(0), bytes.subarray(0, end)])
+      const lines = joinBytes([...this.unfinishedLine.splice(0), bytes.subarray(0, end)])
       explainDamage('the tables', () => this.decode(lines))
     }
 
-    if (end < bytes.length) this.partial.push(Uint8Array.from(bytes.subarray(end)))
+    if (end < bytes.length) this.unfinishedLine.push(Uint8Array.from(bytes.subarray(end)))
   }
 
-  /** Indexes one more text. Returns true if others remain. */
+  /** Adds one more text to the trees. Returns true if others remain. */
   prepare(): boolean {
-    explainDamage('the tables', () => this.index())
-    return this.indexed < this.texts.length
+    explainDamage('the tables', () => this.addNextText())
+    return this.textsAdded < this.texts.length
   }
 
   private decode(lines: Uint8Array): void {
-    // The snapshot's first line is the header. `start` is where the rows begin.
-    const start = this.expected === undefined ? lines.indexOf(lineBreak) + 1 : 0
-    this.expected ??= readHeader(lines.subarray(0, start))
-    this.texts.push(decodeUtf8(lines.subarray(start)))
+    let rowsStart = 0
+    if (this.incompleteTables === undefined) {
+      // The snapshot's first line is the header.
+      rowsStart = lines.indexOf(lineBreak) + 1
+      this.incompleteTables = readHeader(lines.subarray(0, rowsStart))
+    }
+
+    this.texts.push(decodeUtf8(lines.subarray(rowsStart)))
   }
 
-  /** Adds the rows of the next text to the trees. */
-  private index(): void {
-    const rows = this.texts[this.indexed] ?? ''
-    this.indexed++
+  private addNextText(): void {
+    const rows = this.texts[this.textsAdded] ?? ''
+    this.textsAdded++
 
     for (let at = 0; at < rows.length;) {
-      const table = this.expected?.[0]
+      const table = this.incompleteTables?.[0]
       if (table === undefined) throw new Malformed('it has too many rows')
 
       const tree = this.trees.get(table.name) ?? new Tree()
@@ -134,20 +141,24 @@ export class TablesSink implements SnapshotSink {
 
       if (tree.size < table.size) continue
 
-      // The table is complete.
+      // The table is complete. The following rows belong to the next one.
       if (tree.sum >>> 0 !== table.sum) throw new Malformed(`table ${table.name} has the wrong checksum`)
-      this.expected?.shift()
+      this.incompleteTables?.shift()
       this.lastKey = undefined
     }
   }
 
-  /** Appends one page of at most `countMax` rows to the tree, and returns where it ends. */
+  /**
+   * Checks as many rows from `start` on as fit into one page, up to `countMax`, and appends them to the tree as a page.
+   * Returns the position after them.
+   */
   private readPage(rows: string, start: number, tree: Tree, countMax: number): number {
     let at = start
     let count = 0
     for (; at < rows.length && count < countMax; count++) {
       const tab = rows.indexOf('\t', at)
       const end = rowEnd(rows, at)
+      // The first row is always taken, even if it is longer than a page.
       if (count > 0 && end - start > pageLengthMax) break
 
       if (tab < 0 || tab > end) throw new Malformed('a row has no value')
@@ -164,10 +175,11 @@ export class TablesSink implements SnapshotSink {
   }
 
   finish(): void {
-    while (this.prepare());
+    let hasMoreTexts = true
+    while (hasMoreTexts) hasMoreTexts = this.prepare()
 
-    if (this.expected?.length !== 0 || this.partial.length > 0)
-      throw new Malformed('the snapshot of the tables is incomplete')
+    const hasAllTables = this.incompleteTables?.length === 0
+    if (!hasAllTables || this.unfinishedLine.length > 0) throw new Malformed('the snapshot of the tables is incomplete')
     this.done(this.trees)
   }
 }

@@ -20,6 +20,7 @@ export interface TablesDefinition {
   readonly version: number
   /** The text of the user's `migrate`. */
   readonly migration: string
+  /** The names of its tables. */
   readonly names: readonly string[]
   readonly apply: (state: Views, command: unknown, context: CommandContext<unknown>) => unknown
   readonly migrate: ((state: Views, previous: unknown, context: CommandContext<unknown>) => unknown) | undefined
@@ -32,15 +33,19 @@ interface Contents {
   readonly views: Views
 }
 
-/** A row that a command has replaced. */
+/** An entry of an undo log. Putting `row` back under `key` undoes one write. */
 interface Replaced {
   readonly tree: Tree
   readonly key: TableKey
+  /** The row before the write, or an empty string if the key had none. */
   readonly row: string
 }
 
 /**
- * One member's storage for a machine of `collections`. It keeps each table in memory, as a tree of text rows.
+ * One member's storage for a machine of `collections`. It keeps each table in memory as a `Tree` of _rows_, which are
+ * entries in text form. The user's code gets a `TableView` of each table, which calls back `tree` and `put`.
+ *
+ * A change is _tentative_ until the caller keeps it with `commit`, or undoes it with `rollback`:
  *
  * - A command writes to the trees directly. A rollback restores the rows that it has replaced, from an undo log.
  * - A migration works on copies of the trees, and a rollback returns to the originals.
@@ -59,12 +64,12 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
   private contents: Contents
   /** The contents before the tentative migration, which works on copies and needs no undo log. */
   private beforeMigration: Contents | undefined
-  /** What the current command has replaced. */
-  private undo: Replaced[] = []
-  /** During a speculation, what its commands have replaced so far. */
-  private speculative: Replaced[] | undefined
-  /** Set while a command is recorded. */
-  private writes: Writes | undefined
+  /** The rows that the current command has replaced. */
+  private undoLog: Replaced[] = []
+  /** The rows that the committed commands of a speculation have replaced. Undefined outside a speculation. */
+  private speculationUndoLog: Replaced[] | undefined
+  /** Collects the current command's writes for the log. It is set only while `record` runs. */
+  private recordedWrites: Writes | undefined
   /** True only while the user's `apply` or `migrate` runs. */
   private isWritable = false
 
@@ -91,56 +96,67 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     if (!this.isWritable) throw new TypeError(`table ${name} can be changed only inside \`apply\`: propose a command`)
 
     const old = this.replace(this.tree(name), key, row)
-    if (old !== row) this.writes?.add(lineOfWrite({ table: name, key, row }))
+    if (old !== row) this.recordedWrites?.add(lineOfWrite({ table: name, key, row }))
     return old
   }
 
-  /** Writes to the tree, and notes the previous row in the undo log. An array key is copied, since its owner may change it. */
+  /** Writes to the tree, and returns the previous row. Outside a migration, that row also goes into the undo log. */
   private replace(tree: Tree, key: TableKey, row: string): string {
     const old = tree.put(key, row)
-    if (old !== row && this.beforeMigration === undefined)
-      this.undo.push({ tree, key: typeof key === 'object' ? [...key] : key, row: old })
+
+    if (old !== row && this.beforeMigration === undefined) {
+      // An array key is copied, because the user's code may change the array later.
+      const keptKey = typeof key === 'object' ? [...key] : key
+      this.undoLog.push({ tree, key: keptKey, row: old })
+    }
     return old
   }
 
-  /** Whether an iteration that begins now gets an `IterationBudget`. Queries never do. */
+  /**
+   * Whether an iteration that begins now must be stopped if it seems endless. That applies to commands and migrations,
+   * once the cluster has turned on the rule `iterationLimit`. It never applies to queries.
+   */
   limitsIteration(): boolean {
     return this.isWritable && this.rules.cluster.iterationLimit
   }
 
   apply(command: unknown, context: CommandContext<unknown>): unknown {
     const { definition, views } = this.contents
-    const result = this.withWrites('apply', () => definition.apply(views, command, context))
+    const result = this.runWritable('apply', () => definition.apply(views, command, context))
 
     // The result must be storable data. If it were a table or an iterator, it would show the effects of later commands.
     if (result !== undefined) checkValue(result, 'result')
     return result
   }
 
+  /** Calls `work`, and then undoes all its writes, even the committed ones. */
   private speculate(work: () => void): void {
-    const speculative: Replaced[] = []
-    this.speculative = speculative
+    const undoLog: Replaced[] = []
+    this.speculationUndoLog = undoLog
     try {
       work()
     } finally {
-      this.speculative = undefined
-      restore(speculative)
+      this.speculationUndoLog = undefined
+      restore(undoLog)
     }
   }
 
+  /** Like `apply`, but also adds the command's writes to `writes`. */
   private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
-    this.writes = writes
+    this.recordedWrites = writes
     try {
       return this.apply(command, context)
     } finally {
-      this.writes = undefined
+      this.recordedWrites = undefined
     }
   }
 
+  /** Repeats one write that the leader has recorded. */
   private replayWrite(line: string): void {
     const { table, key, row } = parseWrite(line)
 
-    // The leader's code may declare a table that this code lacks. Keeping its rows lets the deployment go on.
+    // During a deployment, the leader's code may already have a table that this member's code lacks. The table is
+    // created here, without a view, so that its rows are kept and the deployment can go on.
     if (!this.contents.trees.has(table)) {
       const trees = new Map([...this.contents.trees, [table, new Tree()]])
       this.contents = { ...this.contents, trees }
@@ -149,6 +165,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     this.replace(this.tree(table), key, row)
   }
 
+  /** Tentatively runs the migration of each version after the current one, up to and including `version`. */
   migrate(version: number, context: CommandContext<unknown>): void {
     this.beforeMigration ??= this.contents
     for (const definition of this.definitions) {
@@ -156,7 +173,8 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
       if (definition.version <= current.version || definition.version > version) continue
 
       const copies = new Map([...trees].map(([name, tree]) => [name, tree.copy()]))
-      this.migrateTo(definition, copies, viewsOf(current, readOnly(trees)), context)
+      const previousState = viewsOf(current, readOnly(trees))
+      this.migrateTo(definition, copies, previousState, context)
     }
   }
 
@@ -174,14 +192,14 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     context: CommandContext<unknown>,
   ): void {
     this.contents = this.contentsOf(definition, trees)
-    this.withWrites('migrate', () => definition.migrate?.(this.state, previous, context))
+    this.runWritable('migrate', () => definition.migrate?.(this.state, previous, context))
   }
 
-  /** Runs the user's function `name`, and lets it write to the tables meanwhile. */
-  private withWrites(name: string, write: () => unknown): unknown {
+  /** Runs the user's `apply` or `migrate`, and lets it write to the tables meanwhile. `name` is for error messages. */
+  private runWritable(name: string, userCode: () => unknown): unknown {
     this.isWritable = true
     try {
-      const result = write()
+      const result = userCode()
       checkSynchronous(result, name)
       return result
     } finally {
@@ -189,19 +207,22 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     }
   }
 
-  /** Keeps the tentative change, and returns whether there was one. A speculation still undoes it when it ends. */
+  /** Keeps the tentative change, and returns whether there was one. */
   commit(): boolean {
-    const isChanged = this.undo.length > 0 || this.beforeMigration !== undefined
-    if (this.speculative !== undefined) for (const replaced of this.undo) this.speculative.push(replaced)
+    const isChanged = this.undoLog.length > 0 || this.beforeMigration !== undefined
 
-    this.undo = []
+    // Inside a speculation, the change is kept only until the speculation ends.
+    if (this.speculationUndoLog !== undefined)
+      for (const replaced of this.undoLog) this.speculationUndoLog.push(replaced)
+
+    this.undoLog = []
     this.beforeMigration = undefined
     return isChanged
   }
 
   rollback(): void {
-    restore(this.undo)
-    this.undo = []
+    restore(this.undoLog)
+    this.undoLog = []
     this.contents = this.beforeMigration ?? this.contents
     this.beforeMigration = undefined
   }
@@ -210,8 +231,10 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     this.contents = this.contentsOf(this.definitionOf(version), new Map())
   }
 
+  /** Returns a checksum of the state, which members compare. */
   digest(): DigestSource {
-    // The snapshot's header has each table's running checksum, so no rows are read: hence the length of 0.
+    // Each tree keeps its checksum up to date, and a snapshot's header lists those, so hashing the header is enough.
+    // `length` is how much data the digest had to read, and no rows are read.
     const digest = { sum: this.checksum(encodeUtf8(headerOf(this.contents.trees))), length: 0 }
     return { step: () => digest }
   }
@@ -220,6 +243,7 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return new TablesSource(this.contents.trees)
   }
 
+  /** Returns a sink that replaces the tables with those of a snapshot. */
   install(version: number): SnapshotSink {
     const definition = this.definitionOf(version)
     const sink = new TablesSink((trees) => {
@@ -231,6 +255,8 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
         )
       this.contents = this.contentsOf(definition, trees)
     })
+
+    // A member expects a sink to report a damaged snapshot only from `finish`.
     return deferringErrors(sink)
   }
 
@@ -241,12 +267,14 @@ export class TableStorage implements Storage<Views, unknown, unknown, unknown>, 
     return present(found, `the machine supports version ${version}`)
   }
 
+  /** Takes each table of the definition from `given`, or creates it empty. Any other table of `given` is dropped. */
   private contentsOf(definition: TablesDefinition, given: Trees): Contents {
     const trees = new Map(definition.names.map((name) => [name, given.get(name) ?? new Tree()]))
     return { definition, trees, views: viewsOf(definition, this) }
   }
 }
 
+/** Undoes the writes of an undo log, newest first. */
 function restore(replaced: readonly Replaced[]): void {
   for (const { tree, key, row } of replaced.toReversed()) tree.put(key, row)
 }

@@ -6,7 +6,7 @@ import { encodedValueOf, keyAt, rowEnd, rowOf, rowStart, type IsBefore } from '.
 import type { Table, TableRange } from './table.ts'
 import type { Tree } from './tree.ts'
 
-/** Gives a view the current rows of its table. */
+/** The storage behind a view. It keeps each entry as a _row_, a line of text with the key and the encoded value. */
 export interface TableAccess {
   tree(name: string): Tree
   /**
@@ -14,7 +14,7 @@ export interface TableAccess {
    * if the table may not be changed now.
    */
   put(name: string, key: TableKey, row: string): string
-  /** Whether a command or a migration is running, and must fail instead of iterating forever. */
+  /** Whether an iteration that begins now must fail if it seems endless, as it must in a command or a migration. */
   limitsIteration?(): boolean
 }
 
@@ -23,7 +23,7 @@ export interface TableAccess {
  * the table's tree. An empty row stands for a missing entry.
  */
 export class TableView implements Table<TableKey, unknown> {
-  // These fields are hidden at run time too, because users hold views.
+  // Users hold views, so these fields use `#`, which hides them at run time too.
   readonly #name: string
   readonly #access: TableAccess
 
@@ -60,19 +60,23 @@ export class TableView implements Table<TableKey, unknown> {
   }
 
   range({ from, to, prefix, reverse = false, ...others }: TableRange<TableKey> = {}): Generator<[TableKey, unknown]> {
-    const [unknown] = Object.keys(others)
-    if (unknown !== undefined) throw new TypeError(`range has no option ${unknown}: use from, to, prefix or reverse`)
+    const [unknownOption] = Object.keys(others)
+    if (unknownOption !== undefined)
+      throw new TypeError(`range has no option ${unknownOption}: use from, to, prefix or reverse`)
     for (const bound of [from, to, prefix]) if (bound !== undefined) checkKey(bound, this.#name)
 
+    // The keys with a prefix are adjacent, and the prefix itself is the first of them. So a prefix limits both ends.
     const isBeforeStart: IsBefore = (key) =>
       (from !== undefined && compareKeys(key, from) < 0) || (prefix !== undefined && compareKeys(key, prefix) < 0)
     const isBeforeEnd: IsBefore = (key) =>
       (to === undefined || compareKeys(key, to) < 0) &&
       (prefix === undefined || compareKeys(key, prefix) < 0 || hasPrefix(key, prefix))
 
-    return reverse
-      ? this.entries(isBeforeEnd, 'before', isBeforeStart)
-      : this.entries(isBeforeStart, 'after', (key) => !isBeforeEnd(key))
+    // Going backward, take the entries before the range's end, and stop at the first one that is before its start.
+    if (reverse) return this.entries(isBeforeEnd, 'before', isBeforeStart)
+
+    const isPastEnd = (key: TableKey): boolean => !isBeforeEnd(key)
+    return this.entries(isBeforeStart, 'after', isPastEnd)
   }
 
   [Symbol.iterator](): Generator<[TableKey, unknown]> {
@@ -80,11 +84,11 @@ export class TableView implements Table<TableKey, unknown> {
   }
 
   /**
-   * Yields the entries on one side of the boundary `start`, until one `isOutside` the range. A _boundary_ is a place
-   * between two keys, given as a function that is true for the keys before it.
+   * Yields the entries on one side of the boundary `start`, nearest first, and stops at the first key that `isOutside`
+   * the range. A _boundary_ is a place between two keys, given as a function that is true for the keys before it.
    *
-   * It takes a page of rows at a time. If the table is changed meanwhile, it drops the rest of that page, and searches
-   * again from the last key.
+   * The outer loop fetches a few rows from the tree, and the inner loop yields them. The caller may change the table
+   * between two entries. The fetched rows are then stale, so the outer loop fetches again, from the last key yielded.
    */
   private *entries(
     start: IsBefore,
@@ -96,12 +100,12 @@ export class TableView implements Table<TableKey, unknown> {
 
     for (;;) {
       const tree = this.#access.tree(this.#name)
-      const { writes } = tree
+      const writesAtFetch = tree.writes
       let rows = tree.rowsAt(boundary, side)
       if (rows === '') return
 
       // `rows` is stale once the tree has counted another write, or a migration or a snapshot has replaced the tree.
-      while (rows !== '' && tree.writes === writes && this.#access.tree(this.#name) === tree) {
+      while (rows !== '' && tree.writes === writesAtFetch && this.#access.tree(this.#name) === tree) {
         // Take the first row when going forward, and the last one when going backward.
         const at = side === 'after' ? rowEnd(rows, 0) : rowStart(rows, rows.length - 1)
         const row = side === 'after' ? rows.slice(0, at) : rows.slice(at)
@@ -113,7 +117,7 @@ export class TableView implements Table<TableKey, unknown> {
         budget?.spend(row, tree)
         // Move the boundary past this key, in the direction of the iteration.
         boundary = (other) => (side === 'after' ? compareKeys(other, key) <= 0 : compareKeys(other, key) < 0)
-        // The boundary keeps `key`, so the caller gets a copy.
+        // The boundary refers to `key`, so the caller gets a copy of an array, which it is free to change.
         yield [typeof key === 'object' ? [...key] : key, valueOf(row)]
       }
     }

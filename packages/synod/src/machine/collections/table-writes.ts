@@ -1,6 +1,11 @@
 /**
- * With `execution: 'leader'`, the log holds the rows that a command has written. Each write is one line: the table's
- * name as JSON, a tab, and the key as JSON. Unless the row is deleted, a tab and the encoded value follow.
+ * With `execution: 'leader'`, only the leader runs a command, and the log holds what the command has written. This file
+ * turns one such write into a line of text and back. With → for a tab:
+ *
+ * ```text
+ * "hits"→"/home"→7    sets the key "/home" of the table "hits" to 7
+ * "hits"→"/home"      deletes that key
+ * ```
  *
  * @module
  */
@@ -16,20 +21,24 @@ export interface TableWrite {
 }
 
 export function lineOfWrite({ table, key, row }: TableWrite): string {
-  // A stored row already begins with its key. Only its line break is removed.
-  const rest = row === '' ? JSON.stringify(key) : row.slice(0, -1)
-  return `${JSON.stringify(table)}\t${rest}`
+  const name = JSON.stringify(table)
+  if (row === '') return `${name}\t${JSON.stringify(key)}`
+
+  // The row already has the key and the value. Only its line break is removed.
+  return `${name}\t${row.slice(0, -1)}`
 }
 
 export function parseWrite(line: string): TableWrite {
   const keyStart = line.indexOf('\t') + 1
   const keyEnd = line.indexOf('\t', keyStart)
+  // The slice includes the first tab, which JSON takes for white space.
   const table = JSON.parse(line.slice(0, keyStart)) as string
 
   // Without a second tab there is no value, so the row is deleted.
   if (keyEnd < 0) return { table, key: parseKey(line.slice(keyStart)), row: '' }
 
-  // Unlike `+`, `join` returns a flat string, which does not keep all the command's writes in memory.
+  // `line` is a slice of a text with all the command's writes. `join` copies the characters. With `+`, the stored row
+  // would keep that whole text in memory.
   const row = [line.slice(keyStart), '\n'].join('')
   return { table, key: parseKey(line.slice(keyStart, keyEnd)), row }
 }

@@ -3,28 +3,32 @@ import { compareKeys, type TableKey } from './keys.ts'
 import { boundaryIn, findRow, keyAt, pageLengthMax, paginate, rowEnd, sumOf } from './pages.ts'
 import type { IsBefore, Page } from './pages.ts'
 
-/** `keys[i]` is greater than the keys in `children[i]`, and not greater than those in `children[i + 1]`. */
+/** An inner node of the tree. It has one more child than keys. */
 interface Branch {
+  /** `keys[i]` separates two children: `children[i]` has only smaller keys, and `children[i + 1]` has none of those. */
   readonly keys: TableKey[]
   readonly children: Node[]
 }
+/** A page is a string, so `typeof node === 'string'` tests for a leaf. */
 type Node = Branch | Page
 
 const childrenMax = 64
 
 /**
- * The rows of one table of `collections`, as a B+ tree. A leaf is a _page_: an immutable string with a few rows in key
- * order, one on each line. A write replaces one page, so a snapshot can keep the old pages while commands continue.
+ * The entries of one table of `collections`, as a B+ tree. Each entry is a _row_: a line of text with its key and value.
+ * A leaf is a _page_: an immutable string with a few rows in key order. A write replaces one page, so a snapshot can keep
+ * the old pages while commands continue.
  *
  * A _boundary_ is a place between two keys. It is given as an `IsBefore` function, which accepts the keys before it.
  */
 export class Tree {
   /** Number of rows. */
   size = 0
-  /** The sum of the rows' hashes, as a signed 32-bit integer. */
+  /** The table's checksum: the sum of the rows' hashes, as a signed 32-bit integer. */
   sum = 0
   /** Counts the writes, so that an iterator can tell when its page may be stale. */
   writes = 0
+  /** An empty tree has one empty page. */
   private root: Branch = { keys: [], children: [''] }
 
   /** Returns the row with this key, or an empty string. */
@@ -41,7 +45,8 @@ export class Tree {
     const old = putIn(this.root, key, row)
     this.rebalanceRoot()
 
-    this.size += Number(row !== '') - Number(old !== '')
+    if (row !== '') this.size++
+    if (old !== '') this.size--
     this.sum = (this.sum + sumOf(row) - sumOf(old)) | 0
     this.writes++
     return old
@@ -82,6 +87,7 @@ export class Tree {
   }
 
   private rebalanceRoot(): void {
+    // Deleting the last row has removed the last page.
     if (this.root.children.length === 0) this.root.children.push('')
     if (this.root.children.length <= childrenMax) return
 
@@ -119,6 +125,8 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
 
   let old: string
   if (typeof child === 'string') {
+    // The new row takes the place of the old one, which is `start` to `end`. If the key is new, that stretch is empty,
+    // and lies where the key belongs in the order.
     const found = findRow(child, key)
     const start = found < 0 ? boundaryIn(child, (other) => compareKeys(other, key) < 0) : found
     const end = found < 0 ? start : rowEnd(child, start)
@@ -134,7 +142,7 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
   return old
 }
 
-/** Splits this child if it is too large, and removes or merges it if it is too small. */
+/** Splits this child if it is too large, and removes it if it is empty. A short page is merged, but a branch never is. */
 function rebalance(parent: Branch, index: number): void {
   const child = present(parent.children[index], 'the child exists')
   const length = typeof child === 'string' ? child.length : child.children.length
@@ -149,7 +157,7 @@ function rebalance(parent: Branch, index: number): void {
   }
 }
 
-/** Removes a child together with the key that separates it from its neighbor. */
+/** Removes a child together with the key on its left. The first child has none, and takes the key on its right. */
 function removeChild({ keys, children }: Branch, index: number): void {
   children.splice(index, 1)
   keys.splice(Math.max(0, index - 1), 1)
@@ -175,11 +183,14 @@ function mergePageIntoLeft({ keys, children }: Branch, index: number, child: Pag
 function splitBranch({ keys, children }: Branch, index: number, child: Branch): void {
   const half = child.children.length >>> 1
   const right = { keys: child.keys.splice(half), children: child.children.splice(half) }
+  // The left half now has as many keys as children. Its last key is the one between the halves.
+  const separator = child.keys.splice(-1)
+
   children.splice(index + 1, 0, right)
-  keys.splice(index, 0, ...child.keys.splice(-1))
+  keys.splice(index, 0, ...separator)
 }
 
-/** Adds a page after the last one below this branch. It takes the place of an empty page, as a new tree has. */
+/** Adds a page after the last one below this branch. In an empty tree, it replaces the empty page. */
 function appendTo(branch: Branch, page: Page): void {
   const last = branch.children.length - 1
   const child = childAt(branch, last)
@@ -194,6 +205,7 @@ function appendTo(branch: Branch, page: Page): void {
   }
 }
 
+/** Implements `Tree.rowsAt` for the part of the tree below `node`. The rows come from a single page. */
 function rowsIn(node: Node, isBefore: IsBefore, side: 'before' | 'after'): string {
   if (typeof node === 'string') {
     const boundary = boundaryIn(node, isBefore)

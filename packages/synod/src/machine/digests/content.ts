@@ -1,36 +1,41 @@
 import { isDirectInstance, isPlainObject, isPrototypeOf } from '../../core/index.ts'
 
+/** Deeper nesting is taken for a cycle. */
 const depthMax = 1000
 const chunkLength = 16 * 1024
 
 /**
- * Yields the in-memory state as chunks of text, for the checksum with which members detect divergence. It does not use
- * the machine's `snapshot`, so members with different snapshot formats can compare it. The order of a `Map` or `Set`
- * matters, because `apply` can observe it. The contents of each object are written in parentheses.
+ * Describes an in-memory state as text, and yields that text in chunks. Members compare a checksum of it to detect that
+ * their states have diverged. The text does not come from the machine's `snapshot` function, so it can be compared even
+ * between members whose snapshot formats differ.
  *
- * The generator returns true once it has yielded the whole state. It returns false as soon as it finds something that
- * could hide a difference: a function, a symbol, an object with private fields, or a cycle (nesting beyond `depthMax`).
+ * The contents of each object are written in parentheses: `{ a: [1, 2] }` becomes `("a"(1,2,))`. A `Map` or `Set` is
+ * written in its own order, because `apply` can observe that order.
+ *
+ * The generator returns true once it has yielded the whole state. It gives up, and returns false, at anything that it
+ * cannot look into, since a difference could hide there: a function, a symbol, an object with private fields, or a cycle.
  */
 export function* contentOf(state: unknown): Generator<string, boolean> {
-  // One iterator for each object that is being visited, the innermost last.
-  const open: Iterator<unknown>[] = [[state].values()]
-  const privateFields = new Map<object, boolean>()
+  // A stack with one iterator for each object that is being visited, the innermost last. It starts with a list that
+  // contains only the state, so that the state is handled like any other value.
+  const unfinished: Iterator<unknown>[] = [[state].values()]
+  const hidesFields = new Map<object, boolean>()
   let text = ''
 
-  for (let items = open.at(-1); items !== undefined; items = open.at(-1)) {
+  for (let items = unfinished.at(-1); items !== undefined; items = unfinished.at(-1)) {
     const item = items.next()
     const value: unknown = item.value
 
     if (item.done === true) {
-      open.pop()
+      unfinished.pop()
       text += ')'
     } else if (typeof value === 'function' || typeof value === 'symbol') {
       return false
     } else if (typeof value === 'object' && value !== null) {
-      const parts = partsOf(value, privateFields)
-      if (parts === undefined || open.length > depthMax) return false
+      const parts = partsOf(value, hidesFields)
+      if (parts === undefined || unfinished.length > depthMax) return false
 
-      open.push(parts[Symbol.iterator]())
+      unfinished.push(parts[Symbol.iterator]())
       text += '('
     } else {
       text += typeof value === 'string' ? JSON.stringify(value) : `${String(value)},`
@@ -47,32 +52,37 @@ export function* contentOf(state: unknown): Generator<string, boolean> {
 }
 
 /**
- * Returns the values inside an object, or undefined if it may hold more than it shows. `privateFields` caches
- * `hasPrivateFields` by prototype.
+ * Returns the values inside an object, or undefined if the object may have contents that cannot be seen. `hidesFields`
+ * caches the result of `hasPrivateFields` for each prototype.
  */
-function partsOf(value: object, privateFields: Map<object, boolean>): Iterable<unknown> | undefined {
+function partsOf(value: object, hidesFields: Map<object, boolean>): Iterable<unknown> | undefined {
   if (isPlainObject(value)) return namesAndValues(value)
   if (isDirectInstance(value, Array) || isDirectInstance(value, Map) || isDirectInstance(value, Set)) return value
   // oxlint-disable-next-line no-restricted-globals -- this reads a stored date, not the clock
   if (isDirectInstance(value, Date)) return [Number(value)]
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
 
+  // Anything else is an instance of some other class.
   const prototype = Object.getPrototypeOf(value) as object
-  if (!privateFields.has(prototype)) privateFields.set(prototype, hasPrivateFields(prototype))
-  if (privateFields.get(prototype) === true) return undefined
+  if (!hidesFields.has(prototype)) hidesFields.set(prototype, hasPrivateFields(prototype))
+  if (hidesFields.get(prototype) === true) return undefined
 
   // An instance without any visible field must keep its content elsewhere.
   const parts = namesAndValues(value)
   return parts.length === 0 ? undefined : parts
 }
 
+/** Returns `[name, value, name, value, …]`, sorted by name. A field that is undefined counts as absent. */
 function namesAndValues(value: object): unknown[] {
   const fields = value as Readonly<Record<string, unknown>>
   const names = Object.keys(fields).filter((name) => fields[name] !== undefined)
   return names.toSorted().flatMap((name) => [name, fields[name]])
 }
 
-/** Private fields cannot be listed, so this looks for their use in the class's source. Built-in classes have them too. */
+/**
+ * Whether this class or one of its base classes has private fields. They cannot be listed, so this searches the class's
+ * source for a use such as `this.#count`. A built-in class, whose source is `[native code]`, has hidden contents too.
+ */
 function hasPrivateFields(prototype: object | null): boolean {
   if (prototype === null || isPrototypeOf(prototype, Object)) return false
 

@@ -20,16 +20,19 @@ export interface DigestSchedule {
 
 /** Maximum number of commands between two digests, unless the state is large. */
 const commandsBetween = 1000
-/** A digest's cost grows with the state, so on average only this many characters are compared per command. */
+/**
+ * A digest reads the whole state, so a large state is compared less often. After a digest, the next one waits for one
+ * command per this many characters of state.
+ */
 const lengthPerCommand = 100
-/** Number of characters that one step reads. */
+/** A digest is computed in steps, so that it does not block the member. Each step reads this many characters. */
 const lengthPerStep = 64 * 1024
 
 /**
  * Returns whether a digest is due after this many commands, and if so advances the schedule. The interval doubles up to
  * `commandsBetween`, so the first digests come early, when most bugs show up.
  */
-export function isDue(schedule: DigestSchedule, commands: number): boolean {
+export function advanceIfDue(schedule: DigestSchedule, commands: number): boolean {
   if (commands < schedule.next) return false
 
   schedule.next = commands + Math.min(commands, commandsBetween)
@@ -37,14 +40,15 @@ export function isDue(schedule: DigestSchedule, commands: number): boolean {
 }
 
 /**
- * Records a member's digest. Only its first report for an index counts, since a restart may compute a different one.
- * `commands` is the number of commands that the cluster has applied so far.
+ * Records the digest that a member has reported for a log index. `commands` is the number of commands that the cluster
+ * has applied so far.
  */
 export function addReport(schedule: DigestSchedule, report: Digest, commands: number): void {
   const { reports } = schedule
+  // Only a member's first report for an index counts. After a restart, it may compute a different digest there.
   if (reports.some(({ member, index }) => member === report.member && index === report.index)) return
 
-  // Only the reports for the two newest indexes are kept.
+  // Only the reports for the two newest indexes are kept, so a report for an older index is ignored.
   const indexes = [...new Set(reports.map(({ index }) => index))].toSorted((a, b) => b - a)
   const secondNewest = indexes[1]
   if (secondNewest !== undefined && report.index < secondNewest) return
@@ -60,8 +64,9 @@ export function addReport(schedule: DigestSchedule, report: Digest, commands: nu
 /** A digest that this member has computed. */
 export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
   /**
-   * A second checksum, which does not depend on the snapshot's format. It exists only where equal states can have
-   * different sums: with a machine's own `snapshot`, or with SQLite. It is null if it could not be computed.
+   * With a machine's own `snapshot` function, or with SQLite, two equal states can have different snapshots, and so
+   * different values of `sum`. Such a state has this second checksum, of its content, which does not depend on the
+   * snapshot's format. It is null if it could not be computed.
    */
   readonly content?: number | null
   /** Checksums of the parts of the state that `sum` omits. Only some storages have them. */
@@ -71,8 +76,8 @@ export interface OwnDigest extends Omit<Digest, 'member' | 'details'> {
 type Computed = Omit<OwnDigest, 'index'>
 
 /**
- * An object with many references to it is read once for each, so the content can be far longer than the snapshot. The
- * content's checksum is given up beyond this multiple of the snapshot's length.
+ * Reading the content visits an object once for each reference to it, so the content can be far longer than the
+ * snapshot. The checksum of the content is given up beyond this multiple of the snapshot's length.
  */
 const contentPerSnapshotMax = 32
 
@@ -81,7 +86,10 @@ export class DigestWork implements DigestSource {
   private readonly steps: Generator<number, Computed>
   private readonly checksum: Checksum
 
-  /** `texts` are the state's snapshot. `content` is a result of `contentOf`, if the state needs that second checksum. */
+  /**
+   * `texts` yields the state's snapshot. `content` is given if the state needs the second checksum. It yields the state's
+   * content, and finally returns whether it has covered the whole state.
+   */
   constructor(texts: Iterator<string>, content: Iterator<string, boolean> | undefined, checksum: Checksum) {
     this.checksum = checksum
     this.steps = this.compute(texts, content)
@@ -111,24 +119,37 @@ export class DigestWork implements DigestSource {
 
     if (content === undefined) return digest
 
+    // One step's length is added, so that a tiny snapshot does not make the limit tiny too.
+    const lengthMax = contentPerSnapshotMax * (digest.length + lengthPerStep)
+    const contentSum = yield* this.hashContent(content, lengthMax)
+    return { ...digest, content: contentSum }
+  }
+
+  /** Returns the checksum, or null if the content is incomplete or too long. Yields the length of each text. */
+  private *hashContent(content: Iterator<string, boolean>, lengthMax: number): Generator<number, number | null> {
     let sum = 0
-    for (let left = contentPerSnapshotMax * (digest.length + lengthPerStep); left > 0;) {
+    for (let left = lengthMax; left > 0;) {
       const next = content.next()
-      // The final value of `content` says whether it has covered the whole state.
-      if (next.done === true) return { ...digest, content: next.value ? sum : null }
+      if (next.done === true) {
+        const isComplete = next.value
+        return isComplete ? sum : null
+      }
 
       sum = this.checksum(encodeUtf8(next.value), sum)
       left -= next.value.length
       yield next.value.length
     }
-    return { ...digest, content: null }
+    return null
   }
 }
 
 /** The checksums of one state. */
 export interface Sums {
+  /** Of its snapshot. */
   readonly sum: number
+  /** Of its content. */
   readonly content?: number | null | undefined
+  /** Of the parts that `sum` omits. */
   readonly extra?: ExtraSums | undefined
 }
 

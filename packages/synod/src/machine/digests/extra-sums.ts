@@ -1,7 +1,9 @@
 /**
- * Members compare digests of their states to detect divergence. These are further checksums, of the parts of a state
- * that the digest omits. The digest itself cannot change, because earlier releases compare it. A checksum is null if it
- * is unknown, because an earlier release has applied a part of the log.
+ * Members compare a checksum of their states, the _digest_, to detect divergence. With some storages, the digest omits
+ * parts of the state. It cannot be extended, because members of earlier releases compare it too. Those parts are
+ * therefore covered by this list of extra checksums.
+ *
+ * An item is null if the member does not know that checksum, because an earlier release applied a part of its log.
  */
 export type ExtraSums = readonly (number | null)[]
 
@@ -9,8 +11,8 @@ export type ExtraSums = readonly (number | null)[]
 export interface ExtraSumsKeeper {
   extraSums(): ExtraSums
   /**
-   * One of the checksums is _running_: each command updates it, so it is unknown once a command was applied without
-   * that. This is true from then until `resetRunningSum` is called.
+   * One of the checksums is a _running_ one, which every command updates. An earlier release applies commands without
+   * updating it, and it is then unknown. This is true from then until `resetRunningSum` is called.
    */
   readonly lacksRunningSum: boolean
   /** Restarts the running checksum. All members call it at the same place in the log, so theirs cover the same commands. */
@@ -22,7 +24,7 @@ export function extraSumsKeeperOf(storage: object): ExtraSumsKeeper | undefined 
   return 'resetRunningSum' in storage ? (storage as ExtraSumsKeeper) : undefined
 }
 
-/** Only checksums that both members know are compared. */
+/** Whether the lists differ at a position where both members know the checksum. */
 export function extraSumsDiffer(a: ExtraSums = [], b: ExtraSums = []): boolean {
   return a.some((sum, at) => {
     const other = b[at] ?? null

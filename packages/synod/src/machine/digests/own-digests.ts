@@ -1,5 +1,5 @@
 import type { Index } from '../../core/index.ts'
-import { isDue, type OwnDigest } from './digests.ts'
+import { advanceIfDue, type OwnDigest } from './digests.ts'
 import { extraSumsKeeperOf } from './extra-sums.ts'
 import type { MachineState } from '../machine-state.ts'
 import type { DigestSource } from '../storage.ts'
@@ -9,18 +9,22 @@ export type CountedDigest = OwnDigest & { readonly commands: number }
 
 /** A digest that is being computed. */
 interface Work {
-  /** What was already known of it at the start. */
+  /** The fields of the result that were known when the computation began. */
   readonly known: Omit<CountedDigest, 'sum' | 'length'>
+  /** Computes the checksums of the user's state. */
   readonly source: DigestSource
-  /** The checksum of the timers, keys, events and clients at the start. */
+  /** The checksum of Synod's own part of the state: timers, idempotency keys, events and clients. */
   readonly systemSum: number
-  /** Whether a member serves no calls until it has this digest. */
+  /** A digest is _urgent_ if some member serves no calls until it has been compared. */
   readonly isUrgent: boolean
-  /** Whether `step` has been called for it. */
+  /** Whether any step of the computation has been done. */
   hasBegun: boolean
 }
 
-/** Under the rule `comparisonOnRequest`, only this many first commands cause digests. Most bugs show up that early. */
+/**
+ * Once the cluster has turned on the rule `comparisonOnRequest`, digests are scheduled only during this many first
+ * commands, when most bugs show up. Later ones must be requested.
+ */
 const earlyCommands = 1000
 
 /**
@@ -30,9 +34,9 @@ const earlyCommands = 1000
  */
 export class OwnDigests {
   private readonly state: MachineState
-  /** The newest decided entry that asks for a digest, or 0 if none has. A replay skips the earlier ones. */
-  private requested: Index = 0
-  /** Whether a member waits for that digest, or for one that it has replaced. */
+  /** The index of the newest entry that requests a digest, or 0. Only the newest counts, so a replay skips the others. */
+  private requestedIndex: Index = 0
+  /** Whether that request is urgent, or has replaced an urgent one. */
   private isRequestUrgent = false
   private work: Work | undefined
 
@@ -44,36 +48,43 @@ export class OwnDigests {
     return this.work !== undefined
   }
 
-  /** Whether a member serves no calls until it has the digest that is being computed. */
+  /** Whether the digest that is being computed is urgent. */
   get isUrgent(): boolean {
     return this.work?.isUrgent === true
   }
 
   /** Asks for a digest after the entry at `index`, which is decided but may not be applied yet. */
   request(index: Index, isUrgent: boolean): void {
-    this.requested = index
+    this.requestedIndex = index
     this.isRequestUrgent ||= isUrgent
   }
 
   /** Called after each entry. Begins a digest if one is due. */
   applied(index: Index): void {
     const { state } = this
-    const isRequested = index === state.lastMigrationIndex || (index === this.requested && state.isSupported)
-    if (!this.isScheduled() && !isRequested) return
+    const isAfterMigration = index === state.lastMigrationIndex
+    const isRequested = index === this.requestedIndex
+    // A request can be served only if this member's code supports the state's version.
+    const isNeeded = isAfterMigration || (isRequested && state.isSupported)
+    const isScheduled = this.advanceSchedule()
+    if (!isScheduled && !isNeeded) return
 
     // The new digest replaces the one in progress, so it inherits that one's urgency.
-    const isUrgent = this.isUrgent || (index === this.requested && this.isRequestUrgent)
-    if (index >= this.requested) this.isRequestUrgent = false
+    const isUrgent = this.isUrgent || (isRequested && this.isRequestUrgent)
+    if (index >= this.requestedIndex) this.isRequestUrgent = false
     this.begin(index, isUrgent)
   }
 
-  /** Whether the schedule calls for a digest. It advances that replicated schedule, so call it after every entry. */
-  private isScheduled(): boolean {
+  /**
+   * Returns whether the schedule calls for a digest now. The schedule is part of the replicated state, so every member
+   * must call this after every entry.
+   */
+  private advanceSchedule(): boolean {
     const { schedule, commands, rules } = this.state
-    if (!isDue(schedule, commands)) return false
+    if (!advanceIfDue(schedule, commands)) return false
 
-    // The scheduled digests end after the early commands. Under load, each member would finish different ones of them,
-    // and those reports would displace the ones that all members have, and that can be compared.
+    // Under load, a member cannot finish every scheduled digest, and each member would finish different ones. Only the
+    // newest reports are kept, so these reports, which cannot be compared, would push out those that can.
     if (rules.comparisonOnRequest && commands > earlyCommands) return false
 
     // A digest that is partly computed is finished first. One that has not had a step yet, as during a replay, is
@@ -111,8 +122,8 @@ export class OwnDigests {
 }
 
 /**
- * Mixes in the checksum of the timers, keys, events and clients, which is 0 if there are none. Two states count as equal
- * if either `sum` or `content` is, so both must include it.
+ * Mixes the checksum of Synod's own part of the state into a digest. It is 0 while that part is empty. Two states count
+ * as equal if they agree in either `sum` or `content`, so it goes into both.
  */
 function withSystemSum(systemSum: number, digest: CountedDigest): CountedDigest {
   if (systemSum === 0) return digest

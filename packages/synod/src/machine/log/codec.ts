@@ -2,21 +2,27 @@
  * Turns the operations of `replicate()` into bytes and back. A log entry is a list of operations, each as its length
  * (u32), one byte for its kind, and its fields.
  *
- * The writer uses the encoding of the cluster's level (see levels.ts). The reader accepts the encodings of all levels,
- * because the log may be old, and operations are in flight while the level is raised.
+ * There are two encodings. The _cluster level_ is a number that rises once all members run a newer release. Levels 0 and
+ * 1 use the _earlier_ encoding, and later levels the _plain_ one. The writer follows the cluster's level. The reader
+ * accepts both encodings, because the log may be old, and operations are in flight while the level is raised.
  *
  * @module
  */
 import { assert, Malformed, Reader, type Writer } from '../../core/index.ts'
-import { isEarlierCommand, readEarlier, revealed, writeEarlier } from './earlier-encoding.ts'
+import { isEarlierCommand, readEarlier, undisguised, writeEarlier } from './earlier-encoding.ts'
 import type { Rules } from './levels.ts'
 import { isNote, type Note, type Operation } from './operations.ts'
 import { encodingOf, encodingOfKind } from './plain-encoding.ts'
 
+/** Writes an operation's kind and fields. `rules` are those of the cluster's level. */
 export function writeOperation(operation: Operation, rules: Rules, out: Writer): void {
-  // Below level 2, `writeEarlier` writes the operation and returns true, unless it has only the plain encoding.
+  if (!rules.plainEncoding) {
+    // Some operations have no earlier encoding, and are written in the plain one at every level.
+    const isWritten = writeEarlier(operation, out)
+    if (isWritten) return
+  }
+
   const { type } = operation
-  if (!rules.plainEncoding && writeEarlier(operation, out)) return
   assert(type !== 'content' && type !== 'nothing', 'the operation has a plain encoding')
 
   const encoding = encodingOf(type)
@@ -30,13 +36,14 @@ export function readEntry(entry: Uint8Array): Operation[] {
   const operations: Operation[] = []
   const input = new Reader(entry)
 
-  while (nextOperation(input)) operations.push(revealed(readWritten(input)))
+  while (nextOperation(input)) operations.push(undisguised(readWritten(input)))
   return operations
 }
 
 /**
- * Limits the reader to the entry's next operation, which follows its length. Returns false at the end of the entry. One
- * reader serves all operations, because a view and a reader for each would cost more than reading the operation.
+ * Reads the length of the entry's next operation, and sets the reader's `end` to the end of that operation. Returns false
+ * if the entry has no more. Moving `end` lets one reader serve all operations. Creating a reader for each would cost more
+ * than reading the operation.
  */
 export function nextOperation(input: Reader): boolean {
   // Lift the previous operation's limit. `control` is the reader's whole buffer, which here is the entry.
@@ -50,8 +57,8 @@ export function nextOperation(input: Reader): boolean {
 }
 
 /**
- * Reads an operation as it is written. Below level 2, some operations are disguised as others, such as a note as a
- * command. Pass the result to `revealed` to get the real one. Throws `Malformed`.
+ * Reads an operation as it is written. The earlier encoding disguises some operations as others, so pass the result to
+ * `undisguised` to get the real one. Throws `Malformed`.
  */
 export function readWritten(input: Reader): Operation {
   const kind = input.u8()
@@ -85,12 +92,16 @@ const commandKind = encodingOf('command').kind
 const runKind = encodingOf('run').kind
 const inputsKind = encodingOf('inputs').kind
 
-/** Every member calls `notesIn` for every entry, so the frequent operations are skipped without being read. */
+/**
+ * Looks at the first bytes of the operation at `start`, and returns false if it is certainly no note. Every member calls
+ * `notesIn` for every entry, so this saves decoding the frequent kinds of operations.
+ */
 function mayBeNote(view: DataView, start: number): boolean {
   const kind = view.getUint8(start)
   if (!isEarlierCommand(kind)) return kind !== commandKind && kind !== runKind && kind !== inputsKind
 
-  // The earlier encodings carry a note in a command of session 0.
+  // The earlier encoding disguises a note as a command of session 0. The session's number directly follows the kind.
+  // Only its low four bytes are tested, which is enough to rule out other commands.
   const sessionAt = start + 1
   return sessionAt + 4 <= view.byteLength && view.getUint32(sessionAt, true) === 0
 }
@@ -98,7 +109,7 @@ function mayBeNote(view: DataView, start: number): boolean {
 /** Returns undefined if the operation is malformed, or is not a note. */
 function readNote(bytes: Uint8Array): Note | undefined {
   try {
-    const operation = revealed(readWritten(new Reader(bytes)))
+    const operation = undisguised(readWritten(new Reader(bytes)))
     return isNote(operation) ? operation : undefined
   } catch (error) {
     if (error instanceof Malformed) return undefined

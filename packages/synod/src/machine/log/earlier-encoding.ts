@@ -1,17 +1,17 @@
 /**
- * How log operations are encoded at cluster levels 0 and 1, while members of earlier builds may have to read them.
- * codec.ts chooses between this and plain-encoding.ts. Each addition had to be invisible to the release before it, or
- * make that release stop, so several meanings are hidden in other fields. No other module knows these forms.
+ * How log operations are encoded at cluster levels 0 and 1, where members of earlier builds may have to read them. Later
+ * levels use plain-encoding.ts.
  *
- * | Meaning | Encoding |
- * |---|---|
- * | A strict command | Its text begins with a space, unless it is a rich value |
- * | A command among dialects | Its text ends with a tab |
- * | A note, or the inputs of an entry | JSON in a command of session 0, which never exists |
- * | The raise to level 1 or 2 | A switch to `reservedVersion` of the machine, with one of `reservedKinds` |
+ * An earlier build cannot read a new field or a new kind of operation. Each addition was therefore disguised as
+ * something that such a build either ignores or safely stops at. No other module knows these disguises:
  *
- * A _strict_ command is checked for mistakes in the user's code. A command _among dialects_ was proposed while members
- * had libraries that behave differently. A _note_ is a message between members. A _raise_ increases the cluster level.
+ * - A _strict_ command is checked for mistakes in the user's code. Its text gets a leading space. A _rich_ text, which
+ *   has values beyond JSON, gets none, because it is always strict.
+ * - A command _among dialects_ was proposed while members had libraries that behave differently. Its text gets a
+ *   trailing tab.
+ * - A _note_, which is a message between members, is written as JSON in a command of session 0. That session never
+ *   exists. The same is done for an entry's _inputs_: the time and the random seed of its commands.
+ * - A _raise_ of the cluster level is written as a switch to `reservedVersion` of the user's machine.
  *
  * @module
  */
@@ -22,18 +22,19 @@ import { commandParts, partsOf, readClient, readDigest, readKey, readTime, write
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOf } from './plain-encoding.ts'
 
-/** The first byte of an operation. An identified command has an idempotency key or a client. */
+/** The first byte of an operation. A timed command has a time. An identified one has an idempotency key or a client. */
 const kinds = { command: 2, digest: 4, timedCommand: 5, identifiedCommand: 7 } as const
 
 /**
- * Builds of 0.1.0 would skip an unknown operation under PBFT, and discard an unknown snapshot as damaged. They do stop,
- * and keep their files, at a version of the machine that they lack.
+ * A version that no machine has. A build of 0.1.0 must stop when the level is raised, and keep its files. It does just
+ * that at a version of the machine that it lacks. An unknown operation would not do, because it skips that under PBFT,
+ * and neither would an unknown snapshot format, which it discards as damaged.
  */
 export const reservedVersion: number = Number.MAX_SAFE_INTEGER
 
 /**
- * The kind of machine that stands for each level. No real machine can have these kinds. Builds of 0.1.0 print them, as
- * in "the log holds the state of a … machine".
+ * A switch to a version also names the kind of machine. In a raise, that name says which level is meant. The names are
+ * worded to fit into the error that a build of 0.1.0 prints: "the log holds the state of a … machine".
  */
 export const reservedKinds: ReadonlyMap<number, string> = new Map([
   [1, "newer Synod release's"],
@@ -92,7 +93,7 @@ const noteCarrier: CommandOperation = {
   isAmongDialects: false,
 }
 
-/** Returns the command's text with the space and the tab that the table above describes. */
+/** Adds the leading space of a strict command, and the trailing tab of a command among dialects. */
 function markedText({ text, isStrict, isAmongDialects }: CommandOperation): string {
   const prefix = isStrict && !isRichText(text) ? ' ' : ''
   const suffix = isAmongDialects ? '\t' : ''
@@ -100,9 +101,9 @@ function markedText({ text, isStrict, isAmongDialects }: CommandOperation): stri
 }
 
 function writeCommand(command: CommandOperation, text: string, out: Writer): void {
+  // `parts` has one bit for each optional part: 1 for the time, 2 for the key, and 4 for the client.
   const parts = partsOf(command)
-  // The bits of a key and a client are both higher than that of the time.
-  const isIdentified = parts > commandParts.time
+  const isIdentified = (parts & (commandParts.key | commandParts.client)) !== 0
 
   if (isIdentified) out.u8(kinds.identifiedCommand)
   else out.u8(parts === 0 ? kinds.command : kinds.timedCommand)
@@ -127,7 +128,7 @@ export function isEarlierCommand(kind: number): boolean {
   return kind === kinds.command || kind === kinds.timedCommand || kind === kinds.identifiedCommand
 }
 
-/** Returns undefined if no earlier encoding has this kind. Pass the result to `revealed`. */
+/** Returns undefined if the earlier encoding does not have this kind. Pass the result to `undisguised`. */
 export function readEarlier(kind: number, input: Reader): Operation | undefined {
   if (kind === kinds.digest) return { type: 'digest', digest: readDigest(input) }
   return isEarlierCommand(kind) ? readCommand(kind, input) : undefined
@@ -144,7 +145,8 @@ function readCommand(kind: number, input: Reader): CommandOperation {
   const key = readKey(input, parts)
   const client = readClient(input, parts)
 
-  // No writer puts a space before a rich value. That text is invalid, so the space is kept for the decoder to refuse.
+  // Undo `markedText`. A space before a rich text is not a mark, since no writer puts one there. It is left in the text,
+  // so that decoding the command fails.
   const hasSpace = marked.startsWith(' ') && !isRichText(marked.slice(1))
   const isStrict = hasSpace || isRichText(marked)
   const isAmongDialects = marked.endsWith('\t')
@@ -164,8 +166,8 @@ function readParts(kind: number, input: Reader): number {
   return parts
 }
 
-/** Returns the operation that is hidden in this one, or else the operation itself. */
-export function revealed(operation: Operation): Operation {
+/** Returns the note, the inputs or the raise that is disguised as this operation, or else the operation itself. */
+export function undisguised(operation: Operation): Operation {
   if (operation.type === 'command' && operation.session === 0) return parseNote(operation.text)
   if (operation.type !== 'upgrade' || operation.version !== reservedVersion) return operation
 

@@ -1,7 +1,10 @@
 /**
- * Notes are messages that members send each other through the log, such as votes. At cluster levels 0 and 1, they and
- * the inputs of an entry are JSON texts inside a dummy command. This file writes and parses those texts for
- * earlier-encoding.ts.
+ * Writes and parses the JSON form of two kinds of log operations:
+ *
+ * - _notes_, which are messages that members send each other through the log, such as votes
+ * - _inputs_, which begin every entry, and have the time and the random seed for its commands
+ *
+ * This form is used at cluster levels 0 and 1, where earlier-encoding.ts puts the text into a dummy command.
  *
  * @module
  */
@@ -16,22 +19,25 @@ const nothing: JsonOperation = { type: 'nothing' }
 export function noteText(operation: JsonOperation): string {
   if (operation.type !== 'compare') return JSON.stringify(operation)
 
+  // In JSON, `resetsSum` is named `reset`, and `isUrgent` does not exist.
   return JSON.stringify(operation.resetsSum ? { type: 'compare', reset: true } : { type: 'compare' })
 }
 
-/** Every entry begins with its _inputs_, the time and random seed of its commands. This costs less than `JSON.parse`. */
+/** Inputs are parsed for every entry, and matching their usual form costs less than `JSON.parse`. */
 const usualInputs = /^\{"type":"inputs","time":([1-9]\d{0,14}),"seed":"([\w-]*)"\}$/
 
 /**
  * Returns the operation `nothing` for a text that is malformed or has an unknown type, as a Byzantine member may write.
  */
 export function parseNote(text: string): JsonOperation {
-  const inputs = usualInputs.exec(text)
-  if (inputs !== null) return { type: 'inputs', time: Number(inputs[1]), seed: inputs[2] ?? '' }
+  const match = usualInputs.exec(text)
+  if (match !== null) return { type: 'inputs', time: Number(match[1]), seed: match[2] ?? '' }
 
   const fields = parseObject(text)
-  if (fields?.['type'] === 'compare') return { type: 'compare', resetsSum: fields['reset'] === true, isUrgent: false }
-  return fields !== undefined && isValid(fields) ? (fields as JsonOperation) : nothing
+  if (fields === undefined) return nothing
+
+  if (fields['type'] === 'compare') return { type: 'compare', resetsSum: fields['reset'] === true, isUrgent: false }
+  return isValid(fields) ? (fields as JsonOperation) : nothing
 }
 
 function parseObject(text: string): Fields | undefined {
@@ -46,16 +52,23 @@ function parseObject(text: string): Fields | undefined {
 
 /** Whether the object has a known type, and the fields of that type. */
 function isValid(fields: Fields): boolean {
-  const { type, voters, rejected, applied, index, sum, content, extra = [], id, time, seed } = fields
-  switch (type) {
-    case 'inputs':
+  switch (fields['type']) {
+    case 'inputs': {
+      const { time, seed } = fields
       return Number.isSafeInteger(time) && typeof seed === 'string'
-    case 'clock':
+    }
+    case 'clock': {
+      const { id, time } = fields
       return Number.isSafeInteger(id) && (time === undefined || Number.isSafeInteger(time))
-    case 'votes':
+    }
+    case 'votes': {
+      const { voters, rejected, applied } = fields
       return Number.isSafeInteger(voters) && areIntegers(rejected) && areIntegers(applied)
-    case 'content':
+    }
+    case 'content': {
+      const { index, sum, content, extra = [] } = fields
       return areIntegers([index, sum]) && isSum(content) && Array.isArray(extra) && extra.every(isSum)
+    }
     default:
       return false
   }

@@ -25,6 +25,7 @@ export function partsOf({ time, key, client }: Parts): number {
   return parts
 }
 
+/** Writes the parts that are present, but not their flags. `u53` is an unsigned integer of up to 53 bits. */
 export function writeParts(out: Writer, { time, key, client }: Parts): void {
   if (time !== undefined) out.u53(time)
 
@@ -43,6 +44,8 @@ export function writeParts(out: Writer, { time, key, client }: Parts): void {
   }
 }
 
+// Each of the next three functions reads one part if the flags in `parts` announce it, and otherwise returns undefined.
+
 export function readTime(input: Reader, parts: number): number | undefined {
   return (parts & commandParts.time) === 0 ? undefined : input.u53()
 }
@@ -57,7 +60,7 @@ export function readClient(input: Reader, parts: number): ClientCall | undefined
   return { id: input.text(), sequence: input.u53(), lowest: input.u53(), since: input.u53() }
 }
 
-/** Writes a member's checksum of its state. It omits the field `details`, which only the plain encoding has. */
+/** Writes a member's checksum of its state. An encoding that also has `Digest.details` writes them after this. */
 export function writeDigest(out: Writer, { member, index, sum, length }: Digest): void {
   out.text(member)
   out.u53(index)

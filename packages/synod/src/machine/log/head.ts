@@ -1,7 +1,9 @@
 /**
  * The _head_ is the JSON at the start of a snapshot, with Synod's own counters, sessions and effects. This file writes
- * and validates it. Each cluster level writes the oldest format that can hold the head, so that earlier releases can
- * read it.
+ * and validates it.
+ *
+ * The format depends on the _cluster level_, a number that rises once all members run a newer release. The head's field
+ * `v` names the format. It is always the oldest one that can hold the head, so that earlier releases can read it.
  *
  * | `v` | Cluster | Further fields |
  * |---|---|---|
@@ -24,14 +26,20 @@ import { newestLevel, unknownLevelMessage } from './levels.ts'
 
 /** What a snapshot has beside the user's state. */
 export interface Head {
+  /** How many commands were applied or rejected. */
   readonly commands: number
+  /** The number of the newest session. Members propose commands in sessions, by which a repeat is recognized. */
   readonly lastSession: number
   readonly sessions: WrittenSessions
+  /** The ID of the newest effect that a command has requested. */
   readonly lastEffect: number
+  /** The effects that are still to be performed, as pairs of an ID and an effect. */
   readonly effects: readonly (readonly [number, unknown])[]
+  /** When members next compare checksums of their states, and what they have reported. */
   readonly digests: DigestSchedule
-  /** The machine's version and the time of its latest command. Both are absent at version 0. */
+  /** The version of the user's machine. Absent at version 0. */
   readonly version?: number
+  /** The time of the latest command. Absent at version 0. */
   readonly clock?: number
   /** The kind of machine that wrote the state. Absent at version 0, and before the first command if there is no state. */
   readonly kind?: string | undefined
@@ -45,7 +53,7 @@ export interface Head {
    * Absent if something else has changed the state since.
    */
   readonly lastRun?: number
-  /** Present in a snapshot in which the pages of the `SystemState` follow the head. */
+  /** Present if the head is followed by Synod's stored timers, idempotency keys, events or clients. */
   readonly hasPages?: true
 }
 
@@ -61,11 +69,12 @@ function formatOf({ version, level }: Head): number {
 /** Under PBFT, members of two releases must write the same bytes, so the order of the fields matters. */
 export function headText(head: Head): string {
   const { level, hasPages, ...fields } = head
+  // Level 1 is written as `finalized`, and level 2 and above as `level`. A field that is undefined is omitted.
   const finalized = level === 1 ? true : undefined
-  const plainLevel = level >= firstPlainLevel ? level : undefined
+  const levelField = level >= firstPlainLevel ? level : undefined
 
   return encodeValue(
-    { v: formatOf(head), ...fields, finalized, level: plainLevel, hasPages },
+    { v: formatOf(head), ...fields, finalized, level: levelField, hasPages },
     'the head of the snapshot',
   )
 }
@@ -75,10 +84,11 @@ export function parseHead(text: string): Head {
   const stored = decodeValue(text)
   if (!hasFields(stored, { v: 'number' })) throw new Malformed('the snapshot of the state machine has no version')
 
-  const { v, finalized, level: plainLevel, ...fields } = stored
-  const level = plainLevel ?? (finalized === true ? 1 : 0)
+  const { v, finalized, level: levelField, ...fields } = stored
+  const level = levelField ?? (finalized === true ? 1 : 0)
 
-  // A member discards a snapshot that is malformed, so a later level must be recognized first.
+  // A member discards a malformed snapshot. That must not happen to the intact snapshot of a later release, so the level
+  // is checked before anything else can throw `Malformed`.
   if (isNumber(level) && level > newestLevel)
     throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
   if (Number(v) > newestFormat)
@@ -102,17 +112,19 @@ function invalidHead(): Malformed {
 }
 
 /**
- * A _barrier_ precedes the real head from level 1 on. Builds of 0.1.0 read it as a valid head with a machine version
- * that they lack, so they stop and keep their files. They would discard an unknown format as damaged.
+ * Returns a _barrier_: a fake head that precedes the real one from level 1 on, to protect the snapshot from builds of
+ * 0.1.0. Such a build would discard a snapshot in an unknown format as damaged. The barrier looks to it like a valid
+ * head with a version of the machine that it lacks, so it stops and keeps its files.
  */
 function barrierWith(kind: string): string {
   const empty = { commands: 1, lastSession: 0, sessions: [], lastEffect: 0, effects: [] }
   return JSON.stringify({ v: 2, ...empty, digests: { next: 1, reports: [] }, clock: 0, version: reservedVersion, kind })
 }
 
+/** The barriers by level. Each level has a made-up kind of machine, which the earlier build prints in its error. */
 const barriers = new Map([...reservedKinds].map(([level, kind]) => [level, barrierWith(kind)]))
 
-/** Returns the text that precedes the head of a snapshot at this level, if any. */
+/** Returns the barrier for a snapshot at this level. Level 0 has none, and all levels from 2 on share one. */
 export function barrierAt(level: number): string | undefined {
   return barriers.get(Math.min(level, firstPlainLevel))
 }
@@ -127,6 +139,7 @@ function isHead(head: unknown): head is Head {
   const { sessions, effects, digests, version, clock, kind, level } = head
   if (!Number.isSafeInteger(level) || Number(level) < 0) return false
 
+  // `version` and `clock` are either both present or both absent, and `kind` requires them.
   const isVersioned = isNumber(version) && version > 0 && isNumber(clock)
   if (!isVersioned && (version !== undefined || clock !== undefined)) return false
   if (kind !== undefined && (!isVersioned || typeof kind !== 'string')) return false
@@ -137,6 +150,7 @@ function isHead(head: unknown): head is Head {
   if (keyRetention !== undefined && !hasFields(keyRetention, { duration: 'number', since: 'number' })) return false
 
   const isSchedule = hasFields(digests, { next: 'number' }) && isList(digests['reports'], isReport)
+  // An effect may be any value.
   return isSchedule && isList(sessions, isSession) && isNumbered(effects, () => true)
 }
 
@@ -155,7 +169,7 @@ function isList(value: unknown, isItem: (item: unknown) => boolean): boolean {
   return Array.isArray(value) && value.every(isItem)
 }
 
-/** Whether the value is the list of entries of a map with numbers as keys. */
+/** Whether the value is a list of `[number, item]` pairs, in which `isItem` accepts each item. */
 function isNumbered(value: unknown, isItem: (item: unknown) => boolean): boolean {
   return isList(value, (entry) => Array.isArray(entry) && isNumber(entry[0]) && isItem(entry[1]))
 }

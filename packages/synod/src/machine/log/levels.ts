@@ -1,13 +1,14 @@
 /**
- * The cluster level is one integer in the replicated state. It selects the formats and rules that are in force, so that
- * members of two releases apply each entry alike, and an old log replays as it did.
+ * The _cluster level_ lets members of two Synod releases run side by side. It is one integer in the replicated state,
+ * which is raised once all members support a higher one. Each change in format or behavior is a named _rule_ that some
+ * level turns on. Code checks the rule, so all members apply an entry alike, and an old log replays as it first did.
  *
  * @module
  */
 
 /**
- * The rules that each level adds. A row's index is its level, and a level includes the rules of all lower ones. A
- * released row never changes. Releases before 0.2.0 are named by their commits.
+ * The rules that each level adds to those of the lower levels. The index in this array is the level. A level never
+ * changes once it is released. Releases before 0.2.0 are named by their commits.
  */
 const levels = [
   // 0: build d088bcb2 and earlier ones.
@@ -26,14 +27,14 @@ const levels = [
 
   // 2: release 0.2.0.
   [
-    'plainEncoding', // Operations and snapshots have a field for each meaning.
+    'plainEncoding', // Operations and snapshots use a direct format, without disguises for earlier builds.
     'virtualRowidLimit', // A virtual table of SQLite may not have the largest 64-bit integer as a rowid.
-    'comparisonOnRequest', // Members compare their states when one asks, and say how they came by theirs.
-    'keptTimers', // A timer is kept if its command throws, and waits if its command is missing.
-    'sharedKeyRetention', // One retention applies to all idempotency keys, including the stored ones.
-    'lineages', // Effect IDs jump to an unused range after a restore.
-    'runs', // The leader may run a command, and put its writes into the log.
-    'signedBatches', // Under PBFT, a client may sign its commands, and have its queries ordered.
+    'comparisonOnRequest', // Members compare their states when one asks, and report whether theirs is a peer's copy.
+    'keptTimers', // A timer is kept if its command throws, and waits if the code lacks its command.
+    'sharedKeyRetention', // All idempotency keys, including the stored ones, are kept for the same time.
+    'lineages', // After a restore, the IDs of effects jump to an unused range.
+    'runs', // The leader alone may run a command, and put the command's writes into the log.
+    'signedBatches', // Under PBFT, a client may sign its commands, and have its queries run through the log.
   ],
 ] as const
 
@@ -53,14 +54,13 @@ export function rulesAt(level: number): Rules {
 /** The rules of one command, which its proposer has chosen and the log records. */
 export interface CommandRules {
   /**
-   * A strict command may contain values beyond JSON, and so may its result and effects. It is also rejected for
-   * mistakes in `apply` that the earliest builds let pass. Only a machine without a version has commands that are not
-   * strict.
+   * A strict command, its result and its effects may contain values beyond JSON, such as a `Map`. It is also rejected if
+   * `apply` makes a mistake that the earliest builds let pass. All commands of a machine with a version are strict.
    */
   readonly isStrict: boolean
   /**
-   * Whether the members' libraries were known to behave differently when it was proposed. The storage then rejects the
-   * command if its result would differ.
+   * Members have different _dialects_ if their libraries, such as SQLite, behave differently. This is true if that was
+   * known when the command was proposed. The storage then rejects the command if its result depends on the dialect.
    */
   readonly isAmongDialects: boolean
 }

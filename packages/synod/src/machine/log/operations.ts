@@ -6,9 +6,16 @@ import type { TimedRow } from '../system/timed-table.ts'
 import type { CommandRules } from './levels.ts'
 
 /**
- * What members put into the log, however it is encoded. An entry is a list of operations from one member, its origin.
+ * What members put into the log, however it is encoded. A log entry is a list of operations from one member, which is
+ * the entry's _origin_. These terms recur below:
  *
- * A _rule_, such as `keptTimers`, is a behavior that a cluster level turns on. levels.ts lists them.
+ * - A _session_ belongs to one member, which numbers its commands in it, so that a repeated command is recognized.
+ * - A _timer_ is a command that is scheduled for later. It is _pending_ until it fires, _failed_ if its command has
+ *   thrown, and _waiting_ while some member's code lacks its command.
+ * - An _effect_ is an action outside the cluster that a command requests, and the leader performs.
+ * - A _digest_ is a checksum of a member's state. Members compare digests to detect divergence.
+ * - A _rule_, such as `keptTimers`, is a behavior that is turned on once all members run a release that has it. The
+ *   _cluster level_ is the number that says which rules are on.
  *
  * Numbers of sessions, commands and effects begin at 1.
  */
@@ -25,16 +32,19 @@ export type Operation =
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
   | RunOperation
-  /** Gives a call the outcome that it already has, or refuses it. It does nothing if the call's command would have to run. */
+  /**
+   * With `execution: 'leader'`, answers a call whose command need not run: the call already has an outcome, or must be
+   * refused. In any other case, this does nothing.
+   */
   | { readonly type: 'repeat'; readonly command: CommandOperation }
   /**
-   * Records that an _executor_, a leader with `execution: 'leader'`, is about to run the commands of these timers. If one
-   * of them crashes it, the next leader can tell.
+   * With `execution: 'leader'`, records that a leader is about to run the commands of these timers. `executor` identifies
+   * that leader. If one of the commands crashes it, the next leader can tell from this record.
    */
   | { readonly type: 'attemptTimers'; readonly executor: number; readonly names: readonly string[] }
-  /** A batch of a client that trusts no single member, as the client has written it. `time` is the proposer's clock. */
+  /** Commands that a PBFT client has signed. `text` is the batch as it was signed, and `time` the proposer's clock. */
   | { readonly type: 'signedCommands'; readonly text: string; readonly time: number }
-  /** Such a client's queries. They change nothing, and members run them at this place in the log. */
+  /** Queries of a PBFT client. They change nothing, but all members run them at this place in the log. */
   | { readonly type: 'orderedQueries'; readonly text: string }
   /** Sets the retention of all idempotency keys, in milliseconds. */
   | { readonly type: 'retainKeys'; readonly retention: number; readonly time: number }
@@ -45,7 +55,7 @@ export type Operation =
   | { readonly type: 'upgrade'; readonly version: number; readonly time: number; readonly kind: string }
   /** Raises the cluster level. */
   | { readonly type: 'raise'; readonly level: number }
-  /** Stands for bytes that every release skips. */
+  /** What a malformed or unknown note is decoded as. Every release skips it. */
   | { readonly type: 'nothing' }
   | Note
 
@@ -58,7 +68,7 @@ export interface InputsOperation {
   readonly lineage?: string | undefined
 }
 
-/** The operations of the rule `keptTimers`. Members may have different code, so the log says which commands are missing. */
+/** The operations of the rule `keptTimers`. */
 export type TimerOperation =
   /** Like `fire`, but does nothing after a switch to another version, which may lack the timer's command. */
   | {
@@ -67,9 +77,12 @@ export type TimerOperation =
       readonly time: number
       readonly isAmongDialects: boolean
     }
-  /** Lets a batch of the pending timers with this command wait. */
+  /**
+   * Moves some of the pending timers with this command to the waiting ones. A member cannot decide that from its own
+   * code, because members may have different code.
+   */
   | { readonly type: 'suspendTimers'; readonly command: string }
-  /** Makes a batch of the waiting timers with this command pending again. */
+  /** Moves some of the waiting timers with this command back to the pending ones. */
   | { readonly type: 'resumeTimers'; readonly command: string }
   /** Makes failed timers due. Its result lists the names that it has found. */
   | { readonly type: 'retryTimers'; readonly names: readonly string[] }
@@ -82,46 +95,51 @@ export interface CallIdentity {
   readonly sequence: number
   /** The proposer no longer waits for any command with a lower sequence number. */
   readonly lowest: number
+  /** The idempotency key that the caller has given. */
   readonly key: CommandKey | undefined
+  /** Set if the call comes from a client of `connect()`. */
   readonly client: ClientCall | undefined
 }
 
 export interface CommandOperation extends CallIdentity, CommandRules {
   readonly type: 'command'
-  /** A result of `encodeValue`. */
+  /** The user's command, encoded by `encodeValue`. */
   readonly text: string
-  /** The proposer's clock, in milliseconds since 1970. Only once the machine has a version. */
+  /** The proposer's clock, in milliseconds since 1970. Undefined while the machine has no version. */
   readonly time: number | undefined
 }
 
 /**
- * What a command did when the leader alone ran it. It changes nothing unless the state is the one on which the command
- * ran, and its _subject_, the call or the timer behind the command, has no outcome yet.
+ * A _run_ records what a command did when the leader alone ran it. Members apply it only if their state is the one on
+ * which the command ran, and the call or timer behind the command has no outcome yet. To make the first check possible,
+ * each state has a unique number, its _stamp_.
  */
 export interface RunOperation {
   readonly type: 'run'
-  /** The _stamp_, a unique number, of the state on which the command ran. `version` is the machine's version in it. */
+  /** The stamp of the state on which the command ran. */
   readonly basis: number
+  /** The machine's version in that state. */
   readonly version: number
-  /** The stamp of the state after it. */
+  /** The stamp of the state after the command. */
   readonly stamp: number
+  /** The call or the timer that the command came from. */
   readonly subject: CallSubject | TimerSubject
-  /** The `now` of its context. */
+  /** The time that the command saw as `context.now`. */
   readonly time: number
-  /** Its whole result or its rejection. See `parseOutcome`. */
+  /** The command's result or its rejection, as text. */
   readonly outcome: string
-  /** In the format of the storage's `WriteRecorder`. A rejected command has no writes, effects or requests. */
+  /** What the command wrote, in the storage's own format. A rejected command has no writes, effects or requests. */
   readonly writes: string
-  /** Results of `encodeValue`. */
+  /** The effects that it requested, each encoded by `encodeValue`. */
   readonly effects: readonly string[]
   readonly requested: Requested
 }
 
 /** The timers and events that one command has requested. They take effect only if it is applied. */
 export interface Requested {
-  /** A name alone cancels its timer. */
+  /** Each item is a timer to set, or the name of a timer to cancel. */
   readonly timers: readonly (TimedRow | string)[]
-  /** Results of `encodeValue`. */
+  /** The events to emit, each encoded by `encodeValue`. */
   readonly events: readonly string[]
 }
 
@@ -144,13 +162,14 @@ export interface Digest {
   readonly sum: number
   /** The length of the serialized state. Large states are compared less often. */
   readonly length: number
-  /** Present under the rule `comparisonOnRequest`. Before that, a `ContentNote` has the further checksums. */
+  /** Present under the rule `comparisonOnRequest`. Without it, a separate `ContentNote` has `content` and `extra`. */
   readonly details?: DigestDetails
 }
 
 export interface DigestDetails {
   /** A checksum that does not depend on the snapshot's format. It is null if the state has none. */
   readonly content: number | null
+  /** Checksums of the parts of the state that `Digest.sum` omits. */
   readonly extra: ExtraSums
   /** Whether the state came from a peer's snapshot, and has not been confirmed since. */
   readonly isCopy: boolean
@@ -171,13 +190,19 @@ export interface ClockNote {
 /** Asks every member to report a digest of its state after this entry. */
 export interface CompareNote {
   readonly type: 'compare'
-  /** Whether the origin lacks the running checksum among its `ExtraSums`. Every member then resets its own. */
+  /**
+   * One of the extra checksums is updated by every command, so a member that has missed an update cannot compute it.
+   * This is true if the origin is such a member. All members then restart that checksum here.
+   */
   readonly resetsSum: boolean
   /** Whether the origin serves no calls until the comparison is complete. */
   readonly isUrgent: boolean
 }
 
-/** The origin's outcomes of these commands. Commands are numbered from 1 in log order. */
+/**
+ * Members vote on whether a command that has thrown is rejected. This lists the commands that the origin has rejected,
+ * and those that it has applied. Commands are numbered from 1 in log order.
+ */
 export interface VotesNote {
   readonly type: 'votes'
   /** The number of voters that the origin knew. */
@@ -186,7 +211,7 @@ export interface VotesNote {
   readonly applied: readonly number[]
 }
 
-/** Accompanies the origin's digest with this `index` and `sum`, if that has no details. */
+/** Adds further checksums to the origin's digest with this `index` and `sum`, if that digest has no `details`. */
 export interface ContentNote {
   readonly type: 'content'
   readonly index: Index

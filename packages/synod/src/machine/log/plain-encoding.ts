@@ -1,6 +1,9 @@
 /**
- * How log operations are encoded from cluster level 2 on: one byte for the operation's kind, and then its fields.
- * codec.ts looks up each operation in the table below. Lower levels write some operations as in earlier-encoding.ts.
+ * The _plain_ encoding of log operations: one byte for the operation's kind, and then its fields. operations.ts says
+ * what each operation means.
+ *
+ * The _cluster level_ rises once all members run a newer release. From level 2 on, all operations are written as in the
+ * table below. Lower levels write some of them as in earlier-encoding.ts instead.
  *
  * @module
  */
@@ -11,11 +14,11 @@ import type { Rule } from './levels.ts'
 import type { CommandOperation, Digest, Operation } from './operations.ts'
 import { readRun, writeRun } from './run-encoding.ts'
 
-/** The operations that have a plain encoding. The two others exist only in earlier encodings. */
+/** The operations that have a plain encoding. `content` and `nothing` exist only in the earlier encoding. */
 export type PlainOperation = Exclude<Operation, { type: 'content' | 'nothing' }>
 
 export interface Encoding<Op> {
-  /** A kind is never reused. Earlier encodings have 2, 4, 5 and 7. */
+  /** The operation's first byte. A number is never reused: 2, 4, 5 and 7 belong to the earlier encoding. */
   readonly kind: number
   /**
    * The rule of a cluster level (see levels.ts) that must be in force before the operation is written, because earlier
@@ -208,7 +211,7 @@ const encodingsByKind = new Map<number, Encoding<Operation>>(
   Object.values(encodings).map((encoding) => [encoding.kind, encoding]),
 )
 
-/** Pass only an operation of this type to the encoding's `write`. */
+/** The result's `write` is typed to accept any operation, but the caller must pass one of this `type`. */
 export function encodingOf(type: PlainOperation['type']): Encoding<Operation> {
   return encodings[type]
 }
@@ -217,10 +220,13 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
   return encodingsByKind.get(kind)
 }
 
-/** A command's flag for `isAmongDialects`. It is the next bit above those of `commandParts`. */
+/**
+ * A command has one byte of flags. The bits 1, 2 and 4 say whether its optional parts follow: a time, an idempotency key
+ * and a client. This next bit holds the field `isAmongDialects`.
+ */
 const amongDialectsBit = 8
 
-/** A command in this encoding is always _strict_ (see `CommandRules`), so no flag is written for that. */
+/** The field `isStrict` is not written, because it is always true at the levels that use this encoding. */
 export function writeCommand(out: Writer, command: CommandOperation): void {
   out.u53(command.session)
   out.u53(command.sequence)
@@ -247,6 +253,7 @@ export function readCommand(input: Reader): CommandOperation {
   return { type: 'command', session, sequence, lowest, text, time, key, client, isStrict: true, isAmongDialects }
 }
 
+/** A digest is a member's checksum of its state. This encoding appends its `details` to the fields that all share. */
 function writeDetailedDigest(out: Writer, digest: Digest): void {
   const { content, extra, isCopy, isDisputed } = present(digest.details, 'a digest has details at this level')
 

@@ -5,10 +5,14 @@
  * @module
  */
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
+import type { TimedRow } from '../system/timed-table.ts'
 import { commandParts, partsOf, readClient, readKey, readTexts, writeParts, writeTexts } from './fields.ts'
 import type { Requested, RunOperation } from './operations.ts'
 
-/** The first byte of a subject that is a timer. For a call, that byte has the flags that announce its key and its client. */
+/**
+ * The first byte of a subject says what it is. This value stands for a timer. Any other stands for a call, and consists
+ * of flags that say whether the call has an idempotency key and a client.
+ */
 const timerMark = 0x80
 
 export function writeRun(out: Writer, run: RunOperation): void {
@@ -89,12 +93,13 @@ function writeTimers(out: Writer, timers: Requested['timers']): void {
 }
 
 function readTimers(input: Reader): Requested['timers'] {
-  const timers: Requested['timers'][number][] = []
+  const timers: (TimedRow | string)[] = []
 
+  // `count` reads the number of items, and checks that the input has at least one byte for each.
   for (let left = input.count(1); left > 0; left--) {
     const name = input.text()
     const isCancelled = input.flag()
-    // A row's `unchecked` lists the attempts to run the timer. A new one has none.
+    // In a timer, `value` is the encoded command. `unchecked` lists the attempts to run it, and a new timer has none.
     timers.push(isCancelled ? name : { name, time: input.u53(), value: input.text(), unchecked: '' })
   }
   return timers

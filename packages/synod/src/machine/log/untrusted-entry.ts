@@ -1,6 +1,7 @@
 /**
- * Reads an entry that a Byzantine member may have written. Every member must skip the same entries, so this release
- * refuses exactly what the oldest release of the cluster's level cannot read.
+ * Reads a log entry that a Byzantine member may have written. An entry that cannot be read is skipped, and all members
+ * must skip the same entries, even if they run different releases. This release therefore refuses exactly what the
+ * oldest release that may be in the cluster cannot read.
  *
  * @module
  */
@@ -10,19 +11,20 @@ import { isClientCall } from '../system/clients.ts'
 import { isName } from '../system/limits.ts'
 import { decodeValue, isRichText } from '../values.ts'
 import { nextOperation, readWritten } from './codec.ts'
-import { revealed } from './earlier-encoding.ts'
+import { undisguised } from './earlier-encoding.ts'
 import type { Rules } from './levels.ts'
 import type { CommandOperation, Operation } from './operations.ts'
 import { encodingOfKind } from './plain-encoding.ts'
 
 /** What the members can read, given the state of the cluster before the entry. */
 export interface Readers {
+  /** The features that all members have turned on. Together they make up the _cluster level_. */
   readonly rules: Rules
-  /** The version of the machine. */
+  /** The version of the user's machine, or 0 if it has none. */
   readonly version: number
   /**
-   * False if a member claims to run a build without _strict_ commands. Those are checked for mistakes in the user's code,
-   * and may contain _rich_ values, which are not JSON.
+   * Whether every member claims to run a build that knows _strict_ commands. A strict command is checked for mistakes in
+   * the user's code, and may contain _rich_ values, which are values beyond JSON.
    */
   readonly allKnowStrict: boolean
 }
@@ -33,22 +35,27 @@ export function readUntrustedEntry(entry: Uint8Array, readers: Readers): Operati
   const input = new Reader(entry)
 
   while (nextOperation(input)) {
-    // The operation's first byte is its kind. An empty operation is refused by `readWritten` below.
-    const needs = encodingOfKind(entry[input.at] ?? 0)?.needs
-    if (needs !== undefined && !readers.rules[needs]) throw new Malformed('an operation needs a higher cluster level')
+    // The operation's first byte is its kind. If the operation is empty, `readWritten` below refuses it.
+    const kind = entry[input.at] ?? 0
+    const neededRule = encodingOfKind(kind)?.needs
+    if (neededRule !== undefined && !readers.rules[neededRule])
+      throw new Malformed('an operation needs a higher cluster level')
 
-    // Batches are parsed here only to see whether they are malformed.
     const written = readWritten(input)
+
+    // A client's batch is parsed here only so that a malformed one throws.
     if (written.type === 'signedCommands') readCommandBatch(written.text)
     if (written.type === 'orderedQueries') readQueryBatch(written.text)
 
+    // Low levels disguise some operations as commands. An earlier build checks those as commands, so they are checked
+    // here before the disguise is removed.
     const operation = written.type === 'command' ? checkedCommand(written, readers) : written
-    operations.push(revealed(operation))
+    operations.push(undisguised(operation))
   }
   return operations
 }
 
-/** Throws `Malformed` if the command is invalid, or needs more than the members support. */
+/** Returns the command as all members understand it. Throws `Malformed` if some member would not accept it. */
 function checkedCommand(command: CommandOperation, { rules, version, allKnowStrict }: Readers): CommandOperation {
   const { text, time, key, client } = command
 
@@ -60,10 +67,11 @@ function checkedCommand(command: CommandOperation, { rules, version, allKnowStri
   if (key !== undefined && !isName(key.name)) throw new Malformed('a command has an invalid key')
   if (client !== undefined && !isClientCall(client)) throw new Malformed('a command has an invalid client')
 
-  // A build without strict commands skips an entry with a rich value, and ignores the mark of a strict command.
-  const isLenient = !allKnowStrict && version === 0 && !rules.plainEncoding
-  if (!isLenient) return command
+  // A build without strict commands can be a member only while the machine has no version, and the level is low.
+  const mayHaveOldBuild = !allKnowStrict && version === 0 && !rules.plainEncoding
+  if (!mayHaveOldBuild) return command
 
+  // Do as that build does: skip an entry with a rich value, and treat any other command as not strict.
   if (isRichText(text)) throw new Malformed('a member cannot read a rich value')
   return { ...command, isStrict: false }
 }

@@ -1,8 +1,11 @@
 /**
- * With `execution: 'leader'`, only the leader runs a command. The log gets a _run_: what the command wrote, requested
- * and returned. The leader does not wait for one run to be committed before it makes the next, so it runs commands on a
- * speculative state. Each state has a unique number, its _stamp_, and a run's _basis_ is the stamp of the state that
- * its command saw. Members apply a run only to that state. See README.md.
+ * With `execution: 'leader'`, only the leader runs a command. The log then gets a _run_: a record of what the command
+ * wrote, requested and returned, which all members apply.
+ *
+ * The leader does not wait for one run to be committed before it runs the next command. It therefore runs commands on a
+ * _speculative_ state: the applied state plus the runs that are still in flight. If one of those runs is lost, the later
+ * ones must not be applied either. For that purpose each state has a unique number, its _stamp_. A run's _basis_ is the
+ * stamp of the state that its command saw, and members apply the run only to that state.
  *
  * @module
  */
@@ -26,10 +29,11 @@ export interface SpeculationParts {
   readonly state: MachineState
   /** The leader's clock. */
   readonly time: number
+  /** The rules under which the commands run. */
   readonly rules: CommandRules
   /** Returns a stamp that no other run has. */
   readonly nextStamp: () => number
-  /** Called with the error of each rejected command. Only here does it have its stack trace. */
+  /** Called with the error of each rejected command. The log does not keep the error's stack trace, but this has it. */
   readonly thrown: (error: unknown) => void
 }
 
@@ -38,14 +42,15 @@ type Changes = Pick<RunOperation, 'outcome' | 'writes' | 'effects' | 'requested'
 const nothingRequested: Requested = { timers: [], events: [] }
 
 /**
- * Runs commands on a state that is not committed yet, and describes each as a run. It changes only the storage, and must be
- * used inside `WriteRecorder.speculate`, which undoes that.
+ * Runs commands on the speculative state, and describes each as a run. It writes to the storage, so it must be used
+ * inside `WriteRecorder.speculate`, which undoes those writes afterward. It changes no other part of the state.
  */
 export class Speculation {
   private readonly parts: SpeculationParts
   private readonly recorder: WriteRecorder
-  /** The stamp and the time that the state would have after the runs so far. */
+  /** The stamp of the speculative state. */
   private stamp: number
+  /** The time of the speculative state. It never goes back, even if the leader's clock does. */
   private now: number
 
   constructor(parts: SpeculationParts) {
@@ -65,13 +70,14 @@ export class Speculation {
     const { state } = this.parts
     if (run.basis !== this.stamp || run.version !== state.version) return false
 
+    // The storage reads the current command's rules from `inForce`.
     state.inForce.command = usualCommandRules
     try {
       this.recorder.replay(run.writes, { now: run.time, random: randomOf(run.stamp, run.time) })
     } catch (error) {
       if (error instanceof StorageFailure) throw error
 
-      // It fails again when it is applied, and its caller gets the error then.
+      // The run will fail in the same way when it is applied, and its caller gets the error then.
       state.storage.rollback()
       return false
     }
@@ -89,12 +95,12 @@ export class Speculation {
     return this.append({ type: 'call', session, sequence, lowest, key, client }, stamp, changes)
   }
 
-  /** Runs a timer's command, and returns the run to propose. With `failure`, it is rejected with that error instead. */
+  /** Runs a timer's command, and returns the run to propose. If `failure` is given, the run only reports that error. */
   runTimer(timer: TimedRow, failure?: Error): RunOperation {
     const { system, rules } = this.parts.state
     const { name, time, value } = timer
 
-    // The command may set a timer with the same name again.
+    // A timer fires once, so the run cancels it. That request comes first, so that the command can set it again.
     const requests = new Requests(system, rules)
     requests.cancel(name)
 
@@ -108,13 +114,19 @@ export class Speculation {
     return this.now
   }
 
-  /** Runs an encoded command, and keeps its writes for the rest of the speculation unless it throws. */
+  /**
+   * Runs an encoded command. Unless it throws, its writes stay for the rest of the speculation. `requests` has any
+   * requests that precede the command's own.
+   */
   private record(stamp: number, text: string, requests: Requests | undefined): Changes {
     const { state, rules, thrown } = this.parts
     const command = decodeValue(text)
 
-    // The index is 0 because the command has no place in the log yet. The last argument makes the command strict.
-    const transaction = new Transaction(state, 0, state.version, this.now, true)
+    // A transaction gives the command its context, and collects the effects, timers and events that it requests. The
+    // command has no log index yet.
+    const index = 0
+    const isStrict = true
+    const transaction = new Transaction(state, index, state.version, this.now, isStrict)
     transaction.requests = requests
     state.inForce.command = rules
 
@@ -152,12 +164,16 @@ function changesOf(transaction: Transaction, answer: unknown, writes: Writes): C
   const effects = transaction.effects?.map((effect) => encodeValue(effect, 'effect')) ?? []
   const requested = transaction.requests ?? nothingRequested
 
+  // These texts share the log entry with the writes. A timer that is only a name is a cancellation.
   const texts = [outcome, ...effects, ...requested.events]
   for (const timer of requested.timers) texts.push(typeof timer === 'string' ? timer : timer.name + timer.value)
   return { outcome, writes: writes.textBeside(texts), effects, requested }
 }
 
-/** A rejected command changes nothing. `isLogged` says that the log has its error, so members need not vote on it. */
+/**
+ * The changes of a rejected command: none, apart from its outcome. Members usually vote on a rejection, since a command
+ * may throw on only some of them. `isLogged` says that this error comes from the log, and needs no vote.
+ */
 function rejection(error: unknown): Changes {
   const outcome = outcomeText({ ...thrownOf(error), isLogged: true })
   return { outcome, writes: '', effects: [], requested: nothingRequested }

@@ -11,14 +11,16 @@ export interface WriteRecorder {
   /** Like `Storage.apply`, but also adds the command's writes to `writes`. */
   record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown
   /**
-   * Repeats recorded writes as a tentative change, like `Storage.apply`. `inputs` has the command's time, and a new
-   * generator of the same random numbers. Throws if a write has another outcome than it had on the leader.
+   * Repeats recorded writes. As with `Storage.apply`, the caller then commits them or rolls them back. `inputs` has the
+   * time that the command saw, and a generator that repeats its random numbers. Throws if a write has another outcome
+   * than it had on the leader.
    */
   replay(writes: string, inputs: Pick<CommandContext, 'now' | 'random'>): void
 }
 
-/** A storage whose early versions are of another kind has a recorder only at the later ones. */
+/** A storage that can record writes. */
 export interface RecordingStorage {
+  /** Undefined while the machine is at an early version that keeps its state in a storage without a recorder. */
   readonly writeRecorder: WriteRecorder | undefined
 }
 

@@ -1,7 +1,10 @@
 import { encodeUtf8 } from '../../core/index.ts'
 
-/** How much a command may write, return and request. A log entry has one more mebibyte for the other fields. */
+/** How many bytes a command may write, return and request in all. A log entry has 1 MiB more for its other fields. */
 const runBytesMax = 19 * 2 ** 20
+
+/** The most bytes that the log's encoding adds to one text, such as for its length and a timer's time. */
+const textOverhead = 16
 
 /**
  * Collects the writes of one command while the leader runs it. They go into the log, and the members replay them. Each
@@ -9,18 +12,23 @@ const runBytesMax = 19 * 2 ** 20
  */
 export class Writes {
   private lines = ''
+  /** The length of all lines that were passed to `add`, including any that it has refused. */
   private length = 0
 
   /** The line must not contain a line break. Throws a `RangeError` once the writes cannot fit into a log entry. */
   add(line: string): void {
     this.length += line.length + 1
 
-    // Fail early, so that the command does not keep the leader busy. If it catches this error, `textBeside` rejects it.
+    // Fail now, so that an oversized command does not keep the leader busy. The command may catch this error, but
+    // `length` stays too high, so `textBeside` throws it again.
     if (this.length > runBytesMax) throw tooLarge(this.length)
     this.lines += `${line}\n`
   }
 
-  /** Returns the lines. Throws a `RangeError` if they do not fit into a log entry together with the other texts. */
+  /**
+   * Returns all writes as one text. `others` are the command's other texts, such as its result, which go into the same
+   * log entry. Throws a `RangeError` if they do not all fit.
+   */
   textBeside(others: readonly string[]): string {
     let length = this.length
     for (const text of others) length += text.length + textOverhead
@@ -28,6 +36,7 @@ export class Writes {
     // A UTF-16 code unit takes at most three bytes of UTF-8. The exact size is computed only if that could be too much.
     if (3 * length <= runBytesMax) return this.lines
 
+    // `length` has counted one byte for each code unit. Add the further bytes that UTF-8 needs.
     let bytes = length
     for (const text of [this.lines, ...others]) bytes += encodeUtf8(text).length - text.length
     if (bytes > runBytesMax) throw tooLarge(bytes)
@@ -42,10 +51,7 @@ function tooLarge(bytes: number): RangeError {
   return Object.assign(new RangeError(message), { code: 'too-large' })
 }
 
-/** The most that the encoding adds for a text, such as its length and a timer's time. */
-const textOverhead = 16
-
-/** Calls `visit` with each line of a result of `Writes`. */
+/** Calls `visit` with each line of a text that `Writes.textBeside` has returned. */
 export function forEachWrite(writes: string, visit: (line: string) => void): void {
   for (let start = 0; start < writes.length;) {
     const end = writes.indexOf('\n', start)

@@ -1,13 +1,14 @@
 /**
- * The batches in which a client that trusts no single member sends its calls. A batch is one line with tabs between its
- * fields, and stays that text from the client into the log, so that its signature holds.
+ * Under PBFT, a client may trust no single member. Such a client sends its calls in _batches_, and this file writes and
+ * reads them. A batch is one line with tabs between its fields. It goes into the log exactly as the client wrote it, so
+ * that every member can verify the signature.
  *
  * | Batch of | Fields |
  * |---|---|
- * | Commands | The signature of the rest, a `BatchHead` as JSON, and each command |
- * | Queries | A text that nobody can guess, and each query |
+ * | Commands | The signature of the other fields, a `BatchHead` as JSON, and one field for each command |
+ * | Queries | A nonce (a text that nobody can guess), and one field for each query |
  *
- * A call is `[name, input]` or `[name]`, as a result of `encodeValue`.
+ * Each command or query is a _call_: the array `[name, input]` or `[name]`, encoded by `encodeValue`.
  *
  * @module
  */
@@ -17,12 +18,16 @@ import { isCount, type ClientCall } from '../system/clients.ts'
 import { decodeValue } from '../values.ts'
 
 export const batchCallsMax = 128
-/** A client's newest batch is less than this far ahead of its oldest unfinished one. */
+/** A client numbers its batches. The numbers of its newest and its oldest unfinished batch differ by less than this. */
 export const batchWindow = 16
 
 /**
- * Identifies a batch of commands. Batches have sequence numbers, like the commands of a client that does not sign. `id`
- * tells apart the processes that share a key.
+ * Identifies a batch of commands. These fields come from `ClientCall`:
+ *
+ * - `id` tells apart the processes that share a key.
+ * - `sequence` is the number of this batch.
+ * - `lowest` is the number of the client's oldest unfinished batch.
+ * - `since` is the cluster's count of commands, as the client knew it before it first sent this batch.
  */
 export interface BatchHead extends ClientCall {
   /** Keeps a faulty member from repeating the batch in another cluster. */
@@ -36,15 +41,19 @@ export interface CommandBatch {
   readonly commands: readonly string[]
   /** In base64. */
   readonly signature: string
+  /** The part of the batch that the signature covers. */
   readonly signedText: string
 }
 
-/** An Ed25519 public key in base64. The last character before the padding has two unused bits, which must be zero. */
+/**
+ * An Ed25519 public key in base64, after the prefix that all such keys have. The last character before the padding has
+ * two unused bits. They must be zero, so that each key has only one spelling.
+ */
 const signerForm = /^MCowBQYDK2VwAyEA[\d+/A-Za-z]{42}[048AEIMQUYcgkosw]=$/
 
 /**
- * An Ed25519 signature in base64, whose unused bits must be zero too. Members know a batch by its digest, so if another
- * spelling of it were applied, they would not find the outcomes for its client.
+ * An Ed25519 signature in base64, whose unused bits must be zero too. Members look up a batch's outcomes by a hash of its
+ * text. If a faulty member could have another spelling of the batch applied, the client would not get its outcomes.
  */
 const signatureForm = /^[\d+/A-Za-z]{85}[AQgw]==$/
 
@@ -59,7 +68,7 @@ export function writeCommandBatch(
 
 /** Throws `Malformed`. It does not verify the signature. */
 export function readCommandBatch(text: string): CommandBatch {
-  // The three further fields are the signature, the head, and one call too many, which `checkCalls` then refuses.
+  // Split off no more than the signature, the head, and one call too many, for which `checkCalls` refuses the batch.
   const [signature = '', headText = '', ...commands] = text.split('\t', batchCallsMax + 3)
   if (!signatureForm.test(signature)) throw new Malformed('a batch of commands has no signature')
   checkCalls(commands)
@@ -75,15 +84,15 @@ export function writeQueryBatch(nonce: string, queries: readonly string[]): stri
 
 /** Throws `Malformed`. */
 export function readQueryBatch(text: string): readonly string[] {
-  // The two further fields are the nonce, which is dropped, and one call too many, which `checkCalls` then refuses.
+  // Split off no more than the nonce and one call too many, for which `checkCalls` refuses the batch. Drop the nonce.
   const queries = text.split('\t', batchCallsMax + 2).slice(1)
   checkCalls(queries)
   return queries
 }
 
 /**
- * Parses the calls before any is applied. A JSON parser's errors differ between runtimes, so none may become an
- * outcome.
+ * Throws `Malformed` unless the number of calls is allowed, and each is an encoded array. This is checked before any call
+ * is applied. A syntax error that was found later would become the call's outcome, and runtimes word it differently.
  */
 function checkCalls(calls: readonly string[]): void {
   if (calls.length === 0 || calls.length > batchCallsMax)

@@ -12,7 +12,7 @@ import { rejectionOf } from '../thrown.ts'
 /** Stands for an outcome that the member does not know, or cannot send. */
 export const missingOutcome: string = outcomeText({ type: 'forgotten' })
 
-/** The total length of a batch's outcomes. A response to a client can hold a little more. */
+/** The maximum total length of a batch's outcomes. A response to a client can hold a little more. */
 export const outcomesLengthMax: number = 19 * 2 ** 20
 
 /** Encodes outcomes until they exceed `outcomesLengthMax`. The remaining ones become `missingOutcome`. */
@@ -20,28 +20,33 @@ export function outcomeTexts(outcomes: readonly Outcome[]): string[] {
   let lengthLeft = outcomesLengthMax
 
   return outcomes.map((outcome) => {
-    const text = lengthLeft > 0 ? wholeText(outcome) : missingOutcome
+    if (lengthLeft <= 0) return missingOutcome
+
+    const text = wholeText(outcome)
     lengthLeft -= text.length
     return lengthLeft >= 0 ? text : missingOutcome
   })
 }
 
-/** Unlike `outcomeText`, this keeps a result of any length. */
+/** Encodes one outcome. `outcomeText` alone would drop a long result (an `answer`), but here it is kept. */
 function wholeText(outcome: Outcome): string {
   if (outcome.type !== 'answer') return outcomeText(outcome)
 
   try {
     return answerText(outcome.answer)
   } catch {
-    // The command is already applied, so its caller can only be told that the result is missing.
+    // The result cannot be encoded. The command is already applied, so its caller is told that the result is missing.
     return missingOutcome
   }
 }
 
-/** A name that no error of a user's code is likely to have. */
+/** Marks the errors of `asThrowable`. No error of a user's code is likely to have this name. */
 const refusalName = 'SynodRefusal'
 
-/** Wraps Synod's refusal of a call, so that it is stored like an error of the command. `rejectionOfCall` unwraps it. */
+/**
+ * Synod itself may refuse a call, for example for an invalid input. This wraps the refusal in an ordinary error, so that
+ * it can be stored and sent like an error that the command has thrown. `rejectionOfCall` unwraps it.
+ */
 export function asThrowable({ message, detail }: Rejected): Error {
   const { code, ...data } = detail
   return Object.assign(new Error(message), { name: refusalName, code, data })
@@ -53,7 +58,8 @@ export function rejectionOfCall(thrown: Thrown): Rejected {
   const { detail } = rejection
   if (thrown.name !== refusalName || detail.code !== 'thrown') return rejection
 
-  // The data is missing only if it was too long to store, which happens with the issues of an invalid input.
+  // Undo `asThrowable`. Data that is too long is not stored. Only the list of `issues` of an invalid input gets that
+  // long, so missing data is replaced by an empty list.
   const fields = detail.data ?? { issues: [] }
   return new Rejected(thrown.message, { ...fields, code: detail.errorCode } as RejectedDetail)
 }

@@ -11,12 +11,18 @@ export type VerifyBatch = (batch: CommandBatch) => boolean
 /** The parts of the replicated state that batches use. */
 interface BatchHost {
   readonly system: SystemState
+  /** How many commands the cluster has applied so far. */
   readonly commands: number
 }
 
-/** A batch whose commands are being applied. A command may be postponed, and the batch then continues with it. */
+/**
+ * How far a batch has got. A member may have to postpone a command, and then applies the same batch again later. This
+ * lets it continue with that command.
+ */
 interface Progress {
+  /** The cluster's count of commands when the batch began. */
   readonly commandsBefore: number
+  /** The outcomes of the commands that are done. */
   readonly outcomes: Outcome[]
 }
 
@@ -25,8 +31,8 @@ interface Progress {
  * batch in the log to this class, which verifies it, applies it at most once, and stores its outcomes for the client to
  * fetch.
  *
- * The table of signers is apart from that of other clients, so nobody can write to a client's record without its
- * private key.
+ * The outcomes are kept in `system.signers`, a table with one record for each signing client. Ordinary clients have a
+ * separate table, so nobody can write to a signing client's record without its private key.
  */
 export class SignedBatches {
   private readonly host: BatchHost
@@ -39,8 +45,9 @@ export class SignedBatches {
   }
 
   /**
-   * Returns the outcomes, or undefined if the batch is forged, was applied before, or is too old to tell. `applyCommand`
-   * gets the signer's key in PEM format, and may throw `Postponed`.
+   * Applies the batch, and returns its encoded outcomes. Returns undefined if it is forged, was applied before, or is so
+   * old that the table cannot tell. `applyCommand` applies one command, and postpones it by throwing `Postponed`. Its
+   * `signer` is the client's public key in PEM format.
    */
   apply(batch: CommandBatch, applyCommand: (text: string, signer: string) => Outcome): string[] | undefined {
     const { host } = this
@@ -64,35 +71,38 @@ export class SignedBatches {
     const { system, commands } = this.host
     assert(this.verify !== undefined, 'a member that meets a signed batch can verify it')
 
-    // Several members may propose the same batch, and only the first copy should cost a verification.
-    return system.signers.admits(callOf(batch.head), commands) && this.verify(batch)
+    // Several members may propose the same batch. The table is asked first, so only the first copy costs a verification.
+    return system.signers.admits(asClientCall(batch.head), commands) && this.verify(batch)
   }
 
   /**
-   * Records that the batch was applied, with its outcomes. If the table is full, it records them as forgotten. If it
-   * evicted other records instead, a few large batches could remove them all.
+   * Records that the batch was applied, with its outcomes. If the table is full, the outcomes are recorded as forgotten.
+   * Evicting other records to make room would let a few large batches remove them all.
    */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system
     const hasSpace = signers.length < options.limits.clientsLength
     const outcome: Outcome = hasSpace ? { type: 'answer', answer: texts } : { type: 'forgotten' }
 
-    signers.once(callOf(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
+    // `once` stores whatever `apply` returns. The commands have already run, so `apply` only hands over their outcome.
+    signers.once(asClientCall(head), commandsBefore, { apply: () => outcome, conclude: (known) => known })
   }
 
   /** Returns the stored outcomes of a batch, or undefined if it may still be applied. It does not verify the batch. */
   outcomesOf({ head, commands }: CommandBatch): readonly string[] | undefined {
-    const { system, commands: count } = this.host
-    const call = callOf(head)
+    const { system, commands: commandsApplied } = this.host
+    const call = asClientCall(head)
 
-    // `since` is a count of commands that the client has seen. A member that has applied fewer lags, and cannot tell yet.
-    if (count < head.since || system.signers.admits(call, count)) return undefined
+    // If the client had already seen more commands than this member has applied, the member lags and cannot tell yet.
+    const isLagging = commandsApplied < head.since
+    if (isLagging || system.signers.admits(call, commandsApplied)) return undefined
 
     const stored = system.signers.outcomeOf(call)
     return stored?.type === 'answer' ? (stored.answer as string[]) : commands.map(() => missingOutcome)
   }
 }
 
-function callOf({ signer, id, sequence, lowest, since }: BatchHead): ClientCall {
+/** The table treats a whole batch as one call, of a client that is named by both its key and its ID. */
+function asClientCall({ signer, id, sequence, lowest, since }: BatchHead): ClientCall {
   return { id: `${signer} ${id}`, sequence, lowest, since }
 }

@@ -2,16 +2,20 @@ import { encodeUtf8, sha256 } from '../../core/index.ts'
 import type { CallIdentity } from '../log/operations.ts'
 
 /**
- * Under PBFT, tells a client's real call from one that a faulty member has made up under the client's ID. `Clients`
- * keeps the result beside each outcome, and the outcome is reported only to a call with the same digest.
+ * Returns a hash that tells a client's real call from a forged one. Under PBFT, a faulty member can propose any command
+ * under a client's ID and call number, so those two prove nothing. Each member therefore keeps this hash beside a call's
+ * outcome, and reports the outcome only to a call with the same hash.
  *
- * It hashes what all attempts of one call have in common: its encoded command (`text`), its idempotency key and `since`.
- * The client's ID and the call's number prove nothing, because a Byzantine member may propose anything under them. The
- * digest is not replicated or stored, and may change between releases.
+ * The hash covers what all attempts of one call have in common:
  *
- * `since` is the count of commands that the client saw before its first attempt. A call is applied only if the client's
- * record covers all commands after `since`. An outcome with the call's true `since` is therefore its first one. Without
- * `since` in the digest, a faulty member could raise it, and have the call applied again after the record's eviction.
+ * - `text`, the encoded command.
+ * - The idempotency key.
+ * - `client.since`, the cluster's count of commands as the client knew it before its first attempt. Members refuse a
+ *   call if they have evicted outcomes from after that count, because they may have applied it already. A faulty member
+ *   could get around this by raising `since`, and so have the call applied twice. With `since` in the hash, that second
+ *   outcome is not reported to the client.
+ *
+ * The hash is neither replicated nor stored, so it may change between releases.
  */
 export function callDigestOf({ key, client }: CallIdentity, text: string): string {
   const identity = JSON.stringify([client?.since, key?.name, key?.fingerprint])

@@ -1,10 +1,12 @@
 /**
- * A client of `connect()` may retry a call through another member, so a member's session cannot recognize the retry.
- * This part of the replicated state does: it keeps a record for each client, with the outcomes that the client still
- * waits for.
+ * Makes sure that a call from a client of `connect()` is applied at most once. The client may retry the call through
+ * another member, so no single member can recognize the retry. The replicated state therefore keeps a _record_ for each
+ * client, with the outcomes that the client still waits for.
  *
- * Records are evicted at a limit. The _horizon_ is the number of the latest command in any evicted record. A call that
- * was first sent before that may have been in one, so it is refused as `expired`, and is never applied twice.
+ * The number of records is limited, so old ones are evicted, and their calls can no longer be recognized. To stay safe,
+ * the cluster numbers all its commands, and remembers the _horizon_: the highest command number in any evicted record.
+ * Each call says how many commands there were before it was first sent. If that is less than the horizon, the call may
+ * have been in an evicted record, and it is refused as `expired`.
  *
  * @module
  */
@@ -26,23 +28,27 @@ export interface ClientCall {
 
 type ClientLimits = Pick<SystemLimits, 'clients' | 'clientsLength'>
 
+/** The record of one client. */
 interface Client {
   readonly id: string
-  /** The horizon when this record was created. The record is complete for the client's calls after that command. */
+  /** The horizon when this record was created. Calls from before that may be missing here, but no later ones. */
   readonly floor: number
-  /** The number of its latest command in the cluster. */
+  /** The cluster's number for this client's latest command, or 0 before the first. */
   latest: number
   /** The client no longer waits for any call with a lower sequence number. */
   lowest: number
-  /** Results of `outcomeText`, by sequence number. */
+  /** The encoded outcomes, by the sequence numbers of their calls. */
   readonly outcomes: Map<number, string>
-  /** In Byzantine mode, the digest of the call behind each outcome that this process has computed. Not replicated. */
+  /**
+   * Under PBFT, a hash of each call that this process has applied, by sequence number. It tells the real call from one
+   * that a faulty member has forged with the same number. It is not replicated.
+   */
   digests?: Map<number, string>
-  /** Caches the record's page. It is cleared when the record changes. */
+  /** Caches the record's stored form. It is cleared when the record changes. */
   text: string | undefined
 }
 
-/** Counts toward the limit for each outcome, beside its text. */
+/** Each outcome counts toward the length limit with its text, plus this much. */
 const outcomeOverhead = 64
 const expired: Outcome = { type: 'refused', code: 'expired' }
 
@@ -57,14 +63,14 @@ export function isCount(value: unknown): value is number {
 /**
  * The records of all clients. The least recently used one is evicted first.
  *
- * Each record is stored as one page, whose ID is the number of the client's latest command. Page 0 has the horizon.
+ * For storage, each record is one _page_, a text with a numeric ID. The ID is the number of the client's latest command,
+ * so the order of the pages is the order of use. Page 0 has the horizon.
  */
 export class Clients implements Paged {
-  /** The space that the outcomes take. */
+  /** The total length of the outcomes, with their overhead. */
   length = 0
-  /** The latest command of any evicted client. */
   private horizon = 0
-  /** The XOR of all records' `latest`, for the checksum. */
+  /** The XOR of all records' `latest`. It is a part of `sum`, the checksum that members compare. */
   private latestSum = 0
   /** Ordered from least to most recently used. */
   private readonly clients = new Map<string, Client>()
@@ -73,12 +79,13 @@ export class Clients implements Paged {
   private readonly limits: ClientLimits
   /**
    * The records that have changed since the last save, each with the ID of the page that it had then, or 0 if it had none.
-   * Undefined unless the storage has its own files.
+   * Undefined if changes are not tracked.
    */
   private readonly unsaved: Map<Client, number> | undefined
-  /** See `isVerified`. */
+  /** The results of `once` that are known to belong to the very call that was passed to it. */
   private readonly verified = new WeakSet<Outcome>()
 
+  /** `isSaved` turns on the tracking of changes, for a storage that saves changed pages in its own files. */
   constructor(isSaved: boolean, limits: ClientLimits) {
     this.limits = limits
     this.unsaved = isSaved ? new Map() : undefined
@@ -94,16 +101,17 @@ export class Clients implements Paged {
     return text === undefined ? undefined : parseOutcome(text)
   }
 
-  /** Whether `once` would call `attempt.apply`. */
+  /** Whether the call is new and has not expired. `commands` is the number of commands that the cluster has applied. */
   admits(call: ClientCall, commands: number): boolean {
     const client = this.clients.get(call.id) ?? newClient(call.id, this.horizon)
     return !client.outcomes.has(call.sequence) && !hasExpired(call, client, commands)
   }
 
   /**
-   * Returns the stored outcome of the call, or else applies it and stores the outcome. `commands` is the count before
-   * this call. Nothing changes if `attempt` throws. In Byzantine mode, pass the result of `callDigestOf`. It affects
-   * neither the replicated state nor the outcome, only `isVerified`.
+   * Returns the stored outcome of the call, or else applies it with `attempt.apply` and stores the outcome. Nothing
+   * changes if `attempt` throws. `commands` is the number of commands that the cluster has applied before this call.
+   *
+   * Under PBFT, pass the call's hash as `digest`. It affects only `isVerified`, not the replicated state or the outcome.
    */
   once(call: ClientCall, commands: number, attempt: Attempt, digest?: string): Outcome {
     const { id, sequence, lowest } = call
@@ -111,6 +119,7 @@ export class Clients implements Paged {
 
     const known = client.outcomes.get(sequence)
     if (known !== undefined) {
+      // This is a retry. `conclude` counts it as a command, without running it.
       const repeated = attempt.conclude(parseOutcome(known))
       if (digest !== undefined && client.digests?.get(sequence) === digest) this.verified.add(repeated)
       return repeated
@@ -134,9 +143,11 @@ export class Clients implements Paged {
   }
 
   /**
-   * Whether this process knows that a result of `once` is the one and only outcome of the call that got it. It does not
-   * know that if another command had the call's number, or if the outcome came in a snapshot. The refusal `expired` is
-   * never verified: a Byzantine member can have a call applied, and then make the table forget it.
+   * Whether a result of `once` is certainly the one and only outcome of that very call. It is false in three cases:
+   *
+   * - A different command was applied under the call's sequence number.
+   * - The outcome came in a snapshot, which has no hashes of calls.
+   * - The outcome is `expired`. A faulty member can have a call applied, and then make the table forget it.
    */
   isVerified(outcome: Outcome): boolean {
     return this.verified.has(outcome)
@@ -151,11 +162,14 @@ export class Clients implements Paged {
     if (this.unsaved?.has(client) === false) this.unsaved.set(client, client.latest)
   }
 
+  /** Notes the number of the client's latest command, and makes its record the most recently used one. */
   private markUsed(client: Client, command: number): void {
+    // XOR takes the old number out of the sum, and puts the new one in.
     this.latestSum ^= client.latest ^ command
     client.latest = command
     if (client === this.newest) return
 
+    // A map keeps the order of insertion, so this moves the record to the end.
     this.clients.delete(client.id)
     this.clients.set(client.id, client)
     this.newest = client
@@ -166,7 +180,10 @@ export class Clients implements Paged {
     this.length += text.length + outcomeOverhead
   }
 
-  /** Deletes the outcomes below `lowest`, in the order of arrival. One that has arrived out of order goes a little later. */
+  /**
+   * Deletes the outcomes with sequence numbers below `lowest`. It goes through them in their order of arrival, and stops
+   * at the first that is still needed. An outcome that arrived out of order is therefore deleted by a later call.
+   */
   private forgetBelow(client: Client, lowest: number): void {
     client.lowest = lowest
     for (const [sequence, text] of client.outcomes) {
@@ -177,6 +194,7 @@ export class Clients implements Paged {
     }
   }
 
+  /** Evicts the least recently used records until the table is within its limits. */
   private evict(): void {
     for (const client of this.clients.values()) {
       if (!this.isOverLimit) return
@@ -192,19 +210,21 @@ export class Clients implements Paged {
   /** Pages must be loaded in ascending order. Throws `Malformed`. */
   load(page: string, text: string): void {
     if (page === '0') {
-      this.horizon = countIn(text)
+      this.horizon = parseCount(text)
       return
     }
 
     // A record's page has its fields with tabs between them, as `textOf` writes it.
     const [id = '', floor, lowest, ...outcomes] = text.split('\t')
-    const client = { id, floor: countIn(floor), latest: 0, lowest: countIn(lowest), outcomes: new Map(), text }
-    this.markUsed(client, countIn(page))
+    const client = { id, floor: parseCount(floor), latest: 0, lowest: parseCount(lowest), outcomes: new Map(), text }
+    this.markUsed(client, parseCount(page))
 
     // Sequence numbers and outcomes alternate.
-    for (let at = 0; at < outcomes.length; at += 2) this.remember(client, countIn(outcomes[at]), outcomes[at + 1] ?? '')
+    for (let at = 0; at < outcomes.length; at += 2)
+      this.remember(client, parseCount(outcomes[at]), outcomes[at + 1] ?? '')
   }
 
+  /** Returns all pages. The one for the horizon is omitted while the horizon is 0. */
   all(): ReturnType<Paged['all']> {
     const clients = [...this.clients.values()]
     const ids = clients.map(({ latest }) => latest)
@@ -218,12 +238,14 @@ export class Clients implements Paged {
     return horizon === 0 ? { ids: [], texts: [] } : { ids: [0], texts: [String(horizon)] }
   }
 
-  /** Returns the pages to write or, with undefined, to delete. A record that is used moves to a page with a new ID. */
+  /** Returns the changes since the last call, as pairs of a page's ID and its text. The text undefined deletes the page. */
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
     for (const [client, savedId] of this.unsaved ?? []) {
+      // The record has been used or evicted since it was saved. Either way, its old page is obsolete.
       if (savedId > 0) changes.push([savedId, undefined])
 
+      // An eviction has moved the horizon, which is on page 0.
       const isEvicted = this.clients.get(client.id) !== client
       changes.push(isEvicted ? [0, String(this.horizon)] : [client.latest, textOf(client)])
     }
@@ -250,7 +272,7 @@ function textOf(client: Client): string {
   return client.text
 }
 
-function countIn(text: string | undefined): number {
+function parseCount(text: string | undefined): number {
   if (!isCount(Number(text))) throw new Malformed('it has an invalid number')
   return Number(text)
 }

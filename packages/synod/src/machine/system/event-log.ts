@@ -16,6 +16,7 @@ export type Unreadable = 'expired' | 'ahead' | 'foreign'
 const countDigits = 16
 /** A position is the count, a hyphen and eight hexadecimal digits, such as `0000000000000042-9e3779b1`. */
 const positionLength = countDigits + 9
+/** A line with only a position, and then at least one line with a position, a tab and an event. */
 const validPage = /^\d{16}-[\da-f]{8}\n(?:\d{16}-[\da-f]{8}\t[^\n]+\n)+$/
 
 export function isPosition(value: unknown): value is string {
@@ -23,12 +24,14 @@ export function isPosition(value: unknown): value is string {
 }
 
 /**
- * The newest events that commands have emitted, which `subscribe` reads. An event's _position_ is the count of all
- * events so far and a hash of them and their times. After a restore, a position therefore stays valid exactly if the
- * backup contains its event.
+ * Keeps the newest events that commands have emitted, for `subscribe` to read.
  *
- * Events are stored in _pages_, which are short numbered texts. A page begins with a line that has the position before
- * it. Each further line is a position, a tab and an event.
+ * Each event has a _position_, from which a subscriber can resume. It consists of the count of all events up to this one,
+ * and a hash of those events and their times. The hash matters after a restore from a backup, when new events reuse the
+ * counts of lost ones: a position stays valid exactly if the backup contains its event.
+ *
+ * Events are stored in _pages_, which are short numbered texts. A page's first line is the position of the event before
+ * the page. Each further line has an event's position, a tab and the event.
  */
 export class EventLog {
   readonly pages: Pages
@@ -36,11 +39,16 @@ export class EventLog {
   position: string = positionOf(0, 0)
   /** The running hash of all events so far and their times. */
   sum = 0
+  /** The number of all events so far, including those that are no longer kept. */
   private count = 0
+  /** The number of the oldest page that is kept. */
   private firstPage = 0
   private readonly lengthMax: number
 
-  /** `isSaved` is true if the storage has its own files. About `lengthMax` characters of events are kept. */
+  /**
+   * `isSaved` is true if the storage saves changed pages in its own files, so that changes must be tracked. About
+   * `lengthMax` characters of events are kept.
+   */
   constructor(isSaved: boolean, lengthMax: number) {
     this.pages = new Pages(isSaved)
     this.lengthMax = lengthMax
@@ -51,6 +59,7 @@ export class EventLog {
     this.sum = hashOf(this.sum ^ time, text)
     this.count++
     this.position = positionOf(this.count, this.sum)
+    // The second argument is the first line of a new page, in case this event begins one.
     pages.append(`${this.position}\t${text}\n`, `${previous}\n`)
 
     // Drop the oldest page while the others alone reach the limit.
@@ -60,24 +69,28 @@ export class EventLog {
     }
   }
 
-  /** Returns the next few events, or none if this is the newest position. */
+  /** Returns the next few events after this position, or none if it is the newest. */
   after(position: string): LoggedEvent[] | Unreadable {
     if (position === this.position) return []
 
     const count = countOf(position)
-    if (count >= this.count) return count === this.count ? 'foreign' : 'ahead'
+    if (count > this.count) return 'ahead'
+    // The count is that of the newest position, so the hash must be what differs.
+    if (count === this.count) return 'foreign'
 
     const page = this.pageAfter(count)
-    if (count < countOf(page)) return 'expired'
+    const countBeforePage = countOf(page)
+    if (count < countBeforePage) return 'expired'
 
-    // The first of these lines has the caller's count. Its hash shows whether the history up to there is the same.
-    const [lineAtCount, ...lines] = page.split('\n').slice(count - countOf(page), -1)
+    // Skip to the line with the caller's count. Its hash shows whether the history up to there is the same. The -1 drops
+    // the empty string after the last line break.
+    const [lineAtCount, ...lines] = page.split('\n').slice(count - countBeforePage, -1)
     if (lineAtCount?.startsWith(position) !== true) return 'foreign'
 
     return lines.map((line) => ({ position: line.slice(0, positionLength), text: line.slice(positionLength + 1) }))
   }
 
-  /** Returns the page with the event that follows this many, or else the oldest page. */
+  /** Finds the page with event number `count + 1` by binary search. Returns the oldest page if that event is gone. */
   private pageAfter(count: number): string {
     let low = this.firstPage
     let high = this.pages.last
@@ -109,12 +122,12 @@ function positionOf(count: number, sum: number): string {
   return `${String(count).padStart(countDigits, '0')}-${hexOf(sum >>> 16)}${hexOf(sum & 0xff_ff)}`
 }
 
-/** `toString(16)` is several times slower for a number beyond 31 bits. */
+/** Formats 16 bits. A hash is formatted in two halves, because `toString(16)` is much slower beyond 31 bits. */
 function hexOf(half: number): string {
   return half.toString(16).padStart(4, '0')
 }
 
-/** Takes any text that begins with a position. */
+/** Returns the count of the position at the start of a text, such as a page. */
 function countOf(text: string): number {
   return Number(text.slice(0, countDigits))
 }

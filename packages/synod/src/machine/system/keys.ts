@@ -1,9 +1,10 @@
 /**
- * Idempotency keys, as part of the replicated state. A caller may give a command a key. If the key was used within its
- * retention, the command does not run, and the caller gets the first outcome.
+ * Idempotency keys, as part of the replicated state. A caller may give a command a key. If the cluster still remembers
+ * that key, the command does not run again, and the caller gets the first outcome. A key's _retention_ is how long it is
+ * remembered.
  *
- * Keys expire in one of two ways. Below cluster level 2, each key has the retention that its proposer gave it. From then
- * on the rule `sharedKeyRetention` is in force, and one retention applies to all keys.
+ * Keys expire in one of two ways. Originally, each key has the retention that its proposer gave it. Once all members run
+ * a newer release, the cluster turns on the rule `sharedKeyRetention`, and one retention applies to all keys.
  *
  * @module
  */
@@ -22,7 +23,7 @@ export interface CommandKey {
   readonly name: string
   /** A hash of the request, by which a key that is reused for another command is noticed. */
   readonly fingerprint: number
-  /** The proposer's clock. A command of version 0 has no other time. */
+  /** The proposer's clock. The key carries it, because the commands of a machine without a version have no time. */
   readonly time: number
   /** The proposer's setting, in milliseconds. It has no effect under the rule `sharedKeyRetention`. */
   readonly retention: number
@@ -32,7 +33,7 @@ export interface CommandKey {
 export interface KeyRetention {
   /** In milliseconds. */
   readonly duration: number
-  /** When the cluster first set a retention. All keys in `byExpiry` were used before that. */
+  /** When the cluster first set a shared retention. All keys with a retention of their own were used before that. */
   readonly since: number
 }
 
@@ -42,22 +43,23 @@ interface Cluster {
   readonly rules: Rules
 }
 
-/** How many expired keys a new key removes. More than one, so that the table shrinks after a burst. */
+/** Storing a key removes up to this many expired ones. It is more than one, so that the table shrinks after a burst. */
 const expiredPerCommand = 2
-/** How many it removes under the rule `sharedKeyRetention`, where a lower retention lets most keys expire at once. */
+/** The same number under `sharedKeyRetention`. It is higher, because lowering the retention expires many keys at once. */
 const expiredPerCommandIfShared = 32
 
 /**
- * Remembers the first outcome for each idempotency key. That includes a rejection, since an earlier attempt may still be
- * in flight when its caller is told that the command will never be applied.
+ * Remembers the first outcome for each idempotency key. A rejection is remembered too. The caller was told that the
+ * command will never be applied, so another attempt that is still in flight must not succeed.
  *
- * A row's `value` identifies the command, and `unchecked` has its outcome. Members do not compare the outcomes, because
- * a deployment may change them without a new version.
+ * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row's `value` identifies the command.
+ * Its outcome is in `unchecked`, a field that members leave out when they compare their states, because new code may
+ * change an outcome without a new version of the machine.
  */
 export class Keys {
-  /** A row has the time of the key's first use, so its expiry follows the retention. */
+  /** The keys stored under `sharedKeyRetention`. A row's time is the key's first use. */
   readonly byUse: TimedTable
-  /** The keys from before the rule `sharedKeyRetention`. A row has only the time of its expiry. */
+  /** The keys from before that rule. A row's time is the key's expiry. */
   readonly byExpiry: TimedTable
   /** Until it is set, no key in `byUse` expires. */
   retention: KeyRetention | undefined
@@ -75,11 +77,12 @@ export class Keys {
     return this.byUse.size + this.byExpiry.size
   }
 
-  /** The space that counts toward `keysLength`. */
+  /** The space that the keys take, which is limited to `lengthMax`. */
   get length(): number {
     return this.byUse.pages.length + this.byExpiry.pages.length
   }
 
+  /** The checksum that members compare. */
   get sum(): number {
     return this.byUse.sum ^ this.byExpiry.sum
   }
@@ -89,22 +92,23 @@ export class Keys {
     this.retention = { duration, since: this.retention?.since ?? time }
   }
 
-  /** Whether `once` would call `attempt.apply`. */
+  /** Whether a command with this key would run: the key is unknown, and there is space for it. */
   admits(key: CommandKey): boolean {
     return this.rowOf(key) === undefined && this.hasSpaceAt(key.time)
   }
 
   /**
-   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that
-   * throws.
+   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that throws.
+   * `attempt.apply` runs the command. `attempt.conclude` reports an outcome without running it.
    */
   once(key: CommandKey, command: string, { clock, rules }: Cluster, attempt: Attempt): Outcome {
     const { name, fingerprint, time } = key
     const known = this.rowOf(key)
     if (known !== undefined) {
-      // Compare the commands in the form that the row has. `#` marks a hash that the members have computed themselves.
-      const isVerified = known.value.startsWith('#')
-      const isSame = known.value === identityOf(fingerprint, command, isVerified)
+      // A key may be repeated only with the same command. A stored identity has one of two forms (see `identityOf`), so
+      // this command's identity is computed in the same form.
+      const isHashedByMembers = known.value.startsWith('#')
+      const isSame = known.value === identityOf(fingerprint, command, isHashedByMembers)
       return attempt.conclude(isSame ? parseOutcome(known.unchecked) : { type: 'refused', code: 'key-reused' })
     }
 
@@ -117,6 +121,7 @@ export class Keys {
     const value = identityOf(fingerprint, command, this.isByzantine)
     const unchecked = outcomeText(outcome)
     if (rules.sharedKeyRetention) {
+      // The other table may still have an expired row for this key.
       this.byExpiry.delete(name)
       this.byUse.put({ name, time: Math.min(usedAt, clockMax), value, unchecked })
     } else {
@@ -129,6 +134,7 @@ export class Keys {
     return this.unexpired(this.byUse, name, time) ?? this.unexpired(this.byExpiry, name, time)
   }
 
+  /** Full tables still have space if a key in them has expired, since that key can be removed. */
   private hasSpaceAt(time: number): boolean {
     return !this.isFull || this.firstTableWithExpiredKey(time) !== undefined
   }
@@ -142,8 +148,8 @@ export class Keys {
     const duration = this.retention?.duration ?? Infinity
     if (table === this.byUse) return rowTime + duration
 
-    // A row of `byExpiry` expires at its own time, or earlier under a shorter shared retention. Its first use is unknown,
-    // so that retention counts from the latest possible one, which is `since`.
+    // A row of `byExpiry` expires at its own time, or earlier if the shared retention is shorter. The row does not say
+    // when the key was first used. That was no later than `since`, so the shared retention is counted from there.
     return Math.min(rowTime, (this.retention?.since ?? 0) + duration)
   }
 
@@ -152,13 +158,13 @@ export class Keys {
     return row !== undefined && this.expiryIn(table, row.time) > time ? row : undefined
   }
 
-  private hasExpired(table: TimedTable, time: number): boolean {
+  private hasExpiredKey(table: TimedTable, time: number): boolean {
     return table.size > 0 && this.expiryIn(table, table.firstTime) <= time
   }
 
   private firstTableWithExpiredKey(time: number): TimedTable | undefined {
-    if (this.hasExpired(this.byExpiry, time)) return this.byExpiry
-    return this.hasExpired(this.byUse, time) ? this.byUse : undefined
+    if (this.hasExpiredKey(this.byExpiry, time)) return this.byExpiry
+    return this.hasExpiredKey(this.byUse, time) ? this.byUse : undefined
   }
 
   /** Removes up to `usualMax` expired keys, and more while the tables are full. */
@@ -183,10 +189,13 @@ export function fingerprintOf(text: string): number {
 }
 
 /**
- * Returns the text by which a key recognizes its command. A Byzantine member could send another command with a caller's
- * fingerprint, so with `isVerified`, members hash the command themselves.
+ * Returns the text by which a key recognizes its command. It is usually the fingerprint that the proposer has sent, in
+ * base 32. But a Byzantine member could send a different command with the same fingerprint. With `isHashedByMembers`,
+ * it is therefore `#` and a hash that each member computes from the command itself.
  */
-function identityOf(fingerprint: number, command: string, isVerified: boolean): string {
-  // The hash is stored, and every release ignores white space around the command.
-  return isVerified ? `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}` : fingerprint.toString(32)
+function identityOf(fingerprint: number, command: string, isHashedByMembers: boolean): string {
+  if (!isHashedByMembers) return fingerprint.toString(32)
+
+  // The hash is stored, so all releases must compute the same one. They all ignore white space around the command.
+  return `#${sha256(encodeUtf8(command.trim())).slice(0, 32)}`
 }

@@ -5,19 +5,21 @@ const mebi = 2 ** 20
  * of clients' calls. Lengths count the characters of the encoded values.
  */
 export interface SystemLimits {
-  /** The idempotency keys, with their outcomes. */
+  /** The total length of the idempotency keys, with their outcomes. */
   readonly keysLength: number
-  /** The pending and the waiting timers. */
+  /** The total length of the timers that have yet to fire. */
   readonly timersLength: number
-  /** The number of failed timers. */
+  /** The number of failed timers, which are kept after their command has thrown. */
   readonly failedTimers: number
-  /** The commands of the failed timers. */
+  /** The total length of the failed timers' commands. */
   readonly failedTimersLength: number
+  /** The total length of the events that are kept for subscribers. */
   readonly eventsLength: number
-  /** The timers and events of one command. */
+  /** The total length of the timers and events that one command may request. */
   readonly commandLength: number
-  /** The number of clients that have a record, and below, the length of the outcomes in those records. */
+  /** The number of clients whose outcomes are kept. */
   readonly clients: number
+  /** The total length of those outcomes. */
   readonly clientsLength: number
 }
 
@@ -36,7 +38,10 @@ export const systemLimits: SystemLimits = {
 /** The latest time that a `Date` can represent. */
 export const clockMax = 8.64e15
 
-/** Whether a value can be an idempotency key or a timer's name. UTF-8 cannot encode an unpaired surrogate. */
+/**
+ * Whether a value can be an idempotency key or a timer's name. Names are stored as UTF-8, which cannot encode an
+ * unpaired surrogate, so the pattern refuses those.
+ */
 export function isName(value: unknown): value is string {
   return typeof value === 'string' && value.length >= 1 && value.length <= 256 && !/\p{Surrogate}/u.test(value)
 }

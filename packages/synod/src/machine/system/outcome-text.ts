@@ -1,11 +1,12 @@
 /**
- * Turns a command's outcome into one line of text and back. The tables of idempotency keys and clients store it so.
+ * Turns a command's outcome into one line of text and back. Outcomes are stored in this form for idempotency keys and for
+ * clients, so that a repeated call gets the first outcome. In the code, a command's result is called its `answer`.
  *
  * | Outcome | Text |
  * |---|---|
  * | The result undefined | Empty |
  * | Any other result | The encoded value |
- * | A rejection, a refusal or a forgotten result | `!` and the encoded outcome |
+ * | The command threw, Synod refused it, or its result was not kept | `!` and the encoded `Outcome` |
  *
  * @module
  */
@@ -13,11 +14,14 @@ import { isShortPlain } from '../plain-value.ts'
 import { writtenAnswerMax, type Outcome } from '../sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 
-/** How a table of outcomes gets a call's outcome from `MachineState`. Both methods may throw `Postponed`. */
+/**
+ * The two ways in which a table of outcomes can finish a call. Either method may throw `Postponed`, which means that
+ * nothing has changed, and that the call will be attempted again.
+ */
 export interface Attempt {
   /** Runs the command of a call that has no outcome yet. */
   apply(): Outcome
-  /** Counts a stored outcome or a refusal as a command, and returns the outcome to report. */
+  /** Finishes the call with a stored outcome or a refusal. It still counts as a command. Returns the outcome to report. */
   conclude(outcome: Outcome): Outcome
 }
 
@@ -32,7 +36,7 @@ export function outcomeText(outcome: Outcome): string {
   if (answer === undefined) return ''
 
   try {
-    // For plain JSON values, `JSON.stringify` gives the same text as `encodeValue`.
+    // A fast path. For plain JSON values, `JSON.stringify` gives the same text as `encodeValue`.
     if (isShortPlain(answer, writtenAnswerMax)) return JSON.stringify(answer)
     return isShortValue(answer, writtenAnswerMax) ? encodeValue(answer, 'result') : forgotten
   } catch {
@@ -60,5 +64,7 @@ function shortText(value: unknown): string {
 
 export function parseOutcome(text: string): Outcome {
   if (text.startsWith('!')) return decodeValue(text.slice(1)) as Outcome
+
+  // `strict` says that the result may contain values beyond JSON, as anything from `decodeValue` may.
   return { type: 'answer', answer: text === '' ? undefined : decodeValue(text), strict: true }
 }

@@ -1,4 +1,6 @@
+/** The heap's entry for one page. */
 interface Node {
+  /** The page's number. */
   readonly page: number
   /** The earliest time of a row in the page. */
   time: number
@@ -7,8 +9,9 @@ interface Node {
 }
 
 /**
- * A binary min-heap of the pages of a `TimedTable`, which finds the page with the earliest row. It orders pages by the
- * earliest time in each, and then by their numbers. The children of index `i` are at `2i + 1` and `2i + 2`.
+ * A `TimedTable` keeps rows that each have a time, such as timers, in numbered groups called _pages_. This class finds
+ * the page with the earliest row. It is a binary min-heap that orders pages by the earliest time in each, and then by
+ * their numbers. The children of index `i` are at `2i + 1` and `2i + 2`.
  */
 export class PageHeap {
   private readonly heap: Node[] = []
@@ -24,19 +27,24 @@ export class PageHeap {
     return this.nodes.get(page)?.time ?? Infinity
   }
 
-  /** Adds a page, or changes its time. A time of Infinity removes the page. */
+  /** Adds a page, or changes its time. The time Infinity means that the page has no rows, and removes it. */
   set(page: number, time: number): void {
-    const node = this.nodes.get(page) ?? { page, time, at: this.heap.length }
+    if (time === Infinity) return this.remove(page)
 
-    if (time !== Infinity) {
-      this.nodes.set(page, node)
-      node.time = time
-      this.settle(node, node.at)
-    } else if (this.nodes.delete(page)) {
-      // The last node fills the gap.
-      const last = this.heap.pop()
-      if (last !== undefined && last !== node) this.settle(last, node.at)
-    }
+    const node = this.nodes.get(page) ?? { page, time, at: this.heap.length }
+    this.nodes.set(page, node)
+    node.time = time
+    this.settle(node, node.at)
+  }
+
+  private remove(page: number): void {
+    const node = this.nodes.get(page)
+    if (node === undefined) return
+    this.nodes.delete(page)
+
+    // The last node fills the gap.
+    const last = this.heap.pop()
+    if (last !== undefined && last !== node) this.settle(last, node.at)
   }
 
   /** Yields the pages whose time is at most `time`, in no particular order. `at` is the root of the subtree to search. */
@@ -49,13 +57,13 @@ export class PageHeap {
     yield* this.through(time, 2 * at + 2)
   }
 
-  /** Returns the first pages whose time is at most `time`, in order. */
+  /** Returns up to `limit` of the earliest pages whose time is at most `time`, in order. */
   earliest(time: number, limit: number): number[] {
-    // Pop them one by one, and then put them back.
+    // A heap shows only its first node, so take the nodes out one by one, and then put them back.
     const taken: Readonly<Node>[] = []
     for (let node = this.first; node !== undefined && node.time <= time && taken.length < limit; node = this.first) {
       taken.push(node)
-      this.set(node.page, Infinity)
+      this.remove(node.page)
     }
 
     for (const node of taken) this.set(node.page, node.time)
@@ -71,12 +79,11 @@ export class PageHeap {
     const parent = at === 0 ? undefined : heap[(at - 1) >> 1]
     const left = heap[2 * at + 1]
     const right = heap[2 * at + 2]
-    const child = isBefore(right, left) ? right : left
+    const earlierChild = isBefore(right, left) ? right : left
 
-    // The node moves up if it is earlier than its parent, or down if its earlier child is earlier than it.
     let other: Node | undefined
     if (isBefore(node, parent)) other = parent
-    else if (isBefore(child, node)) other = child
+    else if (isBefore(earlierChild, node)) other = earlierChild
     if (other === undefined) return
 
     // Swap the two, and continue from the node's new index.
@@ -87,6 +94,7 @@ export class PageHeap {
   }
 }
 
+/** Returns false if either node does not exist. */
 function isBefore(a: Node | undefined, b: Node | undefined): boolean {
   if (a === undefined || b === undefined) return false
   return a.time < b.time || (a.time === b.time && a.page < b.page)

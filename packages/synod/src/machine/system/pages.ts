@@ -1,14 +1,20 @@
+/**
+ * Synod keeps some state of its own beside the user's: timers, idempotency keys, events and the outcomes of clients'
+ * calls. That state is divided into _pages_, which are short texts with numeric IDs. Each line of a page is a _row_.
+ * Snapshots and storages contain the pages as they are.
+ *
+ * @module
+ */
 import { Malformed } from '../../core/index.ts'
 
-/** Maximum length of a page with more than one row. It lets two of these pages fit into one database page of SQLite. */
+/** Only a page with a single row may be longer. With this limit, two pages fit into one database page of SQLite. */
 const pageLengthMax = 1950
 
 /**
- * A part of the system state (timers, idempotency keys, events or clients), divided into _pages_: texts with numeric
- * IDs. Snapshots and saved records contain these texts as they are.
+ * A part of the state that can be saved as pages.
  */
 export interface Paged {
-  /** Returns the current IDs and texts, in the same order on every member. */
+  /** Returns all pages, in the same order on every member. `texts[i]` is the text of the page `ids[i]`. */
   all(): { readonly ids: readonly number[]; readonly texts: readonly string[] }
   /**
    * Returns the ID and text of each page that has changed since the last call. The text of a deleted page is undefined.
@@ -17,13 +23,14 @@ export interface Paged {
 }
 
 /**
- * Lines of text in numbered pages. Strings are immutable, so a snapshot can keep pages while commands replace them, and
- * a million rows are only some tens of thousands of objects for the garbage collector.
+ * Rows in numbered pages. Strings have two advantages over objects here. They are immutable, so a snapshot can keep the
+ * old pages while commands replace them. And a million rows are only some tens of thousands of objects for the garbage
+ * collector.
  */
 export class Pages implements Paged {
   /** The total length of all pages. */
   length = 0
-  /** The page that receives new rows. It is kept even if it is empty, so that no number is used twice. */
+  /** The number of the page that receives new rows. */
   last = 0
   private readonly texts = new Map<number, string>()
   /** The pages that have changed since the last save. Only a storage with its own files tracks them. */
@@ -38,6 +45,7 @@ export class Pages implements Paged {
     return this.texts.get(page) ?? ''
   }
 
+  /** Replaces a page's text. An empty page is deleted, except the last, which is kept so that no number is used twice. */
   set(page: number, text: string): void {
     this.length += text.length - this.get(page).length
     if (text === '' && page !== this.last) this.texts.delete(page)
@@ -45,14 +53,14 @@ export class Pages implements Paged {
     this.unsaved?.add(page)
   }
 
-  /** Adds a row, and returns its page. A new page begins with `header`. */
+  /** Adds a row to the last page, or to a new one, and returns the page's number. A new page begins with `header`. */
   append(row: string, header = ''): number {
     const text = this.get(this.last)
     const isFull = text !== '' && text.length + row.length > pageLengthMax
     if (isFull) this.last++
 
-    // Unlike `+`, `join` returns a flat string, which does not keep its parts in memory.
     const isNewPage = isFull || text === ''
+    // Unlike `+`, `join` returns a flat string, which does not keep its parts in memory.
     this.set(this.last, [isNewPage ? header : text, row].join(''))
     return this.last
   }

@@ -7,13 +7,17 @@ import { clockMax, isName } from './limits.ts'
 import type { SystemState } from './system-state.ts'
 import type { TimedRow } from './timed-table.ts'
 
+/** About how many characters a stored timer or event needs beside its name and value. */
+const rowOverhead = 27
+
 /**
- * Checks and collects the timers and events that one command requests through its context. `commitRequests` adds them
- * to the state if the command is applied. The errors can become the command's outcome, which is stored. Do not reword
- * them.
+ * Checks and collects the timers and events that one command requests through its context. They take effect only if the
+ * command is applied, when `commitRequests` adds them to the state.
+ *
+ * Do not reword the errors. They can become a command's stored outcome, which must be the same in every release.
  */
 export class Requests implements Requested {
-  /** The timers to set, in order. A name alone cancels its timer. */
+  /** Each item is a timer to set, or the name of a timer to cancel, in the order of the requests. */
   readonly timers: (TimedRow | string)[] = []
   readonly events: string[] = []
   private readonly system: SystemState
@@ -30,7 +34,7 @@ export class Requests implements Requested {
   }
 
   schedule(name: string, at: number | Date, command: unknown): void {
-    const { timers, options } = this.system
+    const { timers: storedTimers, options } = this.system
     if (options.isByzantine)
       throw new TypeError(
         'timers do not work with pbft, because a faulty member could advance the time: use another engine',
@@ -42,16 +46,18 @@ export class Requests implements Requested {
       throw new TypeError(`the time of timer ${name} must be a valid Date or milliseconds since 1970`)
 
     const value = this.encodeWithinLimit(command, 'command', name.length)
-    // When the table is full, a timer may still replace one whose command is no shorter. Otherwise a recurring timer
-    // would end because others have filled the table.
-    if (timers.length >= options.limits.timersLength && value.length > this.replaceableLength(name))
+
+    // When the table is full, a new timer is accepted only if it replaces one whose command is at least as long. Without
+    // that exception, a recurring timer would end because others have filled the table.
+    const isFull = storedTimers.length >= options.limits.timersLength
+    if (isFull && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')
 
-    // A row's `unchecked` lists the attempts to run the timer. A new one has none.
+    // In a timer, `unchecked` lists the attempts to run it. A new timer has none.
     this.timers.push({ name, time: Math.max(0, Math.ceil(time)), value, unchecked: '' })
   }
 
-  /** The length of the command that a new timer with this name would replace. */
+  /** The length of the command that a new timer with this name would replace, or 0 if it would replace none. */
   private replaceableLength(name: string): number {
     const { pending, waiting } = this.system.timers
     return (pending.get(name) ?? waiting.get(name))?.value.length ?? 0
@@ -63,10 +69,11 @@ export class Requests implements Requested {
   }
 
   emit(event: unknown): void {
-    this.events.push(this.encodeWithinLimit(event, 'event', 0))
+    this.events.push(this.encodeWithinLimit(event, 'event'))
   }
 
-  private encodeWithinLimit(value: unknown, what: string, nameLength: number): string {
+  /** Encodes a timer's command or an event, and counts it toward the limit. Only a timer has a name to count too. */
+  private encodeWithinLimit(value: unknown, what: string, nameLength = 0): string {
     checkValue(value, what)
     const text = encodeValue(value, what)
 
@@ -84,9 +91,6 @@ export function commitRequests({ timers, events }: SystemState, requested: Reque
   }
   for (const event of requested.events) events.add(event, now)
 }
-
-/** About what a row needs beside its name and value. */
-const rowOverhead = 27
 
 function checkName(name: unknown): void {
   if (!isName(name)) throw new TypeError('the name of a timer must be a string of 1 to 256 characters')

@@ -8,7 +8,7 @@ import { TimedTable } from './timed-table.ts'
 import { TimerTables } from './timer-tables.ts'
 
 export interface SystemOptions {
-  /** Whether the storage has its own files, so that `takeUnsaved` is called. */
+  /** Whether the storage saves changed pages in its own files. Changes are then tracked for `takeUnsaved`. */
   readonly isSaved: boolean
   readonly isByzantine: boolean
   readonly limits: SystemLimits
@@ -17,11 +17,13 @@ export interface SystemOptions {
 }
 
 /**
- * The table of signing clients has this many times the records of that of other clients. A faulty member can fill it with
- * keys of its own, and a larger table takes longer to fill.
+ * Under PBFT, clients that sign their calls have a table of their own, with this many times the records of the ordinary
+ * one. A faulty member can fill it with signing keys that it makes up, and a larger table takes longer to fill.
  */
 const signersPerClient = 10
+/** `loadRecords` pauses after this many pages. */
 const pagesPerStep = 256
+/** A page's name consists of its _kind_, which says to which table it belongs, and its number. */
 const pageName = /^(keys|timers|events|clients|signers|used-keys|waiting-timers|failed-timers):(\d+)$/
 
 export function isPageName(name: string): boolean {
@@ -39,11 +41,11 @@ export class SystemState {
   readonly timers: TimerTables
   readonly events: EventLog
   readonly clients: Clients
-  /** The clients that sign their batches. See `SignedBatches`. */
+  /** The records of the clients that sign their calls. */
   readonly signers: Clients
-  /** The tables of keys and timers, by the kind of their pages, which is the first part of a page's name. */
+  /** The tables of keys and timers, by the kind of their pages. */
   private readonly tables: ReadonlyMap<string, TimedTable>
-  /** All parts with their kinds, in the order of a snapshot. */
+  /** Everything that has pages, each with its kind, in the order of a snapshot. */
   private readonly paged: readonly (readonly [string, Paged])[]
 
   constructor(options: SystemOptions) {
@@ -53,6 +55,7 @@ export class SystemState {
     this.timers = new TimerTables(isSaved, seed, limits)
     this.events = new EventLog(isSaved, limits.eventsLength)
     this.clients = new Clients(isSaved, limits)
+    // `SignedBatches` limits the length of this table itself, by storing no more outcomes, so length causes no eviction.
     this.signers = new Clients(isSaved, { clients: signersPerClient * limits.clients, clientsLength: Infinity })
 
     const { keys, timers, events, clients, signers } = this
@@ -63,22 +66,28 @@ export class SystemState {
       ['waiting-timers', timers.waiting],
       ['failed-timers', timers.failed],
     ])
-    const ofTables = [...this.tables].map(([kind, table]) => [kind, table.pages] as const)
-    this.paged = [...ofTables, ['events', events.pages], ['clients', clients], ['signers', signers]]
+    const tablePages = [...this.tables].map(([kind, table]) => [kind, table.pages] as const)
+    this.paged = [...tablePages, ['events', events.pages], ['clients', clients], ['signers', signers]]
   }
 
-  /** A running checksum. It is 0 while nothing is stored, so digests then equal those of releases without this state. */
+  /**
+   * A checksum of this state, which members compare. It is 0 while nothing is stored, so that a member then still agrees
+   * with one whose release has no such state.
+   */
   get sum(): number {
     return this.keys.sum ^ this.timers.sum ^ this.events.sum ^ this.clients.sum ^ this.signers.sum
   }
 
-  /** Returns each page as its name, a line break and its text, or undefined if there are none. Commands may continue. */
+  /**
+   * Returns an iterator that yields each page as its name, a line break and its text, or undefined if there are no pages.
+   * The pages are collected at once, so commands may continue while the iterator is read.
+   */
   snapshot(isBackup = false): Iterator<string> | undefined {
     // A backup leaves out the clients' records. The last results of a client that has left could otherwise keep deleted
     // data readable in every later backup.
-    const pagesOf = (part: Paged): ReturnType<Paged['all']> =>
+    const currentPagesOf = (part: Paged): ReturnType<Paged['all']> =>
       isBackup && part instanceof Clients ? part.allEvicted() : part.all()
-    const parts = this.paged.map(([kind, part]) => ({ kind, ...pagesOf(part) }))
+    const parts = this.paged.map(([kind, part]) => ({ kind, ...currentPagesOf(part) }))
 
     function* pages(): Generator<string> {
       for (const { kind, ids, texts } of parts)
@@ -88,7 +97,7 @@ export class SystemState {
     return parts.some(({ ids }) => ids.length > 0) ? pages() : undefined
   }
 
-  /** Adds the pages that have changed since the last call to `changes`. Undefined deletes a record. */
+  /** Adds the pages that have changed since the last call to `changes`, by name. A deleted page has the text undefined. */
   takeUnsaved(changes: Map<string, string | undefined>): void {
     for (const [kind, part] of this.paged)
       for (const [id, text] of part.takeUnsaved()) changes.set(`${kind}:${id}`, text)
@@ -108,11 +117,14 @@ export class SystemState {
     }
   }
 
-  /** Adds the pages among a storage's records, which may be in any order, in short steps. Throws `Malformed`. */
+  /**
+   * Loads the pages that a storage has saved. `records` may be in any order, and may have other records too. It yields
+   * now and then, so that the caller can spread the work over time. Throws `Malformed`.
+   */
   *loadRecords(records: ReadonlyMap<string, string>): Generator<void> {
     const pages = [...records].filter(([name]) => isPageName(name))
 
-    // Within a kind, a shorter name has a lower number, so this puts each kind's pages in ascending order.
+    // Each kind's pages must be loaded in ascending order. Comparing lengths first puts `keys:9` before `keys:10`.
     pages.sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))
 
     for (const [at, [name, text]] of pages.entries()) {

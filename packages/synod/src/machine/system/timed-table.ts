@@ -7,35 +7,37 @@ export interface TimedRow {
   readonly name: string
   /** A non-negative integer. */
   readonly time: number
+  /** It must not contain a tab or a line break. */
   readonly value: string
-  /** A second value, which the checksum omits. Neither may contain a tab or a line break. */
+  /** A second value of the same form. The table's checksum omits it, so it may differ between members. */
   readonly unchecked: string
 }
 
 /** Called with the value of each row that is added or loaded (1), or removed (-1). */
 type CountValue = (value: string, sign: 1 | -1) => void
 
-/** Where a row begins. */
+/** Where a row begins: the number of its page, and the position in that page's text. */
 interface Place {
   readonly page: number
   readonly start: number
 }
 
-const tab = 0x09
-const zero = 0x30
+const tabCode = 0x09
+const zeroCode = 0x30
+/** Any number of lines, each with a time, a quoted name and two values. */
 const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
 
 /**
  * The table behind timers and idempotency keys. Its rows have unique names, and are ordered by their time and then by
  * insertion. A `PageIndex` finds a row by name, and a `PageHeap` finds the earliest one.
  *
- * Rows are not objects, but lines in short texts called pages. A line has the time, the name as JSON and the two
- * values, separated by tabs. New rows share the last page, so a save writes little more than those rows.
+ * Rows are stored as lines in short numbered texts called _pages_. A line has the time, the name as JSON, `value` and
+ * `unchecked`, separated by tabs. New rows go to the last page, so saving the changed pages writes little more than them.
  */
 export class TimedTable {
   readonly pages: Pages
   size = 0
-  /** The sum of the rows' hashes. It does not depend on how they are divided into pages. */
+  /** The table's checksum: the sum of the rows' hashes. It does not depend on how they are divided into pages. */
   sum = 0
   private readonly index = new PageIndex()
   private readonly heap = new PageHeap()
@@ -43,8 +45,8 @@ export class TimedTable {
   private readonly countValue: CountValue | undefined
 
   /**
-   * `isSaved` is true if the storage has its own files, so that changed pages must be tracked. `seed` affects only the
-   * index. If callers cannot guess it, they cannot choose names that collide.
+   * `isSaved` is true if the storage saves changed pages in its own files, so that changes must be tracked. `seed` is for
+   * hashing names in the index. If callers cannot guess it, they cannot choose names that collide.
    */
   constructor(isSaved: boolean, seed: number, countValue?: CountValue) {
     this.pages = new Pages(isSaved)
@@ -67,13 +69,13 @@ export class TimedTable {
   }
 
   /**
-   * Returns up to `limit` rows that `matches` accepts, in the order of their insertion. `part` is a text that each such
-   * row contains, so that pages without it can be skipped unparsed.
+   * Returns up to `limit` rows that `matches` accepts, in the order of their insertion. To speed up the search, pass a
+   * `substring` that every such row contains. Pages without it are then skipped unparsed.
    */
-  find(limit: number, part = '', matches: (row: TimedRow) => boolean = () => true): TimedRow[] {
+  find(limit: number, substring = '', matches: (row: TimedRow) => boolean = () => true): TimedRow[] {
     const rows: TimedRow[] = []
     for (const text of this.pages.all().texts) {
-      if (!text.includes(part)) continue
+      if (!text.includes(substring)) continue
 
       for (let at = 0; at < text.length; at = endOf(text, at)) {
         const row = rowIn(text, at)
@@ -97,7 +99,8 @@ export class TimedTable {
 
   /** Returns up to `limit` of the earliest rows whose time is at most `time`, in order. */
   earliest(time: number, limit: number): TimedRow[] {
-    // Each of these pages has a row that is due, so the first `limit` rows cannot be on any later page.
+    // The heap returns the pages in the order of their earliest rows. The first `limit` pages contribute at least one row
+    // each, so no later page is needed.
     const places: (Place & { readonly time: number })[] = []
     for (const page of this.heap.earliest(time, limit)) {
       const text = this.pages.get(page)
@@ -110,7 +113,7 @@ export class TimedTable {
     return due.slice(0, limit).map(({ page, start }) => rowIn(this.pages.get(page), start))
   }
 
-  /** Replaces the second value of a row, which keeps its place in the order. */
+  /** Replaces the field `unchecked` of a row, which keeps its place in the order. */
   setUnchecked(name: string, unchecked: string): void {
     const place = this.placeOf(JSON.stringify(name))
     if (place === undefined) return
@@ -130,7 +133,7 @@ export class TimedTable {
     const page = this.pages.append(row)
 
     const text = this.pages.get(page)
-    this.account(page, text, text.length - row.length, 1)
+    this.updateTotals(page, text, text.length - row.length, 1)
     if (time < this.heap.timeOf(page)) this.heap.set(page, time)
   }
 
@@ -147,7 +150,7 @@ export class TimedTable {
     const page = this.pages.load(id, text)
     if (!validRows.test(text)) throw new Malformed('it has an invalid row')
 
-    for (let at = 0; at < text.length; at = endOf(text, at)) this.account(page, text, at, 1)
+    for (let at = 0; at < text.length; at = endOf(text, at)) this.updateTotals(page, text, at, 1)
     this.heap.set(page, earliestIn(text))
   }
 
@@ -184,13 +187,15 @@ export class TimedTable {
     const text = this.pages.get(page)
     const rest = [text.slice(0, start), text.slice(endOf(text, start))].join('')
 
-    this.account(page, text, start, -1)
+    this.updateTotals(page, text, start, -1)
     this.pages.set(page, rest)
+
+    // If the row was the earliest in its page, the page's place in the heap changes.
     if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestIn(rest))
   }
 
-  /** Adds a row to the index, the size and the sum, or removes it from them. */
-  private account(page: number, text: string, start: number, sign: 1 | -1): void {
+  /** Updates the index, `size` and `sum` for the row at `start` in a page's `text`, which is added (1) or removed (-1). */
+  private updateTotals(page: number, text: string, start: number, sign: 1 | -1): void {
     const nameStart = text.indexOf('\t', start) + 1
     const nameEnd = text.indexOf('\t', nameStart)
     const hash = hashOf(this.seed, text, nameStart, nameEnd)
@@ -198,6 +203,7 @@ export class TimedTable {
     else this.index.delete(hash, page)
     this.size += sign
 
+    // The row's hash ends before its last field, `unchecked`.
     const valueEnd = text.indexOf('\t', nameEnd + 1)
     this.sum = (this.sum + sign * hashOf(0, text, start, valueEnd)) | 0
     this.countValue?.(text.slice(nameEnd + 1, valueEnd), sign)
@@ -217,7 +223,7 @@ function endOf(text: string, start: number): number {
 /** Parses the time of a row without creating a string. */
 function timeAt(text: string, start: number): number {
   let time = 0
-  for (let at = start; text.charCodeAt(at) !== tab; at++) time = 10 * time + (text.charCodeAt(at) - zero)
+  for (let at = start; text.charCodeAt(at) !== tabCode; at++) time = 10 * time + (text.charCodeAt(at) - zeroCode)
   return time
 }
 

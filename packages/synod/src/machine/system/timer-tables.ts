@@ -10,12 +10,14 @@ export type TimerChange = Exclude<TimerOperation, { type: 'fireInVersion' }>
 
 /** How many timers one operation suspends or resumes at most. The limit keeps it short, since it cannot be interrupted. */
 const movedMax = 1000
+/** A failed timer keeps this many characters of its error. */
 const errorLengthMax = 1000
 
 /**
- * The timers that commands have set, as part of the replicated state. When a timer is due, its command is applied. Each
- * name is in at most one of three tables. A row's `value` is the encoded command. Its `unchecked` is a second text, which
- * members do not compare.
+ * The timers that commands have set, as part of the replicated state. When a timer is due, its command is applied.
+ *
+ * A timer is a row in one of three tables. The row's `value` is the encoded command. Its `unchecked` is a second text,
+ * which members leave out when they compare their states. Timers move between the tables like this:
  *
  * ```text
  * waiting ◀── its command is missing ─── pending ─── its command throws ──▶ failed
@@ -24,15 +26,17 @@ const errorLengthMax = 1000
  */
 export class TimerTables {
   /**
-   * With `execution: 'leader'`, an _executor_ is a leader that runs commands. A row's `unchecked` lists the executors
-   * that have attempted it, with spaces between them. See `attempt`.
+   * The timers that will fire. With `execution: 'leader'`, a row's `unchecked` lists the _executors_ that have attempted
+   * to run the timer, with spaces between them. An executor is a leader that runs commands, and is given as a number.
    */
   readonly pending: TimedTable
+  /** The timers whose command is missing from some member's code. */
   readonly waiting: TimedTable
-  /** A row has the time of the failure. Its error is unchecked, because members may word it differently. */
+  /** A row's time is that of the failure. The error is in `unchecked`, because members may word it differently. */
   readonly failed: TimedTable
-  /** For each declared command, by name, how many pending timers and how many waiting timers have it. */
+  /** How many pending timers each command has, by the command's name. */
   readonly pendingCommands: Map<string, number> = new Map()
+  /** The same for the waiting timers. */
   readonly waitingCommands: Map<string, number> = new Map()
   /** The length of the failed timers' commands. It omits the errors, so that all members reach the limit together. */
   private failedLength = 0
@@ -40,17 +44,19 @@ export class TimerTables {
 
   constructor(isSaved: boolean, seed: number, limits: SystemLimits) {
     this.limits = limits
+
+    // A table calls its callback for each row that it gains (`sign` is 1) or loses (-1), which keeps the counts current.
     this.pending = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.pendingCommands, value, sign))
     this.waiting = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.waitingCommands, value, sign))
     this.failed = new TimedTable(isSaved, seed, (value, sign) => (this.failedLength += sign * value.length))
   }
 
-  /** The factors make the checksum depend on the table that a row is in. */
+  /** The checksum that members compare. Without the factors, moving a timer to another table might not change it. */
   get sum(): number {
     return this.pending.sum ^ Math.imul(this.waiting.sum, 3) ^ Math.imul(this.failed.sum, 5)
   }
 
-  /** The space that counts toward `timersLength`. */
+  /** The space that counts toward the limit `timersLength`. */
   get length(): number {
     return this.pending.pages.length + this.waiting.pages.length
   }
@@ -69,8 +75,8 @@ export class TimerTables {
   }
 
   /**
-   * Records an attempt to run a timer's command on the leader alone. If the command hangs or crashes the process, this is
-   * its only trace. An executor that asks again has survived its earlier attempt, so each counts once.
+   * Records that an executor is about to run a timer's command. If the command hangs or crashes the process, this record
+   * is its only trace. An executor is listed only once: if it tries again, it has survived its earlier attempt.
    */
   attempt(name: string, executor: number): void {
     const timer = this.pending.get(name)
@@ -116,6 +122,7 @@ export class TimerTables {
     for (const timer of timers) {
       this.cancel(timer.name)
       if (type === 'suspendTimers') this.waiting.put(timer)
+      // A timer that is resumed or retried starts with no recorded attempts.
       else if (type !== 'dropTimers') this.pending.put({ ...timer, unchecked: '' })
     }
   }
@@ -135,7 +142,7 @@ export function isAttemptedBy(timer: TimedRow, executor: number): boolean {
   return executorsOf(timer).includes(executor)
 }
 
-/** Counts the other executors, each of which lost its leadership before the timer's command had an outcome. */
+/** Counts the other executors that have attempted the timer. Each lost its leadership before the command had an outcome. */
 export function attemptsOfOthers(timer: TimedRow, executor: number): number {
   return executorsOf(timer).filter((other) => other !== executor).length
 }
@@ -145,11 +152,12 @@ export function errorOfFailed({ unchecked }: TimedRow): string {
   return JSON.parse(unchecked) as string
 }
 
-/** Matches the JSON string at the start of an array. */
+/** Matches the JSON string at the start of an array, such as `"send"` in `["send",42]`. */
 const leadingName = /^\[("(?:[^"\\]|\\.){0,1000}")[,\]]/
 
 /** Returns the name in an encoded `[name, input]`, or undefined for any other command. */
 export function commandNameIn(value: string): string | undefined {
+  // A rich text has values beyond JSON, and a different form, so it must be decoded.
   if (isRichText(value)) {
     const command = decodeValue(value)
     return Array.isArray(command) && typeof command[0] === 'string' ? command[0] : undefined
@@ -169,6 +177,7 @@ function countCommand(counts: Map<string, number>, value: string, sign: number):
   else counts.set(name, count)
 }
 
+/** Returns up to `movedMax` timers with this command. The quoted name lets `find` skip the pages that lack it. */
 function withCommand(table: TimedTable, command: string): TimedRow[] {
   return table.find(movedMax, JSON.stringify(command), ({ value }) => commandNameIn(value) === command)
 }
