@@ -1,3 +1,9 @@
+/**
+ * Applies a caller's `AbortSignal` to a call. An aborted call fails in one of two ways: with `Rejected` if it certainly
+ * had no effect, and with `Unknown` if it may have had one.
+ *
+ * @module
+ */
 import { isError, Rejected, Unknown, type Failure } from '../core/index.ts'
 import { withResolvers } from '../platform/with-resolvers.ts'
 
@@ -16,8 +22,9 @@ export function abortedMeanwhile(signal: AbortSignal): Unknown {
 }
 
 /**
- * Returns the result of `work`, or `Rejected` if the signal is aborted first. The work itself is not canceled, so use
- * this only for work that changes nothing, such as a read. For such work, `Rejected` is true even after it was sent.
+ * Returns the result of `work`, or returns a `Rejected` if the signal is aborted first. The work itself is not
+ * canceled, so use this only for work that changes nothing, such as a read. Such work has no effect even if it was
+ * already sent, which is why an abort at any time is reported as `abortedBefore`.
  */
 export async function abortable<Result>(
   work: Promise<Result>,
@@ -39,8 +46,11 @@ export async function abortable<Result>(
 
 /** Like `abortable`, but throws `Rejected` instead of returning it. An error of the work is thrown too. */
 export async function unlessAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  // `allSettled` wraps the work's outcome in an array, so an error here can only stand for the abort.
+  // The work's own result might be an error object. `allSettled` wraps it in an array, so that an error here can only
+  // stand for the abort.
   const outcome = await abortable(Promise.allSettled([work]), signal)
   if (isError(outcome)) throw outcome
+
+  // The work has settled, so this passes on its result or its error.
   return work
 }

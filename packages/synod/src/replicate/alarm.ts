@@ -1,16 +1,19 @@
 import type { MemberHost } from './member-host.ts'
 
-/** How long a part waits before it repeats an operation that has failed. */
+/** The usual delay to set on an alarm before an operation that has failed is tried again. */
 export const retryMs = 50
 
 /**
- * Runs the work of one part of a replica, such as the proposer, outside any call into the member: as soon as possible,
- * or at a given time. Requests that overlap run the work once.
+ * Runs one function, `work`, at a later moment. A member must not be called while it is handling an event, so code that
+ * the member calls back uses an alarm to put off its work.
+ *
+ * There are two independent ways to set it: `soon` uses a microtask, and `at` and `after` use a timer. Setting it
+ * several times in the same way runs the work once.
  */
 export class Alarm {
   private readonly host: Pick<MemberHost, 'now' | 'startTimer'>
   private readonly work: () => void
-  private isScheduled = false
+  private isMicrotaskQueued = false
   /** The time for which the timer is set. Infinity if there is no timer. */
   private due = Infinity
   private cancelTimer: (() => void) | undefined
@@ -20,19 +23,22 @@ export class Alarm {
     this.work = work
   }
 
-  /** Runs the work once the current call into the member has returned. */
+  /** Runs the work as soon as the current synchronous code has returned. */
   readonly soon = (): void => {
-    if (this.isScheduled) return
-    this.isScheduled = true
-    queueMicrotask(this.runScheduled)
+    if (this.isMicrotaskQueued) return
+    this.isMicrotaskQueued = true
+    queueMicrotask(this.runMicrotask)
   }
 
-  private readonly runScheduled = (): void => {
-    this.isScheduled = false
+  private readonly runMicrotask = (): void => {
+    this.isMicrotaskQueued = false
     this.work()
   }
 
-  /** Runs the work at this time. Only the earliest is kept, so the work must set the alarm again for any later one. */
+  /**
+   * Runs the work at this time on the host's clock. The alarm keeps only the earliest time that it was given, so the
+   * work must set it again for any later one.
+   */
   at(time: number): void {
     if (time >= this.due) return
 

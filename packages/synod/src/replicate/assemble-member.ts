@@ -1,7 +1,9 @@
 /**
- * Builds the member of a replica, and the parts that run inside it. The member handles the log, the disk and the peers,
- * and the replica (replica.ts) adds what `replicate()` offers beyond that. Code runs "inside the member" if the member
- * calls it while handling an event. Such code must not call the member back, so it reports through `Signals`.
+ * Builds the _member_ of a replica, which handles the log, the disk and the peers. The replica (replica.ts) is the
+ * layer around it that adds the features of `replicate()`.
+ *
+ * This file also builds the parts that run _inside_ the member, such as the state machine. The member calls those while
+ * it handles an event, and they must not call it back. They report to the rest of the replica by emitting `Signals`.
  *
  * @module
  */
@@ -59,6 +61,7 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
     contradicted: (message, isSaved) => signals.contradicted.emit({ message, isSaved }),
     votesChanged: () => signals.votesChanged.emit(),
   })
+  // Under PBFT, the filter makes the machine skip the entries that their proposer had no right to propose.
   const filter = isByzantine ? new ByzantineFilter() : undefined
   const machine = createMachine(parts, signals, { quarantine, guard }, filter)
 
@@ -69,9 +72,11 @@ export function assembleMember(parts: ReplicaParts, outer: Outer): AssembledMemb
       machine,
       settings: {
         ...settings,
+        // A follower acknowledges new entries before it applies earlier ones, so that the leader need not wait for
+        // that.
         acknowledgesFirst: !isByzantine,
-        // Commands and the records of effects each have a lower limit of their own, at which they wait. This limit is
-        // higher, because the member rejects the operations that exceed it.
+        // The member rejects any operation beyond `operations` in flight. Commands and the records of effects have
+        // lower limits of their own, at which they wait instead. This one is higher, so that they are not rejected.
         proposals: { ...settings.proposals, operations: 12_000, operationBytes: operationBytesFor(isByzantine) },
       },
       hooks: hooksOf(parts, outer, { quarantine, guard, machine }, () => member.status.term),
@@ -106,11 +111,14 @@ function createMachine(
     limits,
     loadsInSteps,
     verifyBatch,
+    // These two wrappers control what `Date` and the random functions return inside the user's code. While an upgrade
+    // of Synod is on hold, the first also reports that a command has used them.
     withInputs: parts.holdUpgrade === true ? watchingInputs(() => signals.inputsUsed.emit()) : withInputs,
     aroundStep: withStandIns,
     indexSeed: hashOf(0, host.seed()),
     halt: (reason) => quarantine.halt(reason),
-    // A storage may also call back at once, while the member is still inside another call.
+    // A storage uses `enter` to call into the member. It may do so while the member is still handling an event, so the
+    // call is put off.
     enter: (call) => queueMicrotask(() => host.enter(call)),
     observer: {
       applied: () => signals.applied.emit(),
@@ -132,7 +140,8 @@ function createMachine(
 
 const nothing = (): void => undefined
 /**
- * The context of an entry's `inputs` operation, whose outcome is ignored: the entry's other operations report theirs.
+ * The member reports an operation's outcome to its context. This context is for the `inputs` operation, for which
+ * nobody waits, so it ignores all reports.
  */
 const inputsContext: MachineContext = { applied: nothing, readable: nothing, failed: nothing }
 
@@ -146,7 +155,7 @@ function hooksOf(
   const out = new Writer(128)
 
   return {
-    prepare: (done) => loadRecords(inner, done),
+    prepare: (done) => loadEarlierFindings(inner, done),
     opened: () => signals.opened.emit(),
     decided: (index, command) => signals.decided.emit({ index, command }),
     received: (from, bytes) => signals.received.emit({ from, bytes }),
@@ -157,7 +166,8 @@ function hooksOf(
     defersSaving: () => !state.allows.saving,
     lastCommandIndex: () => inner.machine.lastCommandIndex,
     callerOf: (context) => context.caller,
-    // Each log entry begins with the time and the random seed for its commands.
+    // The member begins each log entry with this operation. It has the time and the random seed for the entry's
+    // commands and, after a restore, the name of the cluster's new history (its lineage).
     preface: () => {
       const { rules } = inner.machine.state
       const lineage = rules.lineages ? lineageOf(settings.cluster, term(), isRestored) : undefined
@@ -171,23 +181,29 @@ function hooksOf(
 }
 
 /**
- * Reads what earlier runs have recorded about the state, before the member opens its journal. Calls `done` with a
- * `Halt` if the member must not start. `isSetAside` says that a repair has moved the state away, for the peers to
- * replace.
+ * Before the member opens its journal, reads what earlier runs have found out about the state: whether it may be wrong
+ * (the quarantine), and which outcomes its commands had (the guard).
+ *
+ * Calls `done` with a `Halt` if the member must not start. Otherwise `isSetAside` says whether a repair has moved the
+ * state away on purpose, so that the peers must replace it.
  */
-function loadRecords(
+function loadEarlierFindings(
   { quarantine, guard, machine }: Inner,
   done: (outcome: { readonly isSetAside: boolean } | Halt) => void,
 ): void {
-  quarantine.load((names) => {
-    // The argument is either a `Halt`, which has a code, or the names of the files in the data directory.
-    if ('code' in names) return done(names)
+  quarantine.load((result) => {
+    const isHalt = 'code' in result
+    if (isHalt) return done(result)
+    const fileNames = result
 
-    // `stored` is set if the storage keeps its own files. Any other state is in snapshot files.
-    const hasState = (machine.stored?.index ?? 0) > 0 || names.some((name) => /^snapshot-\d/.test(name))
+    // A storage with its own files, such as SQLite, reports its state in `stored`. Any other state is in snapshot
+    // files.
+    const hasState = (machine.stored?.index ?? 0) > 0 || fileNames.some((name) => /^snapshot-\d/.test(name))
 
     guard.load((failure) => {
       if (failure !== undefined) return done(failure)
+
+      // Such a storage has already loaded its state, so tell the guard how many commands that state includes.
       if (machine.stored !== undefined) guard.snapshotAt(machine.state.commands)
       done({ isSetAside: quarantine.doubt === 'repairing' && !hasState })
     })

@@ -4,32 +4,37 @@ import { membersWithout } from './upgrade/features.ts'
 import { mayRaise } from './upgrade/level-support.ts'
 import { isMajorityKind, maySwitch, supportersOf } from './upgrade/versions.ts'
 
+/** What the consensus engine has established about a decided log entry. */
 interface Decided {
   readonly proposer: NodeId
-  /** The membership at the command's log index. */
+  /** The membership at the entry's log index. */
   readonly membership: Membership | undefined
 }
 
-/** A member needs one session, and a few more if responses are lost. Very many would evict other members' sessions. */
+/**
+ * A member proposes its commands in a session. It needs only one, and a few more if responses are lost. A faulty member
+ * that could open very many would evict the sessions of the others.
+ */
 const sessionsPerMemberMax = 64
 
 /**
- * Limits the signed batches of clients in one entry. A faulty member then needs hundreds of entries to push a client out
- * of the table of signers, and the other members can propose in between.
+ * Limits the batches of clients in one entry. The table that remembers signing clients evicts the oldest, so a faulty
+ * member could push a client out with batches of its own. With this limit, that takes hundreds of entries, and the
+ * other members can propose the client's batch in between.
  */
 export const batchesPerEntryMax = 256
 
 /**
- * Protects a state machine from Byzantine members. The engine proves which member proposed a command, and this class
- * checks that the member may propose each operation in it. If not, every member skips the whole command. A faulty
- * member therefore cannot use another member's session, report a digest in its name, switch the version early, or
- * halt a member with malformed bytes.
+ * Protects a state machine from Byzantine members. A log entry is a list of operations. The engine proves which member
+ * proposed the entry, and this class checks that the member may propose each of its operations. If not, every member
+ * skips the whole entry. A faulty member therefore cannot use another member's session, report a checksum in its name,
+ * switch the machine's version early, or halt a member with malformed bytes.
  */
 export class ByzantineFilter implements EntryFilter {
-  /** The proposer of each command that is decided but not yet applied, by log index. */
+  /** The entries that are decided but not yet applied, by log index. */
   private readonly proposers = new Map<Index, Decided>()
 
-  /** Records who proposed a decided command. Called before the command is applied. */
+  /** Records who proposed a decided entry. Called before the entry is applied. */
   decided(index: Index, proposer: NodeId, membership?: Membership): void {
     this.proposers.set(index, { proposer, membership })
   }
@@ -41,7 +46,7 @@ export class ByzantineFilter implements EntryFilter {
 
     const operations = readOrSkip(entry, decided.membership, state)
     if (operations === undefined || opensTooMany(operations, decided.proposer, state)) return undefined
-    if (operations.filter(isBatch).length > batchesPerEntryMax) return undefined
+    if (operations.filter(isClientBatch).length > batchesPerEntryMax) return undefined
 
     const isAllowed = operations.every((operation) => mayPropose(operation, index, decided, state))
     return isAllowed ? operations : undefined
@@ -51,7 +56,7 @@ export class ByzantineFilter implements EntryFilter {
   private takeDecided(index: Index): Decided | undefined {
     const decided = this.proposers.get(index)
 
-    // A snapshot may have skipped earlier commands.
+    // Earlier entries are still here if a snapshot has skipped them.
     for (const earlier of this.proposers.keys()) {
       if (earlier > index) break
       this.proposers.delete(earlier)
@@ -60,12 +65,13 @@ export class ByzantineFilter implements EntryFilter {
   }
 }
 
-/** Returns undefined if the entry is malformed. Strict commands count as such only if every member knows them. */
+/** Returns the entry's operations, or undefined if it is malformed or some member could not read it. */
 function readOrSkip(
   entry: Uint8Array,
   membership: Membership | undefined,
   { rules, version }: MachineState,
 ): Operation[] | undefined {
+  // The earliest builds do not know strict commands, which changes how an entry must be read.
   const allKnowStrict = membership === undefined || membersWithout('strict', membership).length === 0
   try {
     return readUntrustedEntry(entry, { rules, version, allKnowStrict })
@@ -75,16 +81,17 @@ function readOrSkip(
   }
 }
 
-function isBatch({ type }: Operation): boolean {
+function isClientBatch({ type }: Operation): boolean {
   return type === 'signedCommands' || type === 'orderedQueries'
 }
 
+/** Whether the entry would leave its proposer with more than `sessionsPerMemberMax` sessions. */
 function opensTooMany(operations: readonly Operation[], proposer: NodeId, state: MachineState): boolean {
   let opened = 0
   for (const operation of operations) {
     if (operation.type !== 'open') continue
 
-    // A new session closes those of the member's earlier incarnations, so they do not count.
+    // `opening` counts a member's restarts. A new session closes those from before a restart, so they do not count.
     const sessions = [...state.sessions.owners.values()]
     const kept = sessions.filter(({ member, opening }) => member === proposer && opening >= operation.opening)
     opened++
@@ -102,18 +109,23 @@ function mayPropose(
   switch (operation.type) {
     case 'open':
       return operation.member === proposer
-    case 'command':
+    case 'command': {
       if (precedesFirstVersion(state, membership)) return false
-      // The session must be the proposer's. An unknown one has expired, and the machine handles that.
-      return (state.sessions.owners.get(operation.session)?.member ?? proposer) === proposer
+
+      // The session must be the proposer's. One without an owner has expired, and the machine handles that.
+      const owner = state.sessions.owners.get(operation.session)?.member
+      return owner === undefined || owner === proposer
+    }
     case 'signedCommands':
     case 'orderedQueries':
       return !precedesFirstVersion(state, membership)
     case 'digest':
+      // A member may report only its own checksum, and only for a state from before this entry.
       return operation.digest.member === proposer && operation.digest.index < index
     case 'upgrade':
-      if (membership !== undefined && !isMajorityKind(membership, operation.version, operation.kind)) return false
-      return membership !== undefined && maySwitch(membership, operation.version)
+      // A switch to a new version of the machine must name the kind of machine that most voters have for it.
+      if (membership === undefined || !isMajorityKind(membership, operation.version, operation.kind)) return false
+      return maySwitch(membership, operation.version)
     case 'raise':
       return membership !== undefined && mayRaise(membership, operation.level)
     case 'performed':
@@ -124,14 +136,15 @@ function mayPropose(
     case 'retryTimers':
     case 'dropTimers':
     case 'attemptTimers':
-      // There are no effects or timers with this engine.
+      // PBFT has no effects or timers.
       return false
     case 'run':
     case 'repeat':
-      // Nobody may write to the state without a command that all members run.
+      // These belong to `execution: 'leader'`. Under PBFT, the state changes only by commands that all members run.
       return false
     case 'retainKeys':
-      // A faulty member can make keys expire anyway, with a wrong time. The others set the retention again.
+      // This sets how long idempotency keys are kept. Forbidding it would not help, because a faulty member can also
+      // make keys expire by proposing a wrong time. The other members set the retention back.
       return true
     case 'inputs':
     case 'clock':
@@ -144,11 +157,15 @@ function mayPropose(
 }
 
 /**
- * Whether a new cluster has yet to switch to a version that its members can run. A command would halt them all. If a
- * correct voter supports the current version, it is this member that lacks it, and the command must halt it.
+ * Whether a new cluster has yet to switch to the first version of the machine that its members can run. A command at
+ * this point would halt them all, so it must be skipped.
+ *
+ * This member cannot tell that from its own code alone. If a correct voter supports the current version, then this
+ * member is the one with the wrong code. It must then halt at the command, and not skip a command that others apply.
  */
 function precedesFirstVersion(state: MachineState, membership: Membership | undefined): boolean {
   if (state.isSupported || membership === undefined) return false
-  // Fewer than a third of the voters can all be faulty.
+
+  // If fewer than a third of the voters claim to support the version, they may all be faulty.
   return 3 * supportersOf(membership, state.version).length < membership.voters.length
 }

@@ -3,9 +3,13 @@ import type { MachineMember } from './local-member.ts'
 import type { Signals } from './signals.ts'
 
 /**
- * Notices when a member that has just started has applied everything that was committed before its start. Either of two
- * things shows that: a read or an operation has completed, or the member has applied the first commit index that a
- * quorum has confirmed. The signal `progressed` then lets the replica leave the state `catchingUp`.
+ * Notices when a member that has just started has caught up: it has applied everything that was committed before its
+ * start. Either of two things proves that:
+ *
+ * - A read or an operation of this member has completed, which the signal `completed` reports.
+ * - A quorum has confirmed a commit index since the start, and the member has applied the log up to there.
+ *
+ * This class then emits `progressed`, so that the replica reviews whether it can begin to serve calls.
  */
 export class CatchUp {
   isComplete = false
@@ -23,8 +27,9 @@ export class CatchUp {
   }
 
   /**
-   * Takes the target from the member's health check, which confirms the commit index as a read does. A separate read
-   * would keep a member without a quorum from closing.
+   * Checks for the second proof after each of the member's ticks. The member's health check already has a quorum
+   * confirm the commit index regularly, so this uses those confirmations. A read of its own would stay in flight while
+   * there is no quorum, and would keep the member from closing.
    */
   private followHealthCheck(): void {
     if (this.isComplete) return

@@ -7,11 +7,12 @@ import type { Signals } from './signals.ts'
 
 /** Clocks that differ by less than this agree. */
 const toleranceMs = 1000
-/** How long a check stays valid if a majority agreed on the time, and if none did. */
+/** How long the result of a check stays valid if it is certain. */
 const agreedForMs = 600_000
+/** How long it stays valid if it is only a guess. */
 const disputedForMs = 10_000
-/** A clock that is this far behind the time in the replicated state is wrong, unless all clocks are. */
-const pastMs = 10_000
+/** A clock that is this far behind the cluster's time is wrong, unless all clocks are. */
+const lagMaxMs = 10_000
 
 interface ClockParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'electionTimeout' | 'peersRespondTo' | 'alarm' | 'submit'>
@@ -22,35 +23,50 @@ interface ClockParts {
   readonly log: Logger
 }
 
-/** A request for the voters' clocks. Each clock is kept as an offset, as `ClusterClock` describes. */
+/** One round of asking the voters for their clocks. */
 interface Check {
   readonly id: number
+  /** When it began, on this member's monotonic clock. */
   readonly askedAt: number
   /** The offset of this member's own wall clock. */
   readonly own: number
   /** The offset of each member that has responded. One that agrees with this member counts as exactly `own`. */
   readonly clocks: Map<NodeId, number>
-  /** When to stop waiting for more responses. */
+  /** When to stop waiting for more responses. Infinity while the request is still on its way into the log. */
   until: number
 }
 
+/** What a check has found. */
+interface CheckResult {
+  /** The offset of this member's wall clock at the time. If that changes, the clock has jumped. */
+  readonly own: number
+  /** What to add to this member's wall clock to get the time for commands. */
+  readonly correction: number
+  /** When the result expires. */
+  readonly until: number
+  /** False if the result is only a guess. */
+  readonly isAgreed: boolean
+}
+
 /**
- * Provides the time for this member's commands. The cluster's time never goes back, so a member proposes only a time that
- * a majority of the voters' clocks has reached. It asks them before its first command, and after its own clock jumps.
+ * Provides the time for this member's commands. The cluster's time never goes back, so a single command from a clock
+ * that is far ahead would do lasting harm. A member therefore proposes only a time that a majority of the voters has
+ * reached.
  *
- * A _check_ puts a `clock` note into the log, to which each voter responds with a note that has its time. If a majority
- * has a different time than this member, the difference becomes a correction for all readings until the next check.
- * Clocks are compared as _offsets_, which do not change as time passes: a wall clock minus this member's monotonic clock.
+ * To learn that time, it runs a _check_: before its first command, when the last result has expired, and after its own
+ * clock jumps. It puts a `clock` note (a message to the other members) into the log, and each voter responds with a
+ * note that has its time. If the majority has a different time, this member corrects its own by the difference.
  *
- * The rule that turns these times into `CommandContext.now` is part of the replicated state, and is not involved.
+ * Clocks are compared as offsets. A clock's _offset_ is its time minus this member's monotonic clock, `host.now()`.
+ * Unlike a time, it stays the same as time passes.
  */
 export class ClusterClock {
   /** The time at the last successful call of `read`. */
   reading = 0
   private readonly parts: ClockParts
   private readonly alarm: Alarm
-  /** The result of the last check: this member's offset then, what to add to its wall clock, and until when. */
-  private checked = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
+  /** The initial value has expired, so the first `read` needs a check. */
+  private lastResult: CheckResult = { own: 0, correction: 0, until: -Infinity, isAgreed: false }
   /** The check in progress. */
   private check: Check | undefined
   /** The ID of each peer's newest request that has no response yet. */
@@ -66,41 +82,42 @@ export class ClusterClock {
     })
   }
 
-  /** Updates `reading`. Returns false if the clock must be checked first, which then begins. */
+  /** Stores the time in `reading`, and returns true. If a check is needed first, begins one and returns false. */
   read(): boolean {
     const { host, member } = this.parts
     const wall = host.wallClock()
     const now = host.now()
     const own = wall - now
 
-    const hasJumped = Math.abs(own - this.checked.own) > toleranceMs
-    if (now >= this.checked.until || hasJumped) {
+    const hasJumped = Math.abs(own - this.lastResult.own) > toleranceMs
+    if (now >= this.lastResult.until || hasJumped) {
       const isAlone = member.status.committedMembership.voters.every((voter) => voter === member.self)
       if (!isAlone && member.peersRespondTo('clock')) {
         if (this.check === undefined) void this.ask(own)
         return false
       }
-      // There is nobody to ask, so this member trusts its own clock for a short while.
+      // There are no peers, or they run a release that does not respond. Trust this member's clock for a short while.
       this.adopt(own, own, disputedForMs)
     }
 
-    this.reading = Math.max(0, wall + this.checked.correction)
+    this.reading = Math.max(0, wall + this.lastResult.correction)
     return true
   }
 
   /**
-   * Returns the time, or undefined while the clock is being checked. Unlike `read`, it keeps using an expired check on
-   * which the voters agreed, so an idle cluster stays silent.
+   * Returns the time, or undefined while a check is in progress. Unlike `read`, it keeps using an agreed result after
+   * it has expired. An idle cluster would otherwise write to the log just to check its clocks.
    */
   estimate(): number | undefined {
     const { host } = this.parts
     const wall = host.wallClock()
-    const { own, correction, isAgreed } = this.checked
+    const { own, correction, isAgreed } = this.lastResult
     if (isAgreed && Math.abs(wall - host.now() - own) <= toleranceMs) return wall + correction
 
     return this.read() ? this.reading : undefined
   }
 
+  /** Begins a check. */
   private async ask(own: number): Promise<void> {
     const { host, member } = this.parts
     const id = Math.floor(host.random() * 2 ** 48)
@@ -108,14 +125,16 @@ export class ClusterClock {
     this.check = check
     await member.submit({ type: 'clock', id, time: undefined })
 
-    // A response takes about as long as the request did, but its sender may have to catch up first.
+    // A response needs about as long to get into the log as the request did. Wait twice that, up to a limit, and one
+    // election timeout more, because a peer may have to catch up before it responds.
     const { electionTimeout } = member
     check.until = host.now() + electionTimeout + Math.min(2 * (host.now() - check.askedAt), 5 * electionTimeout)
     this.alarm.soon()
   }
 
   /**
-   * Called inside the member for each `clock` note. One without a time is a request, and one with a time a response.
+   * Handles a `clock` note from the log. One without a time is a request, and one with a time is a response. The member
+   * is in the middle of an event here, so any further work is left to the alarm.
    */
   private decided(author: NodeId, { id, time }: ClockNote): void {
     const { check } = this
@@ -124,7 +143,7 @@ export class ClusterClock {
 
     if (time === undefined) this.requests.set(author, id)
     else if (id === check?.id) {
-      // The peer has read its clock at some moment between the request and now.
+      // The peer has read its clock at some moment between the request and now, so its offset is between these two.
       const least = time - host.now()
       const most = time - check.askedAt
       const agrees = least - toleranceMs <= check.own && check.own <= most + toleranceMs
@@ -141,6 +160,7 @@ export class ClusterClock {
   /** Sends this member's time to the peers that have asked for it. A peer whose response is lost asks again. */
   private async respond(): Promise<void> {
     const { host, member } = this.parts
+    // Only voters respond.
     const ids = member.status.membership.voters.includes(member.self) ? [...this.requests.values()] : []
     this.requests.clear()
 
@@ -156,32 +176,37 @@ export class ClusterClock {
     const { voters } = member.status.committedMembership
     const majority = Math.floor(voters.length / 2) + 1
 
-    // The latest clock comes first, so the last one of `latestMajority` is a time that a majority has reached.
+    // The offsets of the voters that have responded, latest clock first.
     const known = voters.flatMap((voter) => clocks.get(voter) ?? []).toSorted((a, b) => b - a)
-    const latestMajority = known.slice(0, majority)
-    const isConfirmed = known.filter((clock) => clock === own).length >= majority
-    if (!isConfirmed && known.length < voters.length && host.now() < until) return this.alarm.at(until)
+    const isOwnConfirmed = known.filter((clock) => clock === own).length >= majority
+    const hasAllResponses = known.length === voters.length
+    if (!isOwnConfirmed && !hasAllResponses && host.now() < until) return this.alarm.at(until)
 
-    // Without a majority, those who wait for the time begin the next check.
     this.check = undefined
+
+    // Too few responses give no result. The signal wakes those who need the time, and their `read` begins a new check.
     if (known.length < majority) return signals.clockChecked.emit()
 
-    if (isConfirmed) this.adopt(own, own, agreedForMs)
-    else if (known.length === voters.length) this.adopt(own, Math.min(...latestMajority), agreedForMs)
+    // The earliest of these clocks shows the latest time that a majority has reached.
+    const latestMajority = known.slice(0, majority)
+    const reachedByMajority = Math.min(...latestMajority)
+
+    if (isOwnConfirmed) this.adopt(own, own, agreedForMs)
+    else if (hasAllResponses) this.adopt(own, reachedByMajority, agreedForMs)
     else {
-      // The clocks differ and some are missing, so nobody can tell which is right. Take the earliest plausible one,
-      // since a time that is too early only holds the cluster's time for a while.
-      const plausible = latestMajority.findLast((clock) => clock + host.now() > machine.clock - pastMs)
-      this.adopt(own, plausible ?? Math.min(...latestMajority), disputedForMs)
+      // The clocks differ and some are missing, so nobody can tell which is right. Take the earliest one that is not
+      // far behind the cluster's time. Too early is the safer mistake: it only pauses the cluster's time for a while.
+      const plausible = latestMajority.findLast((clock) => clock + host.now() > machine.clock - lagMaxMs)
+      this.adopt(own, plausible ?? reachedByMajority, disputedForMs)
     }
     signals.clockChecked.emit()
   }
 
-  /** Makes the readings follow the offset `chosen` instead of `own`. */
+  /** Stores a result: from now on, the time comes from the offset `chosen` instead of this member's offset `own`. */
   private adopt(own: number, chosen: number, validForMs: number): void {
     const { host, machine, log } = this.parts
     const correction = Math.round(chosen - own)
-    this.checked = { own, correction, until: host.now() + validForMs, isAgreed: validForMs === agreedForMs }
+    this.lastResult = { own, correction, until: host.now() + validForMs, isAgreed: validForMs === agreedForMs }
 
     if (correction !== 0)
       log.warn('this member’s clock differs from its peers’ clocks: its commands use their time', {
@@ -189,7 +214,7 @@ export class ClusterClock {
       })
 
     const aheadMs = Math.round(machine.clock - chosen - host.now())
-    if (aheadMs > pastMs)
+    if (aheadMs > lagMaxMs)
       log.warn(
         'the cluster’s time is ahead of the members’ clocks, and is paused until they reach it: if the clocks are ' +
           'right, write a backup and restore it',

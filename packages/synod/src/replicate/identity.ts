@@ -6,11 +6,15 @@ import { resolveIdentity, type JoinFailure, type PeerTls } from '../runtime/inde
 import { nameIn } from './names.ts'
 import { idWithKey } from './signing.ts'
 
-interface ReplicaOptions {
+interface IdentityOptions {
+  /** This member's name. */
   readonly node: string
+  /** The data directory. */
   readonly data: string
   readonly engine: EngineName
+  /** Whether this member joins an existing cluster. */
   readonly join: boolean
+  /** The URL of each member, by name. */
   readonly urls: Readonly<Record<string, string>>
   /** Set if members sign their messages. The keys are part of the cluster's identity. */
   readonly publicKeys: Readonly<Record<string, string>> | undefined
@@ -18,12 +22,16 @@ interface ReplicaOptions {
 }
 
 /**
- * Finds out at startup which member of which cluster this is: from the data directory, from the options of a new cluster,
- * or from the peers of a joining member. Throws a `TypeError` that names the option to change.
+ * Finds out at startup which member of which cluster this is. A member that has run before reads that from its data
+ * directory. A member of a new cluster computes it from the options, and a joining member asks its peers.
+ *
+ * The result's `self` is the member's ID. An initial member's ID is its name, and an added member's is its name with a
+ * suffix. Throws a `TypeError` that names the option to change.
  */
-export async function identify(options: ReplicaOptions, ports: Ports): Promise<MemberIdentity> {
+export async function identify(options: IdentityOptions, ports: Ports): Promise<MemberIdentity> {
   const { node, data, engine, join, urls, tls } = options
   const { [node]: peerUrl = '', ...others } = urls
+  // The seeds are the peers that a joining member asks.
   const seeds = Object.values(others)
 
   const identity = await resolveIdentity(ports, {
@@ -46,18 +54,22 @@ export async function identify(options: ReplicaOptions, ports: Ports): Promise<M
   return identity
 }
 
-/** All initial members compute the same cluster ID and membership. */
+/**
+ * Returns the identity of a member of a new cluster. The cluster's ID is a hash of the options that all initial members
+ * share, so they all compute the same ID without communicating.
+ */
 export function initialIdentity({
   node,
   engine,
   urls,
   publicKeys,
-}: Pick<ReplicaOptions, 'node' | 'engine' | 'urls' | 'publicKeys'>): MemberIdentity {
+}: Pick<IdentityOptions, 'node' | 'engine' | 'urls' | 'publicKeys'>): MemberIdentity {
   const names = Object.keys(urls).toSorted()
   const contacts = names.map((name) => [name, writeContact({ name, peerUrls: [urls[name] ?? ''] })])
 
-  const keys = publicKeys === undefined ? [] : [names.map((name) => publicKeys[name]?.trim())]
-  const description = JSON.stringify(['synod replicate', engine, names.map((name) => [name, urls[name]]), ...keys])
+  const identifying: unknown[] = ['synod replicate', engine, names.map((name) => [name, urls[name]])]
+  if (publicKeys !== undefined) identifying.push(names.map((name) => publicKeys[name]?.trim()))
+  const description = JSON.stringify(identifying)
   const cluster = sha256(encodeUtf8(description)).slice(0, 16)
 
   const membership = simpleMembership(names, Object.fromEntries(contacts) as Record<NodeId, string>)
@@ -65,24 +77,26 @@ export function initialIdentity({
 }
 
 /**
- * Throws unless this member has the key with which it was added, since its peers would ignore anything signed with
- * another. An added member's ID is derived from that key. An initial member's ID is its name, and is not checked.
+ * Throws if an added member has a different signing key than it was added with, because its peers would ignore all its
+ * messages. The check is possible because such a member's ID is derived from its key.
  */
-function checkKey(self: NodeId, { node, publicKeys }: ReplicaOptions): void {
+function checkKey(self: NodeId, { node, publicKeys }: IdentityOptions): void {
   const key = publicKeys?.[node]
-  if (key !== undefined && self !== node && self !== idWithKey(node, key))
+  const wasAdded = self !== node
+  if (key !== undefined && wasAdded && self !== idWithKey(node, key))
     throw new TypeError(`signing.key: member ${node} was added with a different key: use that key`)
 }
 
-/** Returns the message for a failed start. `seeds` is the number of other members that were asked. */
-function explain(failure: JoinFailure, { node, data, engine, urls }: ReplicaOptions, seeds: number): string {
+/** Returns the message for a failed start. `seedCount` is the number of other members that were asked. */
+function explain(failure: JoinFailure, { node, data, engine, urls }: IdentityOptions, seedCount: number): string {
   switch (failure.code) {
     case 'no-seeds':
       return 'join: no other member responds'
     case 'no-agreement': {
+      // `failures` has a message for each member that gave no usable response. `witnesses` is how many must agree.
       const { failures, witnesses } = failure
       const problem =
-        failures.length === seeds
+        failures.length === seedCount
           ? 'no other member responds'
           : `fewer than ${witnesses} members report the same membership`
       return [`join: ${problem}`, ...failures].join('; ')

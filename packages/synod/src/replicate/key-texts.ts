@@ -1,5 +1,6 @@
 /**
- * Reads the keys of a `signing` option, for members and clients. Each function throws a `TypeError` that names the option.
+ * Parses the keys of a `signing` option from their PEM texts, for members and clients. For an unusable key, each
+ * function throws a `TypeError` that names the option.
  *
  * @module
  */
@@ -16,11 +17,11 @@ export function readPublicKeys(given: Readonly<Record<string, string>>): Record<
     ([name, pem]) => [name, readPublicKey(`signing.publicKeys.${name}`, pem)] as const,
   )
 
-  // A signature does not name its signer, so with a shared key each vote would count for both members.
-  const twin = entries.find(([name, key]) =>
-    entries.some(([otherName, otherKey]) => otherName !== name && otherKey.equals(key)),
-  )
-  if (twin !== undefined) throw new TypeError(`signing.publicKeys: ${twin[0]} has the same key as another member`)
+  // A signature shows only which key has made it. If two members shared a key, a vote of one would count for both.
+  for (const [name, key] of entries) {
+    const isShared = entries.some(([otherName, otherKey]) => otherName !== name && otherKey.equals(key))
+    if (isShared) throw new TypeError(`signing.publicKeys: ${name} has the same key as another member`)
+  }
   return Object.fromEntries(entries)
 }
 

@@ -1,6 +1,7 @@
 /**
- * An empty file in the data directory names the kind of machine that has run there. Another kind would find no state
- * that it can read, and would take the directory for a damaged one.
+ * Each _kind_ of state machine, such as `collections` or `sqlite`, stores its state differently. A member that is
+ * started with the wrong kind would find no state that it can read, and would take its data directory for a damaged
+ * one. To prevent that, an empty _marker_ file, such as `kind-sqlite`, says which kind has run in the directory.
  *
  * @module
  */
@@ -11,19 +12,25 @@ import { HaltedAtStart } from '../runtime/index.ts'
 const prefix = 'kind-'
 
 /**
- * Throws if the directory with these file names belongs to another kind of machine. A migration from one kind to
- * another leaves two markers, and one match is enough. A directory without a marker is accepted.
+ * Throws if the directory belongs to another kind of machine than `code`. A directory without a marker is accepted.
+ *
+ * A machine can change its kind from one version to the next. The code then has several kinds, and the directory may
+ * have several markers. One match is enough.
  */
-export function checkKind(directory: string, names: readonly string[], code: MachineCode): void {
-  const own = [...code.kinds.values()]
-  const found = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
-  if (found.length === 0 || found.some((kind) => own.includes(kind))) return
+export function checkKind(directory: string, fileNames: readonly string[], code: MachineCode): void {
+  const codeKinds = [...code.kinds.values()]
+  const markedKinds = fileNames.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
+  if (markedKinds.length === 0 || markedKinds.some((kind) => codeKinds.includes(kind))) return
 
-  const message = wrongKindMessage(directory, found.join(' or '), own.at(-1) ?? '')
+  const newestKind = codeKinds.at(-1) ?? ''
+  const message = wrongKindMessage(directory, markedKinds.join(' or '), newestKind)
   throw new HaltedAtStart({ code: 'incompatible', message })
 }
 
-/** Creates the marker. It becomes durable with the next snapshot, which syncs the directory before the log is cut. */
+/**
+ * Creates the marker. It needs no sync of its own: the next snapshot syncs the directory before any of the log is
+ * deleted.
+ */
 export function markKind({ disk, log }: Pick<Ports, 'disk' | 'log'>, kind: string): void {
   const error = disk.write(prefix + kind, 0, new Uint8Array())
   if (error !== undefined)

@@ -1,21 +1,27 @@
 /**
- * A restore, or a recovery from a reverted majority, loses a part of the history, and begins a new _lineage_. Members
- * name their lineage in each entry, so the machine notices a new one before its first command. It then skips the effect
- * IDs that the lost part may have used.
+ * A cluster can lose the end of its history in two ways. It may be _restored_ from a backup. Or it may be _recovered_
+ * after most members' disks were reverted to an earlier state. Either event begins a new _lineage_.
+ *
+ * This matters for effects, the outside actions that commands request. Their receivers detect duplicates by the
+ * effect's ID, so the IDs from the lost history must not be used again. Members therefore write the name of their
+ * lineage into each log entry. When the state machine sees a new name, it skips ahead to unused IDs.
  *
  * @module
  */
 import { generationOf, type Term } from '../core/index.ts'
 
 /**
- * An empty file that `restoreFromBackup` leaves. The restored state cannot record the restore itself, because an earlier
- * release may have written it.
+ * The name of an empty file that `restoreFromBackup` leaves in the data directory. The restore cannot be noted in the
+ * restored state itself, because that may be in the format of an earlier release.
  */
 export const restoredMarker = 'restored'
 
 /**
- * A restored cluster has a new ID, and a recovered one a new generation. Returns undefined for a cluster that has its
- * whole history, and on a member that has joined after a restore, by which time the others have named the lineage.
+ * Returns the name of the lineage, or undefined for a cluster that has its whole history. The name is new after either
+ * event: a restore gives the cluster a new ID, and a recovery raises the _generation_, which is a part of the term.
+ *
+ * A member that joins after a restore has no marker file, and so names no lineage. That is harmless, because the other
+ * members have named it by then.
  */
 export function lineageOf(cluster: string, term: Term, isRestored: boolean): string | undefined {
   const generation = generationOf(term)

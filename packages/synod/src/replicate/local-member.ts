@@ -15,7 +15,7 @@ import { Waits } from './waits.ts'
 /** A member with any engine. */
 export type MachineMember = Member<unknown, unknown, MachineContext>
 
-/** The result of an applied operation. `outcome` is undefined if its session has expired. */
+/** The result of an applied operation. `outcome` is undefined if the session in which it was proposed has expired. */
 export interface Applied {
   readonly outcome: Outcome | undefined
   readonly session: number
@@ -26,16 +26,21 @@ export function asRejected({ message, detail }: Failure): Rejected {
   return new Rejected(message, { code: detail.code === 'stopping' ? 'stopping' : 'no-leader' })
 }
 
-/** In election timeouts. The engine gives up a transfer of leadership after one, and an election may follow. */
+/**
+ * How many election timeouts a transfer of leadership may take. The engine gives up after one, and an election may
+ * follow.
+ */
 const transferTimeout = 5
 
 const nothing = (): void => undefined
 
 /**
- * The member as the parts of `replicate` use it: from outside, with promises. Each promise settles, even if the member
- * stops without responding. A failure is returned as `Rejected` or `Unknown`, and not thrown.
+ * Wraps this process's `Member` for the other parts of `replicate`. The member itself is synchronous and uses
+ * callbacks. This class offers promises instead, and each of them settles even if the member stops without responding.
+ * A failure is returned, not thrown: `Rejected` if the operation had no effect, and `Unknown` if it may have had one.
  *
- * The member itself is synchronous and uses callbacks. Code runs _inside_ it during `enter` and during its callbacks.
+ * Code that gives the member work must run as one of its events, which is what `enter(callback)` arranges. The methods
+ * that return a promise do that themselves. The others say if the caller must.
  */
 export class LocalMember {
   readonly self: NodeId
@@ -46,15 +51,16 @@ export class LocalMember {
   private readonly machine: Pick<MachineState, 'rules'>
   private readonly host: MemberHost
   private readonly signals: Signals
-  /** Settles each call in flight. */
+  /** For each call in flight, the function that settles its promise. */
   private readonly calls = new Set<(failure: Failure) => void>()
   private readonly waits: Waits
+  /** Every operation is encoded into this one writer. */
   private readonly out = new Writer(1024)
-  /** A view of the last operation in `out`, and the buffer that `out` had then. */
-  private written: Uint8Array = new Uint8Array(0)
-  private writtenTo: Uint8Array | undefined
+  /** The view that `encode` has last returned, and the buffer into which it points. */
+  private lastView: Uint8Array = new Uint8Array(0)
+  private lastViewBuffer: Uint8Array | undefined
   /** Why the member has stopped. Undefined while it is running. */
-  private stopped: string | undefined
+  private stopReason: string | undefined
 
   constructor(
     member: MachineMember,
@@ -73,16 +79,16 @@ export class LocalMember {
     this.now = host.now
     this.waits = new Waits(host)
 
-    // The conditions of `waitFor` depend on these.
+    // Any of these signals may make a condition of `waitFor` true.
     const { statusChanged, healthChanged, votesChanged, progressed, migrated, replaced } = signals
     for (const signal of [state.changed, statusChanged, healthChanged, votesChanged, progressed, migrated, replaced])
       signal.on(this.waits.check)
   }
 
-  /** Returns an alarm for work that ends when the member stops. */
+  /** Returns an alarm, with which `work` can be scheduled. Once the member has stopped, the work no longer runs. */
   alarm(work: () => void): Alarm {
     return new Alarm(this.host, () => {
-      if (this.stopped === undefined) work()
+      if (this.stopReason === undefined) work()
     })
   }
 
@@ -96,11 +102,14 @@ export class LocalMember {
 
   /** Counts the member's starts: 1 in its first run, and 0 before it has read its directory. */
   incarnation(): number {
-    // The count is the part of the member's sequence numbers above their lowest 32 bits.
+    // The member numbers its proposals, and keeps the count of its starts above the lowest 32 bits of those numbers.
     return Math.floor(this.member.nextSequence() / 2 ** 32)
   }
 
-  /** Whether no peer is known to run a release that ignores this type of note. */
+  /**
+   * Whether the peers will respond to this type of note, which is a request sent through the log. False if any peer is
+   * known to run a release that ignores it.
+   */
   peersRespondTo(type: 'compare' | 'clock'): boolean {
     return membersWithout(type, this.status.committedMembership).every((member) => member === this.self)
   }
@@ -114,7 +123,10 @@ export class LocalMember {
     return this.member.health.view().members.flatMap(({ id, condition }) => (isHealthy(condition) ? [] : id))
   }
 
-  /** Whether a connected peer runs a build of level 0. Its handshake shows that before its metadata does. */
+  /**
+   * Whether a connected peer runs one of the earliest builds, which support only cluster level 0. This comes from the
+   * connection's handshake, so it is known before the peer has published anything about itself.
+   */
   greetedAsEarliest(peer: NodeId): boolean {
     return this.member.core.links.releaseOf(peer) === 'earlier'
   }
@@ -126,11 +138,11 @@ export class LocalMember {
 
   /** Whether this is the first start of an initial member, which has no history. */
   get isNewCluster(): boolean {
-    // Only an initial member's ID is just its name.
+    // An added member's ID has a suffix after its name, and an initial member's has none.
     return nameIn(this.self) === this.self && this.incarnation() === 1
   }
 
-  /** Call it inside `enter`, or before the member opens. */
+  /** Publishes this member's name, addresses and features to its peers. Call it inside `enter`, or before it opens. */
   publish(description: MemberDescription): void {
     this.member.publish(description)
   }
@@ -147,10 +159,10 @@ export class LocalMember {
 
   /** The error for new calls once the member has stopped. Undefined while it is running. */
   get refusal(): Rejected | undefined {
-    return this.stopped === undefined ? undefined : new Rejected(this.stopped, { code: 'stopping' })
+    return this.stopReason === undefined ? undefined : new Rejected(this.stopReason, { code: 'stopping' })
   }
 
-  /** The error with which the member fails new operations. Unlike `refusal`, it is set as soon as `close` is called. */
+  /** Like `refusal`, but it comes from the member itself, and is set earlier: as soon as `close` is called. */
   get memberRefusal(): Rejected | undefined {
     return this.member.refusal
   }
@@ -179,26 +191,27 @@ export class LocalMember {
     return bytes.length
   }
 
-  /** Like `send`, for an operation that completes a call in flight. A member that is closing still takes it. */
+  /** Like `send`, but for an operation that completes an earlier call. A member that is closing still accepts it. */
   sendAccepted(operation: Operation, context: MachineContext): number {
     const bytes = this.encode(operation)
     this.member.submitAccepted(bytes, context)
     return bytes.length
   }
 
-  /** The result is valid until the next call. */
+  /** The result points into a shared buffer, so it is valid only until the next call. */
   private encode(operation: Operation): Uint8Array {
     const { out } = this
     out.reset()
     writeOperation(operation, this.machine.rules, out)
 
-    // Creating a view costs about as much as writing a small command, and commands often have the same length.
-    const isSameView = this.written.length === out.length && this.writtenTo === out.control
+    // `out.control` is the writer's buffer. Creating a view of it costs about as much as writing a small command, so
+    // the last view is reused if it still fits. That is common, since commands often have the same length.
+    const isSameView = this.lastView.length === out.length && this.lastViewBuffer === out.control
     if (!isSameView) {
-      this.writtenTo = out.control
-      this.written = out.control.subarray(0, out.length)
+      this.lastViewBuffer = out.control
+      this.lastView = out.control.subarray(0, out.length)
     }
-    return this.written
+    return this.lastView
   }
 
   /** Sends a message to a peer's replica, outside the log. Returns false if it was not sent. Call it inside `enter`. */
@@ -206,24 +219,26 @@ export class LocalMember {
     return this.member.sendToHost(peer, bytes)
   }
 
-  /** Lets the member emit `proposing` soon. Call it inside `enter`. */
+  /** Makes the member run a tick soon, in which it emits the signal `proposing`. Call it inside `enter`. */
   requestTick(): void {
     this.member.scheduleFlush()
   }
 
-  /** Whether a command that was sent is still in the member's queue, from which it is dropped if its caller gives up. */
+  /** Whether an operation from `send` is still in the member's queue, where it is dropped if its caller gives up. */
   isQueued(context: MachineContext): boolean {
     return this.member.proposals.isQueued(context)
   }
 
-  /** Calls `state` at the moment when the state is recent enough for a linearizable read. */
-  async read<State>(state: () => State): Promise<{ readonly state: State } | Failure> {
+  /**
+   * Waits until the state is recent enough for a linearizable read, and returns what `select` returns at that moment.
+   */
+  async read<State>(select: () => State): Promise<{ readonly state: State } | Failure> {
     return this.call<{ readonly state: State }>((settle) => {
       this.member.read({
         applied: nothing,
         readable: () => {
           this.signals.completed.emit()
-          settle({ state: state() })
+          settle({ state: select() })
         },
         failed: settle,
       })
@@ -242,7 +257,8 @@ export class LocalMember {
       const { leader } = this.status
       return to === undefined ? leader !== undefined && leader !== this.self : leader === to
     }
-    if (this.refusal !== undefined || isDone()) return this.refusal
+    if (this.refusal !== undefined) return this.refusal
+    if (isDone()) return undefined
 
     const { leading, leader, membership } = this.status
     if (!leading) {
@@ -257,9 +273,9 @@ export class LocalMember {
 
     const hasSucceeded = await this.waitFor(isDone, this.now() + transferTimeout * this.electionTimeout)
     if (hasSucceeded) return undefined
-    return this.stopped === undefined
+    return this.stopReason === undefined
       ? new Unknown('the successor has not taken over in time', { code: 'timeout' })
-      : new Unknown(this.stopped, { code: 'stopping' })
+      : new Unknown(this.stopReason, { code: 'stopping' })
   }
 
   /** Resolves with true once the condition holds, or with false at the time `until` or when the member stops. */
@@ -283,9 +299,12 @@ export class LocalMember {
     return this.explained(response)
   }
 
-  /** A member that halts fails its calls before it reports the reason, so the reason is filled in here. */
+  /**
+   * Puts the real reason into a failure with the code `stopping`, and returns any other answer unchanged. A member that
+   * halts fails its calls before it reports why, so their own messages lack the reason.
+   */
   explained<Answer>(answer: Answer | Failure): Answer | Failure {
-    const why = this.stopped
+    const why = this.stopReason
     if (why === undefined || !(answer instanceof Rejected || answer instanceof Unknown)) return answer
     if (answer.detail.code !== 'stopping') return answer
     return answer instanceof Rejected ? new Rejected(why, { code: 'stopping' }) : new Unknown(why, { code: 'stopping' })
@@ -293,12 +312,13 @@ export class LocalMember {
 
   /** Fails all calls in flight, and all later ones, with the message `why`. */
   end(why: string): void {
-    this.stopped ??= why
+    this.stopReason ??= why
     this.waits.end()
     for (const settle of this.calls) settle(new Unknown(why, { code: 'stopping' }))
   }
 }
 
+/** Explains why the member has refused to begin a transfer of leadership. */
 function whyNoSuccessor({ health, engine }: MachineMember, to: NodeId | undefined): string {
   if (to === undefined) return 'no other voter can take over'
 

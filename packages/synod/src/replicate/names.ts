@@ -1,6 +1,6 @@
 /**
- * Users know a member by its name, and the engines by its ID. An initial member's ID is its name. An added member's ID
- * has a suffix, as in `d-3f9a0c12b7e4`.
+ * Users know a member by its name, and the consensus engines know it by its ID. An initial member's ID is just its
+ * name. A member that is added later gets a suffix: the name `d` becomes an ID such as `d-3f9a0c12b7e4`.
  *
  * @module
  */
@@ -11,13 +11,15 @@ const nameForm = /^[A-Za-z0-9][\w.-]{0,31}$/
 /** The suffix that follows the name in the ID of an added member. */
 const idEnding = /-[\da-f]{12}$/
 
-/** Throws a `TypeError` unless a member may have this name. */
+/**
+ * Throws a `TypeError` unless a member may have this name. It must not end like an ID, or `nameIn` would shorten it.
+ */
 export function checkName(name: string): void {
   if (nameForm.test(name) && isNodeId(name) && !idEnding.test(name)) return
   throw new TypeError(`${JSON.stringify(name)} is not a valid member name: use up to 32 letters, digits and .-_`)
 }
 
-/** Returns the name in a member's ID. The name that a member publishes is ignored, since the member may be faulty. */
+/** Returns the name in a member's ID. Unlike the name that a member publishes, a faulty member cannot falsify it. */
 export function nameIn(id: NodeId): string {
   return id.replace(idEnding, '')
 }
@@ -30,8 +32,8 @@ export interface JoiningMember {
 }
 
 /**
- * Describes a new member, whose ID ends in 12 hexadecimal digits (48 bits) taken from `random`, a number in [0, 1).
- * Each ID is new, because a removed member must never return under its old one.
+ * Describes a new member. The 12 hexadecimal digits (48 bits) of its suffix come from `random`, a number in [0, 1). The
+ * suffix is random because a removed member's ID must never be used again, even if its name is.
  */
 export function joiningMember(name: string, url: string, random: number): JoiningMember {
   const suffix = Math.floor(random * 2 ** 48).toString(16)

@@ -74,7 +74,8 @@ export interface ReplicateOptions<State, Command, Result, Piece, Effect = never>
   readonly acceptRevertedMajority?: boolean
   /**
    * Keeps an upgrade of Synod reversible until `finalizeUpgrade` is called. The cluster keeps its level until
-   * then, and lacks what later levels add. Default: false, which finalizes the upgrade once all members run this release.
+   * then, and lacks what later levels add. Default: false, which finalizes the upgrade once all members run this
+   * release.
    */
   readonly holdUpgrade?: boolean
 }
@@ -84,7 +85,7 @@ const nothing = (): void => undefined
 export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
 /** The part of `ReplicateOptions` that `checkOptions` reads, without the machine's type parameters. */
-type Checked = AddressOptions &
+type OptionsToCheck = AddressOptions &
   Pick<ReplicateOptions<unknown, unknown, unknown, unknown, unknown>, 'engine' | 'machine' | 'signing' | 'join'> & {
     readonly perform?: unknown
     readonly acceptRevertedMajority?: boolean
@@ -107,7 +108,7 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
 
   const machine = options['machine'] as Readonly<Record<string, unknown>>
   checkMachine(machine)
-  checkPlaceOfExecution(options, machine)
+  refuseMisplacedExecution(options, machine)
 
   const log = (options['log'] === undefined ? silent : options['log']) as Readonly<Record<string, unknown>> | null
   if (Object.keys(silent).some((level) => typeof log?.[level] !== 'function'))
@@ -128,8 +129,11 @@ function checkTypes(options: Readonly<Record<string, unknown>>): void {
   }
 }
 
-/** Rejects a misplaced `execution`. Other unknown fields are ignored, but ignoring this one would make members diverge. */
-function checkPlaceOfExecution(...places: readonly Readonly<Record<string, unknown>>[]): void {
+/**
+ * Throws if any of these objects has `execution: 'leader'`, which belongs in the machine's definition. Other unknown
+ * fields are ignored. Ignoring this one would run nondeterministic commands on every member, and they would diverge.
+ */
+function refuseMisplacedExecution(...places: readonly Readonly<Record<string, unknown>>[]): void {
   if (places.some((place) => place['execution'] === 'leader'))
     throw new TypeError("`execution: 'leader'` belongs beside `commands`, in the argument of `collections` or `sqlite`")
 }
@@ -139,13 +143,7 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
   const { versions, snapshot, restore } = machine
 
   const isStorageMachine = !('initial' in machine) && typeof machine['open'] === 'function'
-  if (isStorageMachine) {
-    // Each version exceeds the one before it. The first may be 0, provided that a higher one follows.
-    const isNext = (version: number, i: number, all: number[]): boolean =>
-      Number.isSafeInteger(version) && version > (all[i - 1] ?? -1)
-    if (Array.isArray(versions) && versions.at(-1) > 0 && versions.every(isNext)) return
-    throw new TypeError('machine.versions must be a list of positive integers in ascending order')
-  }
+  if (isStorageMachine) return checkVersions(versions)
 
   const absent = ['initial', 'apply'].find((name) => typeof machine[name] !== 'function')
   if (absent !== undefined) throw new TypeError(`machine.${absent} must be a function`)
@@ -155,12 +153,21 @@ function checkMachine(machine: Readonly<Record<string, unknown>>): void {
     throw new TypeError('machine: pass a machine with `version` and `previous` to `versioned()` first')
 }
 
+/** The versions must ascend. The first may be 0, provided that a higher one follows. */
+function checkVersions(versions: unknown): void {
+  const exceedsPrevious = (version: number, i: number, all: number[]): boolean =>
+    Number.isSafeInteger(version) && version > (all[i - 1] ?? -1)
+
+  const isValid = Array.isArray(versions) && versions.at(-1) > 0 && versions.every(exceedsPrevious)
+  if (!isValid) throw new TypeError('machine.versions must be a list of positive integers in ascending order')
+}
+
 /**
  * Checks the options of `replicate`, and returns the parsed addresses. Throws a `TypeError` that says what to change.
  */
-export function checkOptions({ engine = defaultEngine, machine, ...options }: Checked): Addresses {
+export function checkOptions({ engine = defaultEngine, machine, ...options }: OptionsToCheck): Addresses {
   checkTypes({ ...options, machine })
-  // Unknown options are otherwise ignored, but one that resembles these names is an error.
+  // Unknown options are ignored, except that a likely misspelling of one of these names is an error.
   checkSpelling('replicate', options, ['holdUpgrade', 'keyRetention', 'acceptRevertedMajority'])
 
   if (!isEngineName(engine)) throw new TypeError(`engine: ${String(engine)} is not one of ${engineNames.join(', ')}`)
@@ -187,17 +194,17 @@ function checkPriority(engine: EngineName, priority = 0): void {
 }
 
 /** Checks the options of a cluster that tolerates Byzantine faults. */
-function checkByzantine(engine: EngineName, options: Omit<Checked, 'machine'>): void {
+function checkByzantine(engine: EngineName, options: Omit<OptionsToCheck, 'machine'>): void {
   const { members, signing, perform, join = false, insecure = false } = options
   const { min, max } = faultModels[engine].initialMembers
   const names = Object.keys(members)
 
-  // A joining member learns about the cluster from the others in its list, which must be enough to outvote a faulty
-  // one. The list also includes the joining member itself.
-  const least = join ? min + 1 : min
-  if (names.length < least || names.length > max)
+  // A joining member learns about the cluster from the other members in its list, and needs `min` of them to outvote a
+  // faulty one. The list also includes the joining member itself, so it must be one longer.
+  const fewest = join ? min + 1 : min
+  if (names.length < fewest || names.length > max)
     throw new TypeError(
-      `members: ${engine} needs ${least} to ${max} members${join ? ', including the joining one' : ''}, but ${names.length} are listed (four tolerate one Byzantine fault)`,
+      `members: ${engine} needs ${fewest} to ${max} members${join ? ', including the joining one' : ''}, but ${names.length} are listed (four tolerate one Byzantine fault)`,
     )
 
   const missing = names.find((name) => signing?.publicKeys[name] === undefined)

@@ -11,11 +11,12 @@ export function expiryOf({ certificate }: OwnCredentials): number {
 }
 
 /**
- * Logs an error if this member's certificate does not name it (`node`) or has expired, and a warning if it expires
- * soon. Peers refuse such a certificate, but the failed handshake tells only them why. The member still starts, because
- * it may have no peers.
+ * Logs the problems of this member's TLS certificate at startup. Peers refuse a certificate that has expired, or that
+ * lacks the member's name, `node`. Only they would learn the reason, so this member checks for itself. It starts
+ * anyway, because it may have no peers.
  */
 export function checkOwnCertificate(credentials: OwnCredentials, node: string, log: Logger): void {
+  // Credentials that come from files can be reloaded. The others were passed as texts, in a different option.
   const option = credentials.isReloadable ? 'tlsFiles.certFile' : 'tls.cert'
   const names = memberNamesIn(credentials.certificate)
   if (!names.includes(node)) {
@@ -28,7 +29,7 @@ export function checkOwnCertificate(credentials: OwnCredentials, node: string, l
 
   const expiry = expiryOf(credentials)
   const remedy = credentials.isReloadable ? 'renew it; no restart is needed' : 'renew it, and restart this member'
-  const advice = `${new Date(expiry).toISOString()}: ${remedy}`
-  if (expiry < Date.now()) log.error(`${option} expired at ${advice}`)
-  else if (expiry < Date.now() + warningMs) log.warn(`${option} expires at ${advice}`)
+  const dateAndRemedy = `${new Date(expiry).toISOString()}: ${remedy}`
+  if (expiry < Date.now()) log.error(`${option} expired at ${dateAndRemedy}`)
+  else if (expiry < Date.now() + warningMs) log.warn(`${option} expires at ${dateAndRemedy}`)
 }

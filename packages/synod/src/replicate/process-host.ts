@@ -5,16 +5,17 @@ import type { MemberHost } from './member-host.ts'
 
 /** Gives a member the real clocks, timers and randomness of this process. `enter` calls into that member. */
 export function processHost(enter: MemberHost['enter']): MemberHost {
-  // One tick applies the commands of many callers. It would inherit the `AsyncLocalStorage` context of the first, so
-  // all work of the member runs in the context in which it was started.
+  // The member applies the commands of many callers in one go. That work would inherit the `AsyncLocalStorage` context
+  // of whichever caller triggered it. To prevent that, all its work runs in the context in which the member was
+  // started.
   const context = new AsyncResource('synod')
 
   return {
     runtime: runtimeName(),
-    enter: (call) => context.runInAsyncScope(enter, undefined, call),
+    enter: (call) => context.runInAsyncScope(enter, /* thisArg */ undefined, call),
     now: () => performance.now(),
     startTimer: (delay, ring) => {
-      const timer = context.runInAsyncScope(startTimeout, undefined, ring, delay)
+      const timer = context.runInAsyncScope(startTimeout, /* thisArg */ undefined, ring, delay)
       // This timer need not keep the process alive: the member's sockets do that for as long as it runs.
       timer.unref()
       return () => clearTimeout(timer)

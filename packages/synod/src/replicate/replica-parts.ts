@@ -7,8 +7,9 @@ import type { Perform } from './leader/effects.ts'
 import type { MemberHost } from './member-host.ts'
 
 /**
- * What a process or a simulation gives to a replica. Fields such as `perform` and `holdUpgrade` are the user's options
- * of the same name, which `ReplicateOptions` describes.
+ * Everything that a process or a simulation must supply to build a `Replica`. The inherited fields are those that any
+ * member needs, such as its settings and its access to the disk and the network. The replica builds the three omitted
+ * ones itself.
  */
 export interface ReplicaParts extends Omit<
   AssemblyParts<unknown, unknown, MachineContext>,
@@ -17,26 +18,39 @@ export interface ReplicaParts extends Omit<
   readonly engine: EngineName
   /** The user's state machine. */
   readonly code: MachineCode
-  /** The data directory, and a function that records in it which kind of machine it holds. A simulation has neither. */
+  /** The data directory. A simulation has none. */
   readonly directory?: string | undefined
+  /** Records in the data directory which kind of machine it holds, such as `sqlite`. */
   readonly markKind?: (kind: string) => void
   /** Whether `restoreFromBackup` has created the directory. */
   readonly isRestored?: boolean
   /** The name and the addresses that the member publishes to its peers. */
   readonly description: Omit<MemberDescription, 'features'>
+  /** The clocks, timers and random numbers. */
   readonly host: MemberHost
-  readonly perform?: Perform<never> | undefined
-  readonly concurrentEffects?: number | undefined
-  /** If true, the caller loads the saved timers and keys, by calling `machine.loadMore` until that returns false. */
+  readonly log: Logger
+  /**
+   * If true, the saved timers and idempotency keys are not loaded at once. The caller loads them by calling
+   * `machine.loadMore` until that returns false.
+   */
   readonly loadsInSteps?: boolean
   /** Checks the signature on a PBFT client's batch of commands. `simulateReplicas` has no clients, and omits it. */
   readonly verifyBatch?: VerifyBatch
-  readonly effectTimeout?: number | undefined
-  readonly keyRetention?: number | undefined
-  readonly holdUpgrade?: boolean | undefined
   /** Replaces the machine's built-in limits with lower ones, which a simulation can reach. */
   readonly limits?: SystemLimits | undefined
-  readonly log: Logger
+
+  // The remaining fields are the user's options of the same names.
+
+  /** Performs the effects that commands request. */
+  readonly perform?: Perform<never> | undefined
+  /** How many calls of `perform` may run at the same time. */
+  readonly concurrentEffects?: number | undefined
+  /** How long a call of `perform` may take, in milliseconds. */
+  readonly effectTimeout?: number | undefined
+  /** How long idempotency keys are remembered, in milliseconds. */
+  readonly keyRetention?: number | undefined
+  /** Keeps an upgrade of Synod reversible until the user finalizes it. */
+  readonly holdUpgrade?: boolean | undefined
   /** How long a call waits for its outcome, in milliseconds. */
   readonly timeout: number
 }

@@ -38,30 +38,42 @@ const defaultKeyRetentionMs = 86_400_000
 
 /**
  * A member with a user's state machine, and all the parts that work beside it, for production and simulation alike.
- * The caller opens `member`, and reports when it has `halted` and `stopped`. README.md describes the parts.
+ * This class only builds and connects the parts. They wake each other through `signals`, and `state` says what they may
+ * do.
+ *
+ * The caller opens `member`. At the end it calls `closing` (for a graceful stop), `halted` and `stopped`, in that
+ * order.
  */
 export class Replica {
   readonly parts: ReplicaParts
   readonly state: ReplicaState = new ReplicaState()
   readonly signals: Signals = new Signals()
+  /** Remembers across restarts that the machine's state is wrong, or may be. */
   readonly quarantine: Quarantine
   readonly machine: ReplicatedMachine
   /** Handles the log, the disk and the peers. */
   readonly member: MachineMember
   /** The interface through which the other parts use `member`. */
   readonly local: LocalMember
+  /** Provides the time for this member's commands. */
   readonly clock: ClusterClock
+  /** Turns on the features of a new Synod release once all members run it. */
   readonly levelRaiser: LevelRaiser
+  /** Switches the cluster to a new version of the user's machine. */
   readonly versionSwitch: VersionSwitch
+  /** Compares this member's state with those of its peers. */
   readonly comparison: Comparison
+  /** Chooses whether a command runs on every member, or on the leader alone. */
   readonly execution: ExecutionChoice
   readonly proposer: Proposer
   readonly reads: Reads
+  /** The streams behind the user's `changes()`, `events()` and `subscribe()`. */
   readonly changes: Changes
   readonly events: Events
   readonly subscriptions: Subscriptions
+  /** Moves `state` from one value to the next. */
   readonly transitions: Transitions
-  /** Serves `execution: 'leader'`. Undefined if the machine has no handlers, or the engine is Byzantine. */
+  /** Serves `execution: 'leader'`. Undefined if the machine declares no `commands`, or the engine is Byzantine. */
   private readonly onLeader: OnLeader | undefined
   private readonly end = withResolvers<Halt | undefined>()
   private haltReason: Halt | undefined
@@ -85,14 +97,15 @@ export class Replica {
     this.local = new LocalMember(member, machine.state, host, signals, state)
     watchMember(member, signals)
 
-    // The parts that decide the replica's state (states.ts): upgrades, and the comparison with the peers.
+    // The parts for time and upgrades. `Advertisement` tells the peers what this member's code and release support.
     const shared = { member: this.local, machine: machine.state, signals, log }
     const catchUp = new CatchUp(member, signals)
     const clock = new ClusterClock({ ...shared, host })
     const keyRetention = Math.min(Math.ceil(parts.keyRetention ?? defaultKeyRetentionMs), clockMax)
     const offer = { code, description, runtime: host.runtime, holdUpgrade, keyRetention }
     const advertisement = new Advertisement({ ...shared, ...offer })
-    // A cluster that was restored from a backup must soon reach the level that records the restore (lineage.ts).
+    // Only a newer cluster level can record that the cluster was restored from a backup. Until that level's rule
+    // `lineages` is on, a restored cluster is in a hurry to raise its level.
     const isUrgent = (): boolean => parts.isRestored === true && !machine.state.rules.lineages
     const levelRaiser = new LevelRaiser({ ...shared, advertisement, holdUpgrade, isByzantine, isUrgent })
     const versionSwitch = new VersionSwitch({ ...shared, code, clock, advertisement, levelRaiser })
@@ -101,6 +114,7 @@ export class Replica {
     this.versionSwitch = versionSwitch
     new OldCodeWatch({ ...shared, code }).start()
 
+    // The parts that check that all members have the same state, and reject the same commands.
     const hints = new Hints({ ...shared, code, runtime: host.runtime, isByzantine })
     const rejections = new Rejections({ ...shared, guard })
     const agreement = { ...shared, machine, guard, quarantine, state }
@@ -111,7 +125,7 @@ export class Replica {
     const transitions = new Transitions({ ...shared, state, catchUp, comparison, levelRaiser, versionSwitch })
     this.transitions = transitions
 
-    // The parts that work as far as that state allows: calls, streams, timers and effects.
+    // The parts that serve the user, as far as `state` allows: calls, streams, timers and effects.
     const serving = { ...shared, state, transitions }
     const handlers = handlersOf(code.machine)
     const onEveryMember = new OnEveryMember({ ...serving, clock })
@@ -139,7 +153,7 @@ export class Replica {
 
   /** Called when the member is about to stop gracefully. */
   closing(): void {
-    // Commands that were proposed in this tick count as in flight.
+    // Hand over the commands that callers have just proposed, so that the graceful stop waits for them too.
     this.proposer.advance()
     this.transitions.close()
     this.events.stop()
@@ -157,11 +171,13 @@ export class Replica {
 
   /** Called after `halted`, when the member has also released its directory and its port. */
   stopped(given: Halt | undefined): void {
-    // A halt also completes a `close` that is in progress, which must not hide the reason.
+    // The member may have halted while it was being closed. `given` is then undefined, and must not hide the reason.
     const reason = this.haltReason ?? given
     this.halted(reason)
 
-    for (const feed of [this.changes, this.events, this.subscriptions]) feed.end(reason && whyStopped(reason))
+    // After a halt, the streams throw this message. After a normal close, they just end.
+    const errorMessage = reason && whyStopped(reason)
+    for (const stream of [this.changes, this.events, this.subscriptions]) stream.end(errorMessage)
     this.end.resolve(reason)
   }
 }

@@ -20,6 +20,8 @@ export async function replicate<
   Effect = never,
   Api extends MachineApi = MachineApi,
 >(
+  // If the machine declares commands and queries, `Declares` lets TypeScript infer `Api` from them. `| object` admits
+  // any other machine.
   options: ReplicateOptions<State, Command, Result, Piece, Effect> & { readonly machine: Declares<Api> | object },
 ): Promise<Replicated<State, Command, Result, Api>> {
   const { startReplicated } = await loadReplicate()

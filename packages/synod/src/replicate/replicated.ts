@@ -20,8 +20,8 @@ import { Selections } from './calls/selections.ts'
 import type { Emitted, SubscribeOptions } from './streams/subscriptions.ts'
 
 /**
- * How long a backup waits for the members to compare the state that it holds. After that it is accepted with a warning,
- * because a large immutable state is compared too rarely to insist on it.
+ * Before a backup is accepted, the members should have compared the state that it holds. This is how long it waits for
+ * that. A large immutable state is compared only rarely, so the backup is then accepted anyway, with a warning.
  */
 const backupComparisonMs = 5000
 /** How long `close` waits for a successor and for requests in flight. */
@@ -89,8 +89,8 @@ interface ReplicatedParts {
   /** `https` if the members use TLS. */
   readonly scheme: 'http' | 'https'
   /**
-   * Writes the snapshot that `open` returns, and replaces `file` with it unless `approve` throws. Undefined in a
-   * simulation.
+   * Writes a backup to `file`. It calls `open` with a path for temporary files, and writes the snapshot that this
+   * returns. It then calls `approve`, and replaces `file` unless that throws. Undefined in a simulation.
    */
   readonly writeBackup?: (
     file: string,
@@ -98,7 +98,7 @@ interface ReplicatedParts {
     signal: AbortSignal | undefined,
     approve: () => Promise<void>,
   ) => Promise<void>
-  /** Describes a new member if members sign their messages. Throws a `TypeError` if its key is unusable. */
+  /** Under PBFT, describes a new member from its public key. Throws a `TypeError` if the key is unusable. */
   readonly withKey?: ((name: string, url: string, publicKey: string | undefined) => JoiningMember) | undefined
 }
 
@@ -109,7 +109,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * command's result. It throws `Rejected` or `Unknown`, as `propose` does.
    */
   readonly commands: Commands<Api>
-  /** One method for each of the machine's `queries`. It reads as `read` does, and throws `Rejected` if the query throws. */
+  /**
+   * One method for each of the machine's `queries`. It reads as `read` does, and throws `Rejected` if the query throws.
+   */
   readonly queries: Queries<Api>
   /** @internal */
   readonly calls: Calls
@@ -125,6 +127,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     this.replica = replica
     this.parts = parts
     this.selections = new Selections(replica.parts)
+
+    // A declared command may exist only in a later version of the machine, so a call may have to wait for the switch.
     this.calls = new Calls(handlersOf(replica.parts.code.machine), this, replica.execution, async (allows) =>
       replica.versionSwitch.until(allows, replica.local.now() + replica.parts.timeout),
     )
@@ -148,6 +152,7 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
    * that needs a version is safe to propose once this has reached it. It is 0 for a `Machine` without a version.
    */
   get version(): number {
+    // A new cluster's state has version 0 until it switches to the code's first version, so report at least that one.
     return Math.max(this.replica.machine.state.version, this.replica.parts.code.versions[0] ?? 0)
   }
 
@@ -178,16 +183,16 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     if (signal?.aborted === true) throw abortedBefore(signal)
 
     const { reads, local } = this.replica
-    // Only a local read can skip the wait, and only if the replica's current state allows local reads.
-    if (!isLocal || !reads.servesLocally) {
+    const canReadAtOnce = isLocal && reads.servesLocally
+    if (!canReadAtOnce) {
       const failure = await abortable(isLocal ? reads.untilLocal() : reads.untilLinearizable(), signal)
       // The member may also have stopped during the wait.
       const error = failure ?? local.refusal
       if (error !== undefined) throw error
     }
 
-    // Commands may have been applied since the wait ended. `select` gets the newest state, with its version and
-    // position.
+    // Commands may have been applied since the wait ended, so the state, its version and `position` (that of its newest
+    // event) are all read only now.
     const { position } = this.replica.machine.state
     return this.selections.run(() => select(this.state, { position }), this.version, signal)
   }
@@ -252,9 +257,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Adds a member. It becomes a voter once it has caught up, unless `votes` is false. Start the new process with `join: true`, and
-   * list all members in its `members` option. With `pbft`, a quorum of the members must make the same call. Throws
-   * `Rejected` or `Unknown`, as `propose` does.
+   * Adds a member. It becomes a voter once it has caught up, unless `votes` is false. Start the new process with
+   * `join: true`, and list all members in its `members` option. With `pbft`, a quorum of the members must make the same
+   * call. Throws `Rejected` or `Unknown`, as `propose` does.
    */
   async addMember(name: string, address: string, { publicKey, votes = true }: AddMemberOptions = {}): Promise<void> {
     const { scheme, withKey } = this.parts
@@ -302,9 +307,9 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Finalizes a Synod upgrade that `holdUpgrade` has kept reversible. Members can then no longer run an earlier release.
-   * With `pbft`, most voters must make the same call. Throws `Rejected` if a member still runs an earlier release, and
-   * `Unknown` after a timeout. It is safe to repeat.
+   * Finalizes a Synod upgrade that `holdUpgrade` has kept reversible. Members can then no longer run an earlier
+   * release. With `pbft`, most voters must make the same call. Throws `Rejected` if a member still runs an earlier
+   * release, and `Unknown` after a timeout. It is safe to repeat.
    */
   async finalizeUpgrade(): Promise<void> {
     const { levelRaiser, local, parts } = this.replica
@@ -313,8 +318,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Lists the timers whose command has thrown an error, and then those that wait for a missing command: the oldest 1,000
-   * of each. The read is linearizable. Throws `Rejected` if it times out.
+   * Lists the timers whose command has thrown an error, and then those that wait for a missing command: the oldest
+   * 1,000 of each. The read is linearizable. Throws `Rejected` if it times out.
    */
   async failedTimers(): Promise<FailedTimer[]> {
     return failedTimers(this.replica)
@@ -368,12 +373,14 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     const open = async (scratch: string): Promise<SnapshotSource> => {
       const reading = reads.linearizable(() => (signal?.aborted === true ? undefined : beginBackup(machine, scratch)))
       const read = await abortable(reading, signal)
-      // `taken` is what the read's callback has returned: the snapshot, its error, or undefined after an abort.
+
+      // `taken` is what the callback above has returned. It is undefined if the signal was aborted by then.
       if (isError(read) || read.taken === undefined) throw signal?.aborted === true ? signal.reason : read
-      if (isError(read.taken)) throw read.taken
+      const snapshot = read.taken
+      if (isError(snapshot)) throw snapshot
 
       commands = machine.state.commands
-      return read.taken
+      return snapshot
     }
 
     await writeBackup(file, open, signal, async () => this.approveBackup(commands, signal))
@@ -389,6 +396,8 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
     await abortable(local.waitFor(isCompared, local.now() + backupComparisonMs), signal)
     if (isCompared()) return
 
+    // The wait has ended without a comparison. That is acceptable only if it has merely timed out: the call is not
+    // aborted, the member still runs, and nothing suggests that its state is wrong.
     signal?.throwIfAborted()
     if (local.refusal !== undefined) throw local.refusal
     if (state.isDoubted) throw new Rejected(transitions.obstacle ?? state.name, { code: 'no-leader' })
@@ -425,17 +434,17 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 
   /**
-   * Transfers leadership, waits up to 3 seconds for calls in flight, saves the state, and releases the directory and the
-   * port. Except with PBFT, the next start runs none of the applied commands again.
+   * Transfers leadership, waits up to 3 seconds for calls in flight, saves the state, and releases the directory and
+   * the port. Except with PBFT, the next start runs none of the applied commands again.
    */
   async close(): Promise<void> {
     const { replica } = this
     replica.closing()
 
-    // If the member has already halted, the code that started it closes it, and may first have to save its state. So
-    // only wait for that.
-    if (replica.local.refusal !== undefined) this.closing ??= replica.closed
-    this.closing ??= this.parts.stop(graceMs).then(() => replica.stopped(undefined))
+    // A member that has halted is already being shut down by the code that started it, which may first have to save its
+    // state. In that case, only wait for the end.
+    const hasHalted = replica.local.refusal !== undefined
+    this.closing ??= hasHalted ? replica.closed : this.parts.stop(graceMs).then(() => replica.stopped(undefined))
     await this.closing
   }
 
@@ -460,7 +469,10 @@ export class Replicated<State, Command, Result, Api extends MachineApi = Machine
   }
 }
 
-/** Begins the snapshot for a backup. The member calls this, and an exception would halt it, so an error is returned. */
+/**
+ * Begins the snapshot for a backup. This runs in a callback of the member, where an exception would halt the member, so
+ * an error is returned instead of thrown.
+ */
 function beginBackup(machine: { backup(scratch: string): SnapshotSource }, scratch: string): SnapshotSource | Error {
   try {
     return machine.backup(scratch)

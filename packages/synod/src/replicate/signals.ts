@@ -21,22 +21,22 @@ export class Signal<Value = void> {
  * Most signals are emitted "inside the member": while it is handling an event, and must not be called again. A listener
  * that needs to call the member therefore only sets an `Alarm`, which runs its work afterward.
  *
- * A tick is one pass of the member over the events that have arrived.
+ * A _tick_ is one pass of the member over the events that have arrived. The _machine_ is the replicated state machine.
  */
 export class Signals {
   // From the member
 
-  /** It has read its directory, and has not heard from any peer yet. */
+  /** The member has read its directory, and has not heard from any peer yet. */
   readonly opened: Signal = new Signal()
-  /** It is about to propose the operations of a tick. A listener may submit more. */
+  /** The member is about to propose the operations of a tick. A listener may submit more. */
   readonly proposing: Signal = new Signal()
-  /** One of its ticks has ended. */
+  /** A tick has ended. */
   readonly ticked: Signal = new Signal()
-  /** The leader, the term, the membership or its own health has changed. */
+  /** The leader, the term, the membership or this member's own health has changed. */
   readonly statusChanged: Signal = new Signal()
   /** A peer's health may have changed. It is emitted at least once per election timeout. */
   readonly healthChanged: Signal = new Signal()
-  /** An entry is decided. The machine may not have applied it yet, and may even wait at an earlier one. */
+  /** A log entry is decided. The machine may not have applied it yet, and may even be waiting at an earlier entry. */
   readonly decided: Signal<{ readonly index: Index; readonly command: Command }> = new Signal()
   /** Follows `decided`, for each note in the entry. A note is a message from the entry's `origin` to its peers. */
   readonly noteDecided: Signal<{ readonly index: Index; readonly origin: NodeId; readonly note: Note }> = new Signal()
@@ -57,9 +57,9 @@ export class Signals {
   readonly queriesOrdered: Signal<{ readonly text: string; readonly index: Index }> = new Signal()
   /** A command has emitted events for subscribers. */
   readonly emitted: Signal = new Signal()
-  /** A snapshot has replaced the state. After `opened`, it is a peer's. */
+  /** A snapshot has replaced the state. Before `opened`, it is this member's own, and afterward a peer's. */
   readonly replaced: Signal = new Signal()
-  /** The cluster level, which says which of Synod's rules are in force, has risen to this number. */
+  /** The cluster level has risen to this number. A higher level turns on the features of a newer Synod release. */
   readonly raised: Signal<number> = new Signal()
   /** The cluster has switched to a version of the machine. `failure` is set if the migration has thrown here. */
   readonly migrated: Signal<{ readonly version: number; readonly failure: { readonly error: unknown } | undefined }> =
@@ -69,20 +69,23 @@ export class Signals {
     new Signal()
   /** The failed timer with this name was dropped, because there are too many. */
   readonly timerDropped: Signal<string> = new Signal()
-  /** A command has used `Date` or a random function. Emitted only with `holdUpgrade`. */
+  /** A command has used `Date` or a random function. Emitted only with the option `holdUpgrade`. */
   readonly inputsUsed: Signal = new Signal()
 
   // From the other parts
 
   /** The member has completed a read or an operation, so it has applied everything that was committed before. */
   readonly completed: Signal = new Signal()
-  /** Something has changed that decides the replica's state. */
+  /** A part has made progress, such as catching up, so the replica must review whether it can serve calls. */
   readonly progressed: Signal = new Signal()
-  /** Members vote on whether a command that has thrown is rejected. There may be votes to send, or new verdicts. */
+  /**
+   * When a command throws, the members vote on whether it counts as rejected. This says that there may be votes to
+   * send, or that a vote has been decided.
+   */
   readonly votesChanged: Signal = new Signal()
   /**
-   * The outcome of a command contradicts an earlier run, or the majority. `isSaved` says that the saved state already
-   * includes this outcome, so a restart cannot help.
+   * A command had a different outcome here than before a restart, or than on the majority. `isSaved` says that the
+   * saved state already includes this outcome, so a restart cannot help.
    */
   readonly contradicted: Signal<{ readonly message: string; readonly isSaved: boolean }> = new Signal()
   /** A check of the voters' clocks has ended. */

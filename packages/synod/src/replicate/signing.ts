@@ -24,8 +24,9 @@ export function readKeys({ key, publicKeys: given }: ReplicateSigning, node: str
 }
 
 /**
- * Returns the keys with this member's own public key listed under its ID (`self`) instead of its name (`node`). The two
- * differ if the member was added later.
+ * The user lists public keys by the members' names, but the engine looks them up by ID, and an added member's ID
+ * differs from its name. This returns the keys with this member's own listed under its ID (`self`) instead of its name
+ * (`node`).
  */
 export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: string, self: NodeId): SigningKeys {
   const { [node]: _, ...others } = publicKeys
@@ -33,11 +34,12 @@ export function keysOfMember({ privateKey, publicKeys }: SigningKeys, node: stri
 }
 
 /**
- * Describes a new PBFT member. A quorum must consent to adding it, each member by a call of its own. The ID is derived
- * from the key, so that all these calls name the same member.
+ * Describes a new PBFT member. To add it, a quorum of the members must each call `addMember`. All these calls must name
+ * the same ID, so the ID is derived from the key instead of being random.
  *
- * Throws a `TypeError` if the key is unusable. The key is checked against the current members' `contacts`, and against
- * `initialKeys`, the keys of the initial members.
+ * Throws a `TypeError` if the key is unusable, for example because another member has it. The other members' keys are
+ * in `initialKeys` for the initial members, and in `contacts` for the added ones. A _contact_ is the text in which the
+ * membership stores a member's name, address and key.
  */
 export function joiningMemberWithKey(
   name: string,
@@ -48,7 +50,7 @@ export function joiningMemberWithKey(
 ): JoiningMember {
   if (publicKey === undefined) throw new TypeError('publicKey: pbft requires the public key of the new member')
 
-  const key = signerOf(publicKey)
+  const key = contactFormOf(publicKey)
   const problem = addedKeyProblem(key, contacts, initialKeys)
   if (problem !== undefined) throw new TypeError(`publicKey: ${problem}`)
 
@@ -60,10 +62,10 @@ export function joiningMemberWithKey(
 
 /** Returns the ID of the member that is added with this name and key: the name, and 12 digits of the key's hash. */
 export function idWithKey(name: string, publicKey: string): NodeId {
-  return `${name}-${sha256(encodeUtf8(signerOf(publicKey))).slice(0, 12)}`
+  return `${name}-${sha256(encodeUtf8(contactFormOf(publicKey))).slice(0, 12)}`
 }
 
 /** Converts a public key from PEM to the form that a member's contact holds: DER, in base64. */
-function signerOf(publicKey: string): string {
+function contactFormOf(publicKey: string): string {
   return readPublicKey('publicKey', publicKey).export({ type: 'spki', format: 'der' }).toString('base64')
 }

@@ -45,12 +45,13 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
 ): Promise<Replicated<State, Command, Result>> {
   await refuseFrozenTimers()
-  const checked = check(options)
-  const { clients, log, keys, credentials, tls } = checked
+  const parsed = parseOptions(options)
+  const { clients, log, keys, credentials, tls } = parsed
   if (credentials !== undefined) checkOwnCertificate(credentials, options.node, log)
 
+  // A member _halts_ when it stops by itself, for example after a disk failure.
   const halted = withResolvers<Halt>()
-  const running = await launch(options, checked, halted.resolve).catch(throwWithCode)
+  const running = await launch(options, parsed, halted.resolve).catch(throwWithCode)
   const { assembled: replica, identity } = running
 
   let listener: ClientListener | undefined
@@ -67,7 +68,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   const replicated = new Replicated<State, Command, Result>(replica, {
     writeBackup: queuedBackups(options.data),
     scheme: tls === undefined ? 'http' : 'https',
-    withKey: keys && joiningWithKey(replica, keys, checked.urls),
+    withKey: keys && joiningWithKey(replica, keys, parsed.urls),
     counters: () => countersOf(running),
     figures: {
       certificateExpiry: () => credentials && expiryOf(credentials),
@@ -75,6 +76,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
       sizeOf: (file) => statSync(joinPath(options.data, file), { throwIfNoEntry: false })?.size,
     },
     stop: async (graceMs) => {
+      // Tell the clients that this member is closing.
       listener?.announce()
       try {
         await running.saveAndClose(graceMs)
@@ -87,7 +89,8 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
   if (clients !== undefined) {
     const { cluster } = identity
     const admin = adminHandlers(replicated, replica, options.data)
-    // Only PBFT has signing keys. Its clients trust no single member, so a witness signs this member's answers.
+    // Only PBFT has signing keys. Its clients trust no single member, so the `Witness` signs this member's answers, and
+    // the client compares those of several members.
     const witness = keys && new Witness(replica, keys)
     const service = createService({ cluster, replica, calls: replicated.calls, admin, witness })
     listener = new ClientListener(service, tls, log)
@@ -95,6 +98,7 @@ export async function startReplicated<State, Command, Result, Piece, Effect>(
     log.info('serving clients', { url: clients.url, cluster })
   }
 
+  // From now on, reload the certificate when its files change.
   credentials?.watch()
   void supervise(replica, halted.promise, options.data, close)
   await closeOnAbort(replicated, options.signal)
@@ -110,7 +114,7 @@ function joiningWithKey(replica: Replica, keys: SigningKeys, urls: Addresses['ur
 }
 
 /** The options, with their addresses, keys and certificates parsed. */
-interface Checked extends Addresses {
+interface ParsedOptions extends Addresses {
   readonly clients: ReturnType<typeof checkClients> | undefined
   readonly log: Logger
   readonly keys: SigningKeys | undefined
@@ -118,10 +122,10 @@ interface Checked extends Addresses {
   readonly tls: PeerTls | undefined
 }
 
-/** Throws a `TypeError` that says what to change. */
-function check<State, Command, Result, Piece, Effect>(
+/** Validates and parses the options. Throws a `TypeError` that says what to change. */
+function parseOptions<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-): Checked {
+): ParsedOptions {
   const addresses = checkOptions(options)
   const log = guardedLogger(options.log ?? silent)
   const certificates = certificatesIn(options)
@@ -140,16 +144,18 @@ function check<State, Command, Result, Piece, Effect>(
 /** Opens the data directory and the port for peers, and builds the replica. `halted` is called if the member halts. */
 async function launch<State, Command, Result, Piece, Effect>(
   options: ReplicateOptions<State, Command, Result, Piece, Effect>,
-  { urls, listen, clients, log, keys, tls }: Checked,
+  { urls, listen, clients, log, keys, tls }: ParsedOptions,
   halted: (reason: Halt) => void,
 ): Promise<LaunchedMember<Replica>> {
   const { node, data, engine = defaultEngine, electionTimeout = 1000, timeout = 30_000 } = options
   const code = new MachineCode(options.machine)
+  // `launchMember` calls `assemble`, which sets this. Its other callbacks may run before that.
   let replica: Replica | undefined
 
   return launchMember({
     directory: data,
     listen,
+    // The configured URLs of each peer, for when the addresses in the membership fail.
     given: Object.fromEntries(Object.entries(urls).map(([name, url]) => [name, [url]])),
     tls,
     log,
@@ -181,14 +187,15 @@ async function launch<State, Command, Result, Piece, Effect>(
         markKind: (kind) => markKind(parts.ports, kind),
         isRestored: names.includes(restoredMarker),
         host: processHost(enter),
-        ...passedOn(options),
+        ...unchangedOptions(options),
         log,
         timeout,
         settings: {
           ...parts.settings,
           leaderPriority: options.leaderPriority ?? 0,
           acceptRevertedMajority: options.acceptRevertedMajority ?? false,
-          // A membership change may take as long as any other call. `learners` limits the non-voting members.
+          // For changes of the membership: `patience` is how long one may take, and `learners` is the maximum number of
+          // non-voting members.
           changes: { patience: timeout, learners: 16 },
           snapshots: snapshotLimits(options.snapshotEntries ?? defaultMemberOptions.snapshots.entries),
         },
@@ -207,12 +214,12 @@ async function launch<State, Command, Result, Piece, Effect>(
 }
 
 /** The options that a replica takes as they are. */
-type PassedOn = Pick<
+type UnchangedOptions = Pick<
   Replica['parts'],
   'perform' | 'concurrentEffects' | 'effectTimeout' | 'keyRetention' | 'holdUpgrade'
 >
 
-function passedOn(options: PassedOn): PassedOn {
+function unchangedOptions(options: UnchangedOptions): UnchangedOptions {
   const { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade } = options
   return { perform, concurrentEffects, effectTimeout, keyRetention, holdUpgrade }
 }
@@ -228,14 +235,17 @@ async function supervise(
   // There is no reason if the user has closed the member, which has then released everything.
   if (reason === undefined) return
 
-  await keepDiverged(replica, data, replica.parts.log)
+  await keepDivergedState(replica, data, replica.parts.log)
   await close()
   replica.stopped(reason)
 }
 
-/** Saves the state of a member that has just halted as diverged, because a replay might not reproduce it. */
-async function keepDiverged({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
-  // Without a verdict against its state, the member has halted for another reason.
+/**
+ * If the member has halted because its state differs from the majority's, saves that state for inspection. Replaying
+ * the log might not reproduce it.
+ */
+async function keepDivergedState({ member, machine, quarantine }: Replica, data: string, log: Logger): Promise<void> {
+  // `hasVerdict` says that the state was found to be wrong. Any other halt needs no inspection.
   if (!quarantine.hasVerdict) return
   if (machine.hasHalted || !member.state.allows.saving)
     return log.warn('the diverged state is not kept, because the member stopped in the middle of a log entry')
@@ -245,7 +255,7 @@ async function keepDiverged({ member, machine, quarantine }: Replica, data: stri
   )
 }
 
-/** Lets callers check `code` on every error at startup, as on a `StorageFailure` or a system error. */
+/** Rethrows an error of the startup. Where its code is nested, this copies it to `code`, where callers expect it. */
 function throwWithCode(error: unknown): never {
   if (error instanceof HaltedAtStart) throw Object.assign(error, { code: error.halt.code })
   throw error instanceof StartFailed ? Object.assign(error, { code: error.detail.code }) : error
@@ -256,10 +266,13 @@ async function closeOnAbort(member: { close(): Promise<void> }, signal: AbortSig
   signal?.addEventListener('abort', () => void member.close(), { once: true })
 }
 
-/** The limits for the option `snapshotEntries`. The member's defaults apply to the others. */
+/**
+ * Returns the settings for snapshots. `entries` is the option `snapshotEntries`: the log entries between two of them.
+ */
 function snapshotLimits(entries: number): Partial<MemberOptions['snapshots']> {
   return {
     entries,
+    // How many entries stay in the log after a snapshot.
     keepEntries: Math.min(defaultMemberOptions.snapshots.keepEntries, entries),
     // Also take a snapshot once a restart would need this many milliseconds to replay the log.
     replayTime: 5000,
@@ -273,6 +286,7 @@ function countersOf({ assembled, disk }: LaunchedMember<Replica>): HostCounters 
   return {
     leaderChanges: assembled.member.counters.leaderChanges,
     journalBytes: disk.journalBytes,
+    // `journalSync` is a histogram of durations, with one count for each bucket.
     journalSyncs: disk.journalSync.counts.reduce((sum, count) => sum + count, 0),
     journalSyncSeconds: disk.journalSync.sum,
   }

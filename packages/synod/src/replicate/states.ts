@@ -1,14 +1,17 @@
 /**
- * The states of a replica. It is always in exactly one. The first table lists every legal transition with its cause, and
- * the second what each state allows. transitions.ts chooses the next state, except that `Replica.halted` enters
+ * The states of a replica. It is always in exactly one. The table `transitions` lists every legal change of state with
+ * its cause, and `allowances` says what the replica may do in each state. transitions.ts chooses the next state, except
+ * that `Replica.halted` enters `stopped`.
+ *
+ * These states only decide what the replica offers to the user. Its member takes part in consensus in every state but
  * `stopped`.
  *
- * The member below the replica has its own life cycle and health, and takes part in consensus in every state but
- * `stopped`.
+ * Most of them exist for one of two reasons:
  *
- * Members compare their machines' states to detect divergence. A member has a _doubt_ while its own may be wrong: in
- * `disputed` and `repairing`. The _level_ says which of Synod's rules are in force in the cluster, and the _version_ is
- * that of the user's machine.
+ * - Members compare the data in their state machines to detect divergence. A replica holds back while its data is not
+ *   confirmed, or may be wrong.
+ * - Calls wait for an upgrade. That is a raise of the _level_, which says which Synod features the cluster has turned
+ *   on, or a switch to a new _version_ of the user's machine.
  *
  * @module
  */
@@ -20,61 +23,64 @@ export type StateName =
   | 'catchingUp'
   /** The cluster is about to raise its level, or has yet to reach a version of the machine that this code can run. */
   | 'awaitingUpgrade'
-  /** It has restarted or received a snapshot, and a majority has yet to confirm its state. */
+  /** It has restarted or received a snapshot, and a majority has yet to confirm its data. */
   | 'comparing'
   /** It has caught up, and nothing holds back its work. */
   | 'serving'
-  /** Its state has differed from a peer's, and no majority has decided between them. A restart does not end this. */
+  /** Its data has differed from a peer's, and no majority has decided between them. This survives a restart. */
   | 'disputed'
-  /** `repairFromPeers` has set its state aside, and a majority has yet to confirm the new one. It too survives restarts. */
+  /**
+   * `repairFromPeers` has set its data aside, and a majority has yet to confirm the new data. This survives a restart.
+   */
   | 'repairing'
   /** It was serving when `close` was called. The member completes the calls in flight, and rejects new ones. */
   | 'closing'
   /** It was closed, or has halted. */
   | 'stopped'
 
-// The causes that several transitions share. They are only documentation: `enter` checks just that a transition is
-// listed.
+// The causes that several transitions share. All causes are only documentation: the code checks just that a transition
+// is listed. In these texts, "state" means the machine's data, and "as for `serving`" means "the same cause as for the
+// transition to `serving`".
 const upgradeDue = 'the level or the version must change first'
 const unconfirmed = 'its state is not confirmed yet'
-const difference = 'a comparison finds a different state, and no majority for this one'
-const closed = 'as for `serving`, but `close` was called meanwhile'
+const differenceFound = 'a comparison finds a different state, and no majority for this one'
+const closedMeanwhile = 'as for `serving`, but `close` was called meanwhile'
 /**
- * Releases before commit 467ed4c1 take no part in comparisons on request. A doubt could not be resolved while one of
- * them is a member, so it is ignored until then.
+ * Releases before commit 467ed4c1 do not respond to a request to compare. While one of them is a member, a repair could
+ * never be confirmed, so the file `repairing`, which marks a repair, is ignored until that member is upgraded.
  */
 const peersUpgraded = 'it has the file `repairing`, and the last member that could not compare has been upgraded'
-const end = 'the member has stopped'
+const memberStopped = 'the member has stopped'
 
 const transitions: { readonly [From in StateName]: { readonly [To in StateName]?: string } } = {
   catchingUp: {
     awaitingUpgrade: `it has caught up, and ${upgradeDue}`,
     comparing: `it has caught up, and ${unconfirmed}`,
     serving: 'it has caught up, and has no state to compare',
-    disputed: `an earlier run has left the file \`unconfirmed\`, or ${difference}`,
+    disputed: `an earlier run has left the file \`unconfirmed\`, or ${differenceFound}`,
     repairing: 'a repair has left the file `repairing`',
-    closing: closed,
-    stopped: end,
+    closing: closedMeanwhile,
+    stopped: memberStopped,
   },
   awaitingUpgrade: {
     comparing: `the upgrade is done or postponed, and ${unconfirmed}`,
     serving: 'the upgrade is done or postponed',
-    disputed: difference,
+    disputed: differenceFound,
     repairing: peersUpgraded,
-    closing: closed,
-    stopped: end,
+    closing: closedMeanwhile,
+    stopped: memberStopped,
   },
   comparing: {
     serving: 'a majority has the same state',
     awaitingUpgrade: upgradeDue,
-    disputed: difference,
-    closing: closed,
+    disputed: differenceFound,
+    closing: closedMeanwhile,
     stopped: 'a majority has another state, or the member has stopped',
   },
   serving: {
     awaitingUpgrade: upgradeDue,
     comparing: 'a peer’s snapshot has replaced its state',
-    disputed: difference,
+    disputed: differenceFound,
     repairing: peersUpgraded,
     closing: '`close` is called',
     stopped: 'a majority has another state, or the member has stopped',
@@ -83,21 +89,21 @@ const transitions: { readonly [From in StateName]: { readonly [To in StateName]?
     serving: 'a majority has the same state, or a member has gone back to a build that cannot compare',
     awaitingUpgrade: `as for \`serving\`, but ${upgradeDue}`,
     catchingUp: 'as for `serving`, but it has not caught up',
-    closing: closed,
+    closing: closedMeanwhile,
     stopped: 'a majority has another state, no majority agrees, or the member has stopped',
   },
   repairing: {
     serving: 'a majority has the same state, or a member has gone back to a build that cannot compare',
     awaitingUpgrade: `as for \`serving\`, but ${upgradeDue}`,
     catchingUp: 'as for `serving`, but it has not caught up',
-    closing: closed,
+    closing: closedMeanwhile,
     stopped: 'a majority has another state, or the member has stopped',
   },
   closing: {
     repairing: peersUpgraded,
-    disputed: difference,
+    disputed: differenceFound,
     comparing: 'a peer’s snapshot has replaced its state',
-    stopped: end,
+    stopped: memberStopped,
   },
   stopped: {},
 }
@@ -111,8 +117,8 @@ export interface Allowances {
   /** Whether it fires timers and starts effects, if it is the leader. */
   readonly leaderWork: boolean
   /**
-   * Whether it saves the machine's state as usual. Saving is put off while the state is unconfirmed: if new code turns
-   * out to be wrong, a restart with the previous code can then compute the state again.
+   * Whether it saves the machine's data as usual. Saving is put off while the data is unconfirmed. If new code turns
+   * out to be wrong, a restart with the previous code can then compute the data again.
    */
   readonly saving: boolean
 }
@@ -123,17 +129,19 @@ const allowances: Readonly<Record<StateName, Allowances>> = {
   comparing: { calls: false, localReads: true, leaderWork: false, saving: false },
   serving: { calls: true, localReads: true, leaderWork: true, saving: true },
   disputed: { calls: false, localReads: false, leaderWork: false, saving: false },
-  // Its previous state is gone, so there is nothing to go back to.
+  // Saving is allowed here, because the previous data is gone, and there is nothing to go back to.
   repairing: { calls: false, localReads: false, leaderWork: false, saving: true },
   closing: { calls: true, localReads: true, leaderWork: false, saving: true },
   stopped: { calls: false, localReads: false, leaderWork: false, saving: false },
 }
 
-/** All parts of a replica read its state, and `changed` wakes them. */
+/** The current state of one replica. All its parts read it. */
 export class ReplicaState {
   name: StateName = 'catchingUp'
   allows: Allowances = allowances[this.name]
-  /** It may be emitted inside the member. */
+  /**
+   * Emitted after each transition. The member may be in the middle of an event then, so a listener must not call it.
+   */
   readonly changed: Signal = new Signal()
 
   enter(next: StateName): void {
@@ -144,7 +152,7 @@ export class ReplicaState {
     this.changed.emit()
   }
 
-  /** Whether the state of the machine may be wrong. The member reports that to its peers. */
+  /** Whether the machine's data may be wrong. The member reports that to its peers. */
   get isDoubted(): boolean {
     return this.name === 'disputed' || this.name === 'repairing'
   }

@@ -10,13 +10,20 @@ interface TransitionsParts {
   readonly state: ReplicaState
   readonly signals: Signals
   readonly member: Pick<LocalMember, 'status' | 'isJoining'>
+  /** Knows whether the member has applied everything that was committed before its start. */
   readonly catchUp: Pick<CatchUp, 'isComplete'>
+  /** Compares the machine's data with the peers'. Until a majority confirms it, `doubt` names the state to be in. */
   readonly comparison: Pick<Comparison, 'doubt' | 'hint'>
+  /** Raises the cluster level, which turns on the features of a new Synod release. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
+  /** Switches the version of the user's machine. `isReady` says that this member's code can run the current one. */
   readonly versionSwitch: Pick<VersionSwitch, 'isReady' | 'whyNotReady'>
 }
 
-/** Moves a replica from one state to the next, and explains why it does not serve. See states.ts. */
+/**
+ * Decides which state a replica is in, such as `catchingUp` or `serving`. Whenever something relevant may have changed,
+ * it works out the state anew from the other parts. It also explains to callers why the replica does not serve.
+ */
 export class Transitions {
   private readonly parts: TransitionsParts
   private isClosing = false
@@ -30,6 +37,7 @@ export class Transitions {
     signals.progressed.on(review)
     signals.statusChanged.on(review)
     signals.healthChanged.on(review)
+    // Entries are applied all the time, but only a replica that awaits an upgrade depends on them.
     signals.applied.on(() => {
       if (state.name === 'awaitingUpgrade') this.review()
     })
@@ -48,16 +56,20 @@ export class Transitions {
     if (next !== state.name) state.enter(next)
   }
 
-  /** The first obstacle decides. A state can be compared only once the code can run its version. */
+  /** Returns the state for the first obstacle to serving calls, in the order of their priority. */
   private nextState(): StateName {
     const { state, catchUp, comparison, levelRaiser, versionSwitch } = this.parts
     const { doubt } = comparison
 
     if (doubt === 'disputed' || doubt === 'repairing') return doubt
     if (!catchUp.isComplete) return 'catchingUp'
-    // Calls wait for an imminent raise of the cluster level, since they may need it, as after restoring an old backup.
+
+    // Calls wait for an imminent raise of the level, since they may need its features, as after restoring an old
+    // backup. A replica that is already closing does not go back to waiting.
     const awaitsUpgrade = levelRaiser.isImminent || !versionSwitch.isReady
     if (awaitsUpgrade && state.name !== 'closing') return 'awaitingUpgrade'
+
+    // This comes after the upgrade, because data can be compared only once the code can run its version.
     if (doubt === 'comparing') return 'comparing'
     return this.isClosing ? 'closing' : 'serving'
   }
@@ -93,6 +105,7 @@ export class Transitions {
     const { member } = this.parts
     if (!member.isJoining) return 'no quorum of the members responds, or this member has not caught up'
 
+    // `isJoining` means that this is a new cluster, whose other initial members have yet to accept this one.
     const initial = member.status.membership.voters.join(', ')
     return (
       `a new cluster starts once all of its initial members (${initial}) have connected to each other: start those ` +

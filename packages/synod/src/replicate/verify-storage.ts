@@ -2,7 +2,7 @@ import type { ReplicatedMachine } from '../machine/index.ts'
 import type { LocalMember } from './local-member.ts'
 import type { Signals } from './signals.ts'
 
-/** `StorageFiles.verify` documents this interval. */
+/** Authors of storages rely on this interval: the documentation of `StorageFiles.verify` states it. */
 const verifyEveryMs = 50
 
 /**
@@ -10,8 +10,10 @@ const verifyEveryMs = 50
  * files, as SQLite does.
  */
 export function verifyStorage(machine: ReplicatedMachine, member: LocalMember, signals: Signals): void {
-  if (machine.stored === undefined) return
+  const hasOwnFiles = machine.stored !== undefined
+  if (!hasOwnFiles) return
 
+  // Each time the alarm rings, it checks one part as an event of the member, and sets itself again.
   const alarm = member.alarm(() => {
     member.enter(() => machine.verify())
     alarm.after(verifyEveryMs)

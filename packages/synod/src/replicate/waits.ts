@@ -8,7 +8,10 @@ interface Wait {
   readonly resolve: (holds: boolean) => void
 }
 
-/** Promises that resolve when a condition holds, or at a deadline. It implements `LocalMember.waitFor`. */
+/**
+ * Lets callers wait until a condition holds, with a deadline. Conditions are not polled: the owner calls `check`
+ * whenever one of them may have changed.
+ */
 export class Waits {
   private readonly waiting = new Set<Wait>()
   private readonly now: () => number
@@ -33,8 +36,8 @@ export class Waits {
   }
 
   /**
-   * Call it whenever a condition may have changed. It only schedules the evaluation, so it is safe to call while the
-   * member is handling an event.
+   * Schedules an evaluation of all conditions. It evaluates nothing itself, so it is safe to call while the member is
+   * handling an event.
    */
   readonly check = (): void => {
     if (this.waiting.size > 0) this.alarm.soon()
@@ -49,15 +52,19 @@ export class Waits {
   /** Resolves the waits that are over, and sets the alarm for the earliest deadline among the others. */
   private resolveDue(): void {
     const now = this.now()
-    let next = Infinity
+    let nextDeadline = Infinity
 
     for (const wait of this.waiting) {
       const holds = wait.condition()
       if (holds || this.hasEnded || now >= wait.until) {
         this.waiting.delete(wait)
         wait.resolve(holds)
-      } else next = Math.min(next, wait.until)
+      } else {
+        nextDeadline = Math.min(nextDeadline, wait.until)
+      }
     }
-    this.alarm.at(next)
+
+    // Infinity sets no timer.
+    this.alarm.at(nextDeadline)
   }
 }

@@ -1,15 +1,19 @@
 import type { MachineMember } from './local-member.ts'
 import type { Signals } from './signals.ts'
 
-/** Emits `statusChanged` and `healthChanged` at the end of the member's tick in which they have changed. */
+/**
+ * Turns changes in the member into signals. After each _tick_, in which the member has handled a batch of events, this
+ * compares the member with how it was before, and emits `statusChanged` or `healthChanged` if it differs.
+ */
 export function watchMember(member: MachineMember, signals: Signals): void {
-  let known: Status | undefined
+  let lastStatus: Status | undefined
+  // The revision is a counter that rises whenever the health of some member may have changed.
   let healthRevision = member.health.revision
 
   signals.ticked.on(() => {
     const status = statusOf(member)
-    if (known === undefined || !isSame(status, known)) {
-      known = status
+    if (lastStatus === undefined || !isSame(status, lastStatus)) {
+      lastStatus = status
       signals.statusChanged.emit()
     }
 
@@ -25,6 +29,7 @@ interface Status extends Pick<
   MachineMember['status'],
   'leader' | 'leading' | 'term' | 'membership' | 'committedMembership'
 > {
+  /** This member's own health. */
   readonly condition: string
   readonly isQuorumLost: boolean
   /** Whether the member had data before this start, and has finished replaying it. */
@@ -46,7 +51,10 @@ function statusOf({ status, health, replay }: MachineMember): Status {
   }
 }
 
-/** Compares the fields by name, which is faster than a loop over them: this runs in every tick. */
+/**
+ * This runs in every tick, so it names each field instead of looping over them, which is slower. Memberships are
+ * compared by identity.
+ */
 function isSame(a: Status, b: Status): boolean {
   const hasSameLeader = a.leader === b.leader && a.leading === b.leading && a.term === b.term
   const hasSameMembers = a.membership === b.membership && a.committedMembership === b.committedMembership

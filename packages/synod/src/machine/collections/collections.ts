@@ -23,8 +23,9 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
   /** A positive integer, one higher than that of `previous`. Default: 1. */
   readonly version?: number
   /**
-   * The unchanged definition of the previous version: a result of `collections` or `versioned`, or a `Machine`, which has
-   * version 0. It runs until all voters support this one, and whenever a member replays commands from before the switch.
+   * The unchanged definition of the previous version: a result of `collections` or `versioned`, or a `Machine`, which
+   * has version 0. It runs until all voters support this one, and whenever a member replays commands from before the
+   * switch.
    */
   readonly previous?: Machine<OldState, never, OldResult> | StorageMachine<OldState, never, OldResult, OldEffect>
   /**
@@ -32,8 +33,8 @@ export interface CollectionsOptions<Schema extends TableSchema, OldState, OldRes
    * and those missing from the schema are dropped. `previous` is the read-only state from before the switch. If it
    * throws, the cluster stays on the previous version. It must be deterministic, even with `execution: 'leader'`.
    *
-   * It runs in one step, so rewriting a million entries pauses the cluster for seconds. To avoid that, let `apply` accept
-   * both shapes of a value.
+   * It runs in one step, so rewriting a million entries pauses the cluster for seconds. To avoid that, let `apply`
+   * accept both shapes of a value.
    */
   migrate?(state: Tables<Schema>, previous: OldState, context: CommandContext): undefined
 }
@@ -126,8 +127,8 @@ export function collections<
 >
 // This overload is last, because TypeScript explains a mistake only in terms of the last one.
 /**
- * Defines a state machine whose state is a set of ordered in-memory tables, with declared commands and queries. Commands
- * change the tables in place.
+ * Defines a state machine whose state is a set of ordered in-memory tables, with declared commands and queries.
+ * Commands change the tables in place.
  *
  *     const machine = collections({ hits: table<string, number>() }, {
  *       execution: 'leader',

@@ -2,8 +2,8 @@ import { Malformed } from '../../core/index.ts'
 import { decodeValue } from '../values.ts'
 
 /**
- * A table's key: a string, a finite number, or an array of those. Strings are ordered by UTF-16 code units, as with `<`,
- * and arrays element by element. Numbers come before strings, and strings before arrays.
+ * A table's key: a string, a finite number, or an array of those. Strings are ordered by UTF-16 code units, as with
+ * `<`, and arrays element by element. Numbers come before strings, and strings before arrays.
  */
 export type TableKey = string | number | readonly (string | number)[]
 

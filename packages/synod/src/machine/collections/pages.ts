@@ -4,8 +4,8 @@
  * A _row_ is one entry as a line of text: the key as JSON, a tab, the encoded value, and a line break. A _page_ is a
  * string of rows in key order, such as `"a"\t1\n"b"\t2\n`. Pages are the leaves of the table's B+ tree.
  *
- * Strings have two advantages over objects here. They are immutable, so a snapshot can keep the old pages while commands
- * replace them. And a million rows are only some tens of thousands of objects for the garbage collector.
+ * Strings have two advantages over objects here. They are immutable, so a snapshot can keep the old pages while
+ * commands replace them. And a million rows are only some tens of thousands of objects for the garbage collector.
  *
  * @module
  */
@@ -89,8 +89,8 @@ export function paginate(rows: string): Page[] {
 }
 
 /**
- * Hashes each row by itself, and returns the sum of the hashes modulo 2³². Being a sum, a table's checksum can be updated
- * for one row at a time. Snapshots store it, so this function must never change.
+ * Hashes each row by itself, and returns the sum of the hashes modulo 2³². Being a sum, a table's checksum can be
+ * updated for one row at a time. Snapshots store it, so this function must never change.
  */
 export function sumOf(rows: string): number {
   let sum = 0

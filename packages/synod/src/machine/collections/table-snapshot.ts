@@ -38,12 +38,16 @@ interface TableSummary {
 
 const formatVersion = 1
 
-/** Empty tables are omitted, and the others are sorted, so the order of a schema and its unused tables do not matter. */
+/**
+ * Empty tables are omitted, and the others are sorted, so the order of a schema and its unused tables do not matter.
+ */
 function nonEmptyTables(trees: Trees): [string, Tree][] {
   return [...trees].filter(([, tree]) => tree.size > 0).toSorted(([a], [b]) => compareKeys(a, b))
 }
 
-/** The first line of a snapshot. It has the size and checksum of each table, so it also serves as the state's digest. */
+/**
+ * The first line of a snapshot. It has the size and checksum of each table, so it also serves as the state's digest.
+ */
 export function headerOf(trees: Trees): string {
   const tables = nonEmptyTables(trees).map(([name, { size, sum }]): TableSummary => ({ name, size, sum: sum >>> 0 }))
   return `${JSON.stringify({ v: formatVersion, tables })}\n`
@@ -51,7 +55,9 @@ export function headerOf(trees: Trees): string {
 
 /** Writes the header and then the rows of each table, as UTF-8. The bytes do not depend on where pages were split. */
 export class TablesSource implements SnapshotSource {
-  /** The header and the pages that are still to be written, in reverse order, so that `pop` takes and frees the next. */
+  /**
+   * The header and the pages that are still to be written, in reverse order, so that `pop` takes and frees the next.
+   */
   private texts: Page[]
   /** Encoded bytes that did not fit into the previous chunk. */
   private pending: Uint8Array = new Uint8Array(0)

@@ -10,8 +10,8 @@ import type { Tree } from './tree.ts'
 export interface TableAccess {
   tree(name: string): Tree
   /**
-   * Replaces the row with this key, and returns the previous one. An empty string stands for no row. Throws a `TypeError`
-   * if the table may not be changed now.
+   * Replaces the row with this key, and returns the previous one. An empty string stands for no row. Throws a
+   * `TypeError` if the table may not be changed now.
    */
   put(name: string, key: TableKey, row: string): string
   /** Whether an iteration that begins now must fail if it seems endless, as it must in a command or a migration. */

@@ -26,8 +26,8 @@ export interface TableRange<Key extends TableKey> {
 }
 
 /**
- * A table as `read` and `changes` see it. It is a live view, so later commands show through it. For a consistent result,
- * do all lookups and iteration inside the function that you pass to `read`.
+ * A table as `read` and `changes` see it. It is a live view, so later commands show through it. For a consistent
+ * result, do all lookups and iteration inside the function that you pass to `read`.
  */
 export interface ReadonlyTable<Key extends TableKey, Value> extends Iterable<[Key, Frozen<Value>]> {
   /** Number of entries. */
@@ -41,8 +41,8 @@ export interface ReadonlyTable<Key extends TableKey, Value> extends Iterable<[Ke
   has(key: Key): boolean
   /**
    * Iterates over entries in key order. The table may be changed meanwhile: each step returns the entry that then
-   * follows the previous key. To move entries to later keys, copy the range into an array first. Otherwise the iteration
-   * keeps reaching them, and the command is rejected once it has read the table ten times over.
+   * follows the previous key. To move entries to later keys, copy the range into an array first. Otherwise the
+   * iteration keeps reaching them, and the command is rejected once it has read the table ten times over.
    */
   range(range?: TableRange<Key>): IterableIterator<[Key, Frozen<Value>]>
 }
@@ -53,8 +53,8 @@ export interface ReadonlyTable<Key extends TableKey, Value> extends Iterable<[Ke
  */
 export interface Table<Key extends TableKey, Value> extends ReadonlyTable<Key, Value> {
   /**
-   * Stores a copy of the value, which may contain JSON values, `Map`, `Set`, `Date`, `BigInt` and `Uint8Array`. Throws a
-   * `TypeError` for anything else. As in JSON, fields that are undefined are omitted, and -0 becomes 0.
+   * Stores a copy of the value, which may contain JSON values, `Map`, `Set`, `Date`, `BigInt` and `Uint8Array`. Throws
+   * a `TypeError` for anything else. As in JSON, fields that are undefined are omitted, and -0 becomes 0.
    */
   set(key: Key, value: Frozen<Value>): void
   /** Removes the entry with this key. Returns false if there was none. */

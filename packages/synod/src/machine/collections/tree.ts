@@ -15,9 +15,9 @@ type Node = Branch | Page
 const childrenMax = 64
 
 /**
- * The entries of one table of `collections`, as a B+ tree. Each entry is a _row_: a line of text with its key and value.
- * A leaf is a _page_: an immutable string with a few rows in key order. A write replaces one page, so a snapshot can keep
- * the old pages while commands continue.
+ * The entries of one table of `collections`, as a B+ tree. Each entry is a _row_: a line of text with its key and
+ * value. A leaf is a _page_: an immutable string with a few rows in key order. A write replaces one page, so a snapshot
+ * can keep the old pages while commands continue.
  *
  * A _boundary_ is a place between two keys. It is given as an `IsBefore` function, which accepts the keys before it.
  */
@@ -142,7 +142,9 @@ function putIn(branch: Branch, key: TableKey, row: string): string {
   return old
 }
 
-/** Splits this child if it is too large, and removes it if it is empty. A short page is merged, but a branch never is. */
+/**
+ * Splits this child if it is too large, and removes it if it is empty. A short page is merged, but a branch never is.
+ */
 function rebalance(parent: Branch, index: number): void {
   const child = present(parent.children[index], 'the child exists')
   const length = typeof child === 'string' ? child.length : child.children.length

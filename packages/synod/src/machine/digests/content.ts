@@ -13,7 +13,8 @@ const chunkLength = 16 * 1024
  * written in its own order, because `apply` can observe that order.
  *
  * The generator returns true once it has yielded the whole state. It gives up, and returns false, at anything that it
- * cannot look into, since a difference could hide there: a function, a symbol, an object with private fields, or a cycle.
+ * cannot look into, since a difference could hide there: a function, a symbol, an object with private fields, or a
+ * cycle.
  */
 export function* contentOf(state: unknown): Generator<string, boolean> {
   // A stack with one iterator for each object that is being visited, the innermost last. It starts with a list that

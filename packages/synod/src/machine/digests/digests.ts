@@ -87,8 +87,8 @@ export class DigestWork implements DigestSource {
   private readonly checksum: Checksum
 
   /**
-   * `texts` yields the state's snapshot. `content` is given if the state needs the second checksum. It yields the state's
-   * content, and finally returns whether it has covered the whole state.
+   * `texts` yields the state's snapshot. `content` is given if the state needs the second checksum. It yields the
+   * state's content, and finally returns whether it has covered the whole state.
    */
   constructor(texts: Iterator<string>, content: Iterator<string, boolean> | undefined, checksum: Checksum) {
     this.checksum = checksum

@@ -15,7 +15,9 @@ export interface ExtraSumsKeeper {
    * updating it, and it is then unknown. This is true from then until `resetRunningSum` is called.
    */
   readonly lacksRunningSum: boolean
-  /** Restarts the running checksum. All members call it at the same place in the log, so theirs cover the same commands. */
+  /**
+   * Restarts the running checksum. All members call it at the same place in the log, so theirs cover the same commands.
+   */
   resetRunningSum(): void
 }
 

@@ -34,7 +34,9 @@ const earlyCommands = 1000
  */
 export class OwnDigests {
   private readonly state: MachineState
-  /** The index of the newest entry that requests a digest, or 0. Only the newest counts, so a replay skips the others. */
+  /**
+   * The index of the newest entry that requests a digest, or 0. Only the newest counts, so a replay skips the others.
+   */
   private requestedIndex: Index = 0
   /** Whether that request is urgent, or has replaced an urgent one. */
   private isRequestUrgent = false

@@ -2,9 +2,9 @@
  * Turns the operations of `replicate()` into bytes and back. A log entry is a list of operations, each as its length
  * (u32), one byte for its kind, and its fields.
  *
- * There are two encodings. The _cluster level_ is a number that rises once all members run a newer release. Levels 0 and
- * 1 use the _earlier_ encoding, and later levels the _plain_ one. The writer follows the cluster's level. The reader
- * accepts both encodings, because the log may be old, and operations are in flight while the level is raised.
+ * There are two encodings. The _cluster level_ is a number that rises once all members run a newer release. Levels 0
+ * and 1 use the _earlier_ encoding, and later levels the _plain_ one. The writer follows the cluster's level. The
+ * reader accepts both encodings, because the log may be old, and operations are in flight while the level is raised.
  *
  * @module
  */
@@ -41,9 +41,9 @@ export function readEntry(entry: Uint8Array): Operation[] {
 }
 
 /**
- * Reads the length of the entry's next operation, and sets the reader's `end` to the end of that operation. Returns false
- * if the entry has no more. Moving `end` lets one reader serve all operations. Creating a reader for each would cost more
- * than reading the operation.
+ * Reads the length of the entry's next operation, and sets the reader's `end` to the end of that operation. Returns
+ * false if the entry has no more. Moving `end` lets one reader serve all operations. Creating a reader for each would
+ * cost more than reading the operation.
  */
 export function nextOperation(input: Reader): boolean {
   // Lift the previous operation's limit. `control` is the reader's whole buffer, which here is the entry.
@@ -93,8 +93,8 @@ const runKind = encodingOf('run').kind
 const inputsKind = encodingOf('inputs').kind
 
 /**
- * Looks at the first bytes of the operation at `start`, and returns false if it is certainly no note. Every member calls
- * `notesIn` for every entry, so this saves decoding the frequent kinds of operations.
+ * Looks at the first bytes of the operation at `start`, and returns false if it is certainly no note. Every member
+ * calls `notesIn` for every entry, so this saves decoding the frequent kinds of operations.
  */
 function mayBeNote(view: DataView, start: number): boolean {
   const kind = view.getUint8(start)

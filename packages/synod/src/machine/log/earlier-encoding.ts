@@ -1,6 +1,6 @@
 /**
- * How log operations are encoded at cluster levels 0 and 1, where members of earlier builds may have to read them. Later
- * levels use plain-encoding.ts.
+ * How log operations are encoded at cluster levels 0 and 1, where members of earlier builds may have to read them.
+ * Later levels use plain-encoding.ts.
  *
  * An earlier build cannot read a new field or a new kind of operation. Each addition was therefore disguised as
  * something that such a build either ignores or safely stops at. No other module knows these disguises:
@@ -45,8 +45,8 @@ export const reservedKinds: ReadonlyMap<number, string> = new Map([
 export const firstPlainLevel = 2
 
 /**
- * Returns the level to which one operation can take the cluster on its way to `target`. The earlier encoding can name no
- * level above `firstPlainLevel`, so a cluster stops there first.
+ * Returns the level to which one operation can take the cluster on its way to `target`. The earlier encoding can name
+ * no level above `firstPlainLevel`, so a cluster stops there first.
  */
 export function nextLevel(current: number, target: number): number {
   return current < firstPlainLevel ? Math.min(target, firstPlainLevel) : target
@@ -145,8 +145,8 @@ function readCommand(kind: number, input: Reader): CommandOperation {
   const key = readKey(input, parts)
   const client = readClient(input, parts)
 
-  // Undo `markedText`. A space before a rich text is not a mark, since no writer puts one there. It is left in the text,
-  // so that decoding the command fails.
+  // Undo `markedText`. A space before a rich text is not a mark, since no writer puts one there. It is left in the
+  // text, so that decoding the command fails.
   const hasSpace = marked.startsWith(' ') && !isRichText(marked.slice(1))
   const isStrict = hasSpace || isRichText(marked)
   const isAmongDialects = marked.endsWith('\t')

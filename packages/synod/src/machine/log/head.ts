@@ -41,7 +41,9 @@ export interface Head {
   readonly version?: number
   /** The time of the latest command. Absent at version 0. */
   readonly clock?: number
-  /** The kind of machine that wrote the state. Absent at version 0, and before the first command if there is no state. */
+  /**
+   * The kind of machine that wrote the state. Absent at version 0, and before the first command if there is no state.
+   */
   readonly kind?: string | undefined
   readonly level: number
   /** Names the cluster's history since its last restore or recovery. Absent in a cluster that was never restored. */
@@ -87,8 +89,8 @@ export function parseHead(text: string): Head {
   const { v, finalized, level: levelField, ...fields } = stored
   const level = levelField ?? (finalized === true ? 1 : 0)
 
-  // A member discards a malformed snapshot. That must not happen to the intact snapshot of a later release, so the level
-  // is checked before anything else can throw `Malformed`.
+  // A member discards a malformed snapshot. That must not happen to the intact snapshot of a later release, so the
+  // level is checked before anything else can throw `Malformed`.
   if (isNumber(level) && level > newestLevel)
     throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
   if (Number(v) > newestFormat)

@@ -54,8 +54,8 @@ export function rulesAt(level: number): Rules {
 /** The rules of one command, which its proposer has chosen and the log records. */
 export interface CommandRules {
   /**
-   * A strict command, its result and its effects may contain values beyond JSON, such as a `Map`. It is also rejected if
-   * `apply` makes a mistake that the earliest builds let pass. All commands of a machine with a version are strict.
+   * A strict command, its result and its effects may contain values beyond JSON, such as a `Map`. It is also rejected
+   * if `apply` makes a mistake that the earliest builds let pass. All commands of a machine with a version are strict.
    */
   readonly isStrict: boolean
   /**

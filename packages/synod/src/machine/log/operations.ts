@@ -22,12 +22,14 @@ import type { CommandRules } from './levels.ts'
 export type Operation =
   /** Opens the next session. `opening` is how often the member was started before. */
   | { readonly type: 'open'; readonly member: NodeId; readonly opening: number }
-  /** The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation. */
+  /**
+   * The source of `Date.now()`, `Math.random()` and their like in the entry's commands. It must be the first operation.
+   */
   | InputsOperation
   | CommandOperation
   /**
-   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` says that the members' libraries were known to
-   * behave differently when it was proposed.
+   * Applies the earliest timer, if it is due at `time`. `isAmongDialects` says that the members' libraries were known
+   * to behave differently when it was proposed.
    */
   | { readonly type: 'fire'; readonly time: number; readonly isAmongDialects: boolean }
   | TimerOperation
@@ -38,8 +40,8 @@ export type Operation =
    */
   | { readonly type: 'repeat'; readonly command: CommandOperation }
   /**
-   * With `execution: 'leader'`, records that a leader is about to run the commands of these timers. `executor` identifies
-   * that leader. If one of the commands crashes it, the next leader can tell from this record.
+   * With `execution: 'leader'`, records that a leader is about to run the commands of these timers. `executor`
+   * identifies that leader. If one of the commands crashes it, the next leader can tell from this record.
    */
   | { readonly type: 'attemptTimers'; readonly executor: number; readonly names: readonly string[] }
   /** Commands that a PBFT client has signed. `text` is the batch as it was signed, and `time` the proposer's clock. */

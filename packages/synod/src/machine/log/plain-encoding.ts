@@ -221,8 +221,8 @@ export function encodingOfKind(kind: number): Encoding<Operation> | undefined {
 }
 
 /**
- * A command has one byte of flags. The bits 1, 2 and 4 say whether its optional parts follow: a time, an idempotency key
- * and a client. This next bit holds the field `isAmongDialects`.
+ * A command has one byte of flags. The bits 1, 2 and 4 say whether its optional parts follow: a time, an idempotency
+ * key and a client. This next bit holds the field `isAmongDialects`.
  */
 const amongDialectsBit = 8
 

@@ -23,8 +23,8 @@ export interface Readers {
   /** The version of the user's machine, or 0 if it has none. */
   readonly version: number
   /**
-   * Whether every member claims to run a build that knows _strict_ commands. A strict command is checked for mistakes in
-   * the user's code, and may contain _rich_ values, which are values beyond JSON.
+   * Whether every member claims to run a build that knows _strict_ commands. A strict command is checked for mistakes
+   * in the user's code, and may contain _rich_ values, which are values beyond JSON.
    */
   readonly allKnowStrict: boolean
 }

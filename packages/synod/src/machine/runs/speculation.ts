@@ -3,9 +3,9 @@
  * wrote, requested and returned, which all members apply.
  *
  * The leader does not wait for one run to be committed before it runs the next command. It therefore runs commands on a
- * _speculative_ state: the applied state plus the runs that are still in flight. If one of those runs is lost, the later
- * ones must not be applied either. For that purpose each state has a unique number, its _stamp_. A run's _basis_ is the
- * stamp of the state that its command saw, and members apply the run only to that state.
+ * _speculative_ state: the applied state plus the runs that are still in flight. If one of those runs is lost, the
+ * later ones must not be applied either. For that purpose each state has a unique number, its _stamp_. A run's _basis_
+ * is the stamp of the state that its command saw, and members apply the run only to that state.
  *
  * @module
  */
@@ -63,8 +63,8 @@ export class Speculation {
   }
 
   /**
-   * Repeats the writes of a run that is proposed but not yet applied, so that later commands see them. Returns false, and
-   * changes nothing, if members will not apply it: it was made on another state, or its writes fail.
+   * Repeats the writes of a run that is proposed but not yet applied, so that later commands see them. Returns false,
+   * and changes nothing, if members will not apply it: it was made on another state, or its writes fail.
    */
   follow(run: RunOperation): boolean {
     const { state } = this.parts

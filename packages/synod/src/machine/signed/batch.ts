@@ -52,8 +52,8 @@ export interface CommandBatch {
 const signerForm = /^MCowBQYDK2VwAyEA[\d+/A-Za-z]{42}[048AEIMQUYcgkosw]=$/
 
 /**
- * An Ed25519 signature in base64, whose unused bits must be zero too. Members look up a batch's outcomes by a hash of its
- * text. If a faulty member could have another spelling of the batch applied, the client would not get its outcomes.
+ * An Ed25519 signature in base64, whose unused bits must be zero too. Members look up a batch's outcomes by a hash of
+ * its text. If a faulty member could have another spelling of the batch applied, the client would not get its outcomes.
  */
 const signatureForm = /^[\d+/A-Za-z]{85}[AQgw]==$/
 
@@ -91,8 +91,9 @@ export function readQueryBatch(text: string): readonly string[] {
 }
 
 /**
- * Throws `Malformed` unless the number of calls is allowed, and each is an encoded array. This is checked before any call
- * is applied. A syntax error that was found later would become the call's outcome, and runtimes word it differently.
+ * Throws `Malformed` unless the number of calls is allowed, and each is an encoded array. This is checked before any
+ * call is applied. A syntax error that was found later would become the call's outcome, and runtimes word it
+ * differently.
  */
 function checkCalls(calls: readonly string[]): void {
   if (calls.length === 0 || calls.length > batchCallsMax)

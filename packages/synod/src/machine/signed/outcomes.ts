@@ -44,8 +44,8 @@ function wholeText(outcome: Outcome): string {
 const refusalName = 'SynodRefusal'
 
 /**
- * Synod itself may refuse a call, for example for an invalid input. This wraps the refusal in an ordinary error, so that
- * it can be stored and sent like an error that the command has thrown. `rejectionOfCall` unwraps it.
+ * Synod itself may refuse a call, for example for an invalid input. This wraps the refusal in an ordinary error, so
+ * that it can be stored and sent like an error that the command has thrown. `rejectionOfCall` unwraps it.
  */
 export function asThrowable({ message, detail }: Rejected): Error {
   const { code, ...data } = detail

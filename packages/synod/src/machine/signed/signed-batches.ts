@@ -45,9 +45,9 @@ export class SignedBatches {
   }
 
   /**
-   * Applies the batch, and returns its encoded outcomes. Returns undefined if it is forged, was applied before, or is so
-   * old that the table cannot tell. `applyCommand` applies one command, and postpones it by throwing `Postponed`. Its
-   * `signer` is the client's public key in PEM format.
+   * Applies the batch, and returns its encoded outcomes. Returns undefined if it is forged, was applied before, or is
+   * so old that the table cannot tell. `applyCommand` applies one command, and postpones it by throwing `Postponed`.
+   * Its `signer` is the client's public key in PEM format.
    */
   apply(batch: CommandBatch, applyCommand: (text: string, signer: string) => Outcome): string[] | undefined {
     const { host } = this
@@ -71,13 +71,14 @@ export class SignedBatches {
     const { system, commands } = this.host
     assert(this.verify !== undefined, 'a member that meets a signed batch can verify it')
 
-    // Several members may propose the same batch. The table is asked first, so only the first copy costs a verification.
+    // Several members may propose the same batch. The table is asked first, so only the first copy costs a
+    // verification.
     return system.signers.admits(asClientCall(batch.head), commands) && this.verify(batch)
   }
 
   /**
-   * Records that the batch was applied, with its outcomes. If the table is full, the outcomes are recorded as forgotten.
-   * Evicting other records to make room would let a few large batches remove them all.
+   * Records that the batch was applied, with its outcomes. If the table is full, the outcomes are recorded as
+   * forgotten. Evicting other records to make room would let a few large batches remove them all.
    */
   private remember(head: BatchHead, commandsBefore: number, texts: readonly string[]): void {
     const { signers, options } = this.host.system

@@ -3,8 +3,8 @@ import type { CallIdentity } from '../log/operations.ts'
 
 /**
  * Returns a hash that tells a client's real call from a forged one. Under PBFT, a faulty member can propose any command
- * under a client's ID and call number, so those two prove nothing. Each member therefore keeps this hash beside a call's
- * outcome, and reports the outcome only to a call with the same hash.
+ * under a client's ID and call number, so those two prove nothing. Each member therefore keeps this hash beside a
+ * call's outcome, and reports the outcome only to a call with the same hash.
  *
  * The hash covers what all attempts of one call have in common:
  *

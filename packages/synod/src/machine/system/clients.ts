@@ -63,8 +63,8 @@ export function isCount(value: unknown): value is number {
 /**
  * The records of all clients. The least recently used one is evicted first.
  *
- * For storage, each record is one _page_, a text with a numeric ID. The ID is the number of the client's latest command,
- * so the order of the pages is the order of use. Page 0 has the horizon.
+ * For storage, each record is one _page_, a text with a numeric ID. The ID is the number of the client's latest
+ * command, so the order of the pages is the order of use. Page 0 has the horizon.
  */
 export class Clients implements Paged {
   /** The total length of the outcomes, with their overhead. */
@@ -78,8 +78,8 @@ export class Clients implements Paged {
   private newest: Client | undefined
   private readonly limits: ClientLimits
   /**
-   * The records that have changed since the last save, each with the ID of the page that it had then, or 0 if it had none.
-   * Undefined if changes are not tracked.
+   * The records that have changed since the last save, each with the ID of the page that it had then, or 0 if it had
+   * none. Undefined if changes are not tracked.
    */
   private readonly unsaved: Map<Client, number> | undefined
   /** The results of `once` that are known to belong to the very call that was passed to it. */
@@ -111,7 +111,8 @@ export class Clients implements Paged {
    * Returns the stored outcome of the call, or else applies it with `attempt.apply` and stores the outcome. Nothing
    * changes if `attempt` throws. `commands` is the number of commands that the cluster has applied before this call.
    *
-   * Under PBFT, pass the call's hash as `digest`. It affects only `isVerified`, not the replicated state or the outcome.
+   * Under PBFT, pass the call's hash as `digest`. It affects only `isVerified`, not the replicated state or the
+   * outcome.
    */
   once(call: ClientCall, commands: number, attempt: Attempt, digest?: string): Outcome {
     const { id, sequence, lowest } = call
@@ -181,8 +182,8 @@ export class Clients implements Paged {
   }
 
   /**
-   * Deletes the outcomes with sequence numbers below `lowest`. It goes through them in their order of arrival, and stops
-   * at the first that is still needed. An outcome that arrived out of order is therefore deleted by a later call.
+   * Deletes the outcomes with sequence numbers below `lowest`. It goes through them in their order of arrival, and
+   * stops at the first that is still needed. An outcome that arrived out of order is therefore deleted by a later call.
    */
   private forgetBelow(client: Client, lowest: number): void {
     client.lowest = lowest
@@ -238,7 +239,9 @@ export class Clients implements Paged {
     return horizon === 0 ? { ids: [], texts: [] } : { ids: [0], texts: [String(horizon)] }
   }
 
-  /** Returns the changes since the last call, as pairs of a page's ID and its text. The text undefined deletes the page. */
+  /**
+   * Returns the changes since the last call, as pairs of a page's ID and its text. The text undefined deletes the page.
+   */
   takeUnsaved(): ReturnType<Paged['takeUnsaved']> {
     const changes: [number, string | undefined][] = []
     for (const [client, savedId] of this.unsaved ?? []) {

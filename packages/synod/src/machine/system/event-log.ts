@@ -8,8 +8,8 @@ export interface LoggedEvent {
 }
 
 /**
- * Why the events after a position cannot be read. `expired`: they are no longer kept. `ahead`: the position is beyond the
- * newest event. `foreign`: it comes from another history, such as the one that a restore has discarded.
+ * Why the events after a position cannot be read. `expired`: they are no longer kept. `ahead`: the position is beyond
+ * the newest event. `foreign`: it comes from another history, such as the one that a restore has discarded.
  */
 export type Unreadable = 'expired' | 'ahead' | 'foreign'
 
@@ -26,9 +26,9 @@ export function isPosition(value: unknown): value is string {
 /**
  * Keeps the newest events that commands have emitted, for `subscribe` to read.
  *
- * Each event has a _position_, from which a subscriber can resume. It consists of the count of all events up to this one,
- * and a hash of those events and their times. The hash matters after a restore from a backup, when new events reuse the
- * counts of lost ones: a position stays valid exactly if the backup contains its event.
+ * Each event has a _position_, from which a subscriber can resume. It consists of the count of all events up to this
+ * one, and a hash of those events and their times. The hash matters after a restore from a backup, when new events
+ * reuse the counts of lost ones: a position stays valid exactly if the backup contains its event.
  *
  * Events are stored in _pages_, which are short numbered texts. A page's first line is the position of the event before
  * the page. Each further line has an event's position, a tab and the event.
@@ -82,8 +82,8 @@ export class EventLog {
     const countBeforePage = countOf(page)
     if (count < countBeforePage) return 'expired'
 
-    // Skip to the line with the caller's count. Its hash shows whether the history up to there is the same. The -1 drops
-    // the empty string after the last line break.
+    // Skip to the line with the caller's count. Its hash shows whether the history up to there is the same. The -1
+    // drops the empty string after the last line break.
     const [lineAtCount, ...lines] = page.split('\n').slice(count - countBeforePage, -1)
     if (lineAtCount?.startsWith(position) !== true) return 'foreign'
 

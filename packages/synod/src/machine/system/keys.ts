@@ -1,10 +1,10 @@
 /**
  * Idempotency keys, as part of the replicated state. A caller may give a command a key. If the cluster still remembers
- * that key, the command does not run again, and the caller gets the first outcome. A key's _retention_ is how long it is
- * remembered.
+ * that key, the command does not run again, and the caller gets the first outcome. A key's _retention_ is how long it
+ * is remembered.
  *
- * Keys expire in one of two ways. Originally, each key has the retention that its proposer gave it. Once all members run
- * a newer release, the cluster turns on the rule `sharedKeyRetention`, and one retention applies to all keys.
+ * Keys expire in one of two ways. Originally, each key has the retention that its proposer gave it. Once all members
+ * run a newer release, the cluster turns on the rule `sharedKeyRetention`, and one retention applies to all keys.
  *
  * @module
  */
@@ -45,16 +45,18 @@ interface Cluster {
 
 /** Storing a key removes up to this many expired ones. It is more than one, so that the table shrinks after a burst. */
 const expiredPerCommand = 2
-/** The same number under `sharedKeyRetention`. It is higher, because lowering the retention expires many keys at once. */
+/**
+ * The same number under `sharedKeyRetention`. It is higher, because lowering the retention expires many keys at once.
+ */
 const expiredPerCommandIfShared = 32
 
 /**
  * Remembers the first outcome for each idempotency key. A rejection is remembered too. The caller was told that the
  * command will never be applied, so another attempt that is still in flight must not succeed.
  *
- * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row's `value` identifies the command.
- * Its outcome is in `unchecked`, a field that members leave out when they compare their states, because new code may
- * change an outcome without a new version of the machine.
+ * Each key is a row in one of two tables, which are ordered by the rows' `time`. A row's `value` identifies the
+ * command. Its outcome is in `unchecked`, a field that members leave out when they compare their states, because new
+ * code may change an outcome without a new version of the machine.
  */
 export class Keys {
   /** The keys stored under `sharedKeyRetention`. A row's time is the key's first use. */
@@ -98,8 +100,8 @@ export class Keys {
   }
 
   /**
-   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that throws.
-   * `attempt.apply` runs the command. `attempt.conclude` reports an outcome without running it.
+   * Returns the key's first outcome, or else applies the command and stores its outcome. Nothing changes if that
+   * throws. `attempt.apply` runs the command. `attempt.conclude` reports an outcome without running it.
    */
   once(key: CommandKey, command: string, { clock, rules }: Cluster, attempt: Attempt): Outcome {
     const { name, fingerprint, time } = key

@@ -1,6 +1,6 @@
 /**
- * Turns a command's outcome into one line of text and back. Outcomes are stored in this form for idempotency keys and for
- * clients, so that a repeated call gets the first outcome. In the code, a command's result is called its `answer`.
+ * Turns a command's outcome into one line of text and back. Outcomes are stored in this form for idempotency keys and
+ * for clients, so that a repeated call gets the first outcome. In the code, a command's result is called its `answer`.
  *
  * | Outcome | Text |
  * |---|---|
@@ -21,7 +21,9 @@ import { decodeValue, encodeValue, isShortValue } from '../values.ts'
 export interface Attempt {
   /** Runs the command of a call that has no outcome yet. */
   apply(): Outcome
-  /** Finishes the call with a stored outcome or a refusal. It still counts as a command. Returns the outcome to report. */
+  /**
+   * Finishes the call with a stored outcome or a refusal. It still counts as a command. Returns the outcome to report.
+   */
   conclude(outcome: Outcome): Outcome
 }
 

@@ -47,7 +47,9 @@ export class PageHeap {
     if (last !== undefined && last !== node) this.settle(last, node.at)
   }
 
-  /** Yields the pages whose time is at most `time`, in no particular order. `at` is the root of the subtree to search. */
+  /**
+   * Yields the pages whose time is at most `time`, in no particular order. `at` is the root of the subtree to search.
+   */
   *through(time: number, at = 0): Generator<number> {
     const node = this.heap[at]
     if (node === undefined || node.time > time) return

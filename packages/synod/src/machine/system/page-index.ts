@@ -1,10 +1,10 @@
 /**
- * A `TimedTable` keeps its rows in numbered groups called _pages_. This index tells it on which page a row is, given the
- * 32-bit hash of the row's name. Several rows may have the same hash.
+ * A `TimedTable` keeps its rows in numbered groups called _pages_. This index tells it on which page a row is, given
+ * the 32-bit hash of the row's name. Several rows may have the same hash.
  *
- * It is a hash table with linear probing, kept in typed arrays outside the JavaScript heap. A hash table grows by copying
- * all its entries, so it is divided into many small _shards_ to avoid a long pause. The top bits of a hash select a
- * shard, and the low bits select the slot where probing starts.
+ * It is a hash table with linear probing, kept in typed arrays outside the JavaScript heap. A hash table grows by
+ * copying all its entries, so it is divided into many small _shards_ to avoid a long pause. The top bits of a hash
+ * select a shard, and the low bits select the slot where probing starts.
  *
  * @module
  */

@@ -45,7 +45,9 @@ export class Pages implements Paged {
     return this.texts.get(page) ?? ''
   }
 
-  /** Replaces a page's text. An empty page is deleted, except the last, which is kept so that no number is used twice. */
+  /**
+   * Replaces a page's text. An empty page is deleted, except the last, which is kept so that no number is used twice.
+   */
   set(page: number, text: string): void {
     this.length += text.length - this.get(page).length
     if (text === '' && page !== this.last) this.texts.delete(page)

@@ -47,8 +47,8 @@ export class Requests implements Requested {
 
     const value = this.encodeWithinLimit(command, 'command', name.length)
 
-    // When the table is full, a new timer is accepted only if it replaces one whose command is at least as long. Without
-    // that exception, a recurring timer would end because others have filled the table.
+    // When the table is full, a new timer is accepted only if it replaces one whose command is at least as long.
+    // Without that exception, a recurring timer would end because others have filled the table.
     const isFull = storedTimers.length >= options.limits.timersLength
     if (isFull && value.length > this.replaceableLength(name))
       throw new RangeError('too many timers are pending: cancel some, or give them smaller commands')

@@ -55,7 +55,8 @@ export class SystemState {
     this.timers = new TimerTables(isSaved, seed, limits)
     this.events = new EventLog(isSaved, limits.eventsLength)
     this.clients = new Clients(isSaved, limits)
-    // `SignedBatches` limits the length of this table itself, by storing no more outcomes, so length causes no eviction.
+    // `SignedBatches` limits the length of this table itself, by storing no more outcomes, so length causes no
+    // eviction.
     this.signers = new Clients(isSaved, { clients: signersPerClient * limits.clients, clientsLength: Infinity })
 
     const { keys, timers, events, clients, signers } = this
@@ -71,16 +72,16 @@ export class SystemState {
   }
 
   /**
-   * A checksum of this state, which members compare. It is 0 while nothing is stored, so that a member then still agrees
-   * with one whose release has no such state.
+   * A checksum of this state, which members compare. It is 0 while nothing is stored, so that a member then still
+   * agrees with one whose release has no such state.
    */
   get sum(): number {
     return this.keys.sum ^ this.timers.sum ^ this.events.sum ^ this.clients.sum ^ this.signers.sum
   }
 
   /**
-   * Returns an iterator that yields each page as its name, a line break and its text, or undefined if there are no pages.
-   * The pages are collected at once, so commands may continue while the iterator is read.
+   * Returns an iterator that yields each page as its name, a line break and its text, or undefined if there are no
+   * pages. The pages are collected at once, so commands may continue while the iterator is read.
    */
   snapshot(isBackup = false): Iterator<string> | undefined {
     // A backup leaves out the clients' records. The last results of a client that has left could otherwise keep deleted
@@ -97,7 +98,9 @@ export class SystemState {
     return parts.some(({ ids }) => ids.length > 0) ? pages() : undefined
   }
 
-  /** Adds the pages that have changed since the last call to `changes`, by name. A deleted page has the text undefined. */
+  /**
+   * Adds the pages that have changed since the last call to `changes`, by name. A deleted page has the text undefined.
+   */
   takeUnsaved(changes: Map<string, string | undefined>): void {
     for (const [kind, part] of this.paged)
       for (const [id, text] of part.takeUnsaved()) changes.set(`${kind}:${id}`, text)

@@ -32,7 +32,8 @@ const validRows = /^(?:\d{1,16}\t"[^\t\n]+"\t[^\t\n]*\t[^\t\n]*\n)*$/
  * insertion. A `PageIndex` finds a row by name, and a `PageHeap` finds the earliest one.
  *
  * Rows are stored as lines in short numbered texts called _pages_. A line has the time, the name as JSON, `value` and
- * `unchecked`, separated by tabs. New rows go to the last page, so saving the changed pages writes little more than them.
+ * `unchecked`, separated by tabs. New rows go to the last page, so saving the changed pages writes little more than
+ * them.
  */
 export class TimedTable {
   readonly pages: Pages
@@ -45,8 +46,8 @@ export class TimedTable {
   private readonly countValue: CountValue | undefined
 
   /**
-   * `isSaved` is true if the storage saves changed pages in its own files, so that changes must be tracked. `seed` is for
-   * hashing names in the index. If callers cannot guess it, they cannot choose names that collide.
+   * `isSaved` is true if the storage saves changed pages in its own files, so that changes must be tracked. `seed` is
+   * for hashing names in the index. If callers cannot guess it, they cannot choose names that collide.
    */
   constructor(isSaved: boolean, seed: number, countValue?: CountValue) {
     this.pages = new Pages(isSaved)
@@ -99,8 +100,8 @@ export class TimedTable {
 
   /** Returns up to `limit` of the earliest rows whose time is at most `time`, in order. */
   earliest(time: number, limit: number): TimedRow[] {
-    // The heap returns the pages in the order of their earliest rows. The first `limit` pages contribute at least one row
-    // each, so no later page is needed.
+    // The heap returns the pages in the order of their earliest rows. The first `limit` pages contribute at least one
+    // row each, so no later page is needed.
     const places: (Place & { readonly time: number })[] = []
     for (const page of this.heap.earliest(time, limit)) {
       const text = this.pages.get(page)
@@ -194,7 +195,9 @@ export class TimedTable {
     if (timeAt(text, start) === this.heap.timeOf(page)) this.heap.set(page, earliestIn(rest))
   }
 
-  /** Updates the index, `size` and `sum` for the row at `start` in a page's `text`, which is added (1) or removed (-1). */
+  /**
+   * Updates the index, `size` and `sum` for the row at `start` in a page's `text`, which is added (1) or removed (-1).
+   */
   private updateTotals(page: number, text: string, start: number, sign: 1 | -1): void {
     const nameStart = text.indexOf('\t', start) + 1
     const nameEnd = text.indexOf('\t', nameStart)

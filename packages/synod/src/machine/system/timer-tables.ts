@@ -8,7 +8,9 @@ import { TimedTable, type TimedRow } from './timed-table.ts'
 /** An operation that moves or deletes timers, and runs no command. */
 export type TimerChange = Exclude<TimerOperation, { type: 'fireInVersion' }>
 
-/** How many timers one operation suspends or resumes at most. The limit keeps it short, since it cannot be interrupted. */
+/**
+ * How many timers one operation suspends or resumes at most. The limit keeps it short, since it cannot be interrupted.
+ */
 const movedMax = 1000
 /** A failed timer keeps this many characters of its error. */
 const errorLengthMax = 1000
@@ -26,8 +28,9 @@ const errorLengthMax = 1000
  */
 export class TimerTables {
   /**
-   * The timers that will fire. With `execution: 'leader'`, a row's `unchecked` lists the _executors_ that have attempted
-   * to run the timer, with spaces between them. An executor is a leader that runs commands, and is given as a number.
+   * The timers that will fire. With `execution: 'leader'`, a row's `unchecked` lists the _executors_ that have
+   * attempted to run the timer, with spaces between them. An executor is a leader that runs commands, and is given as a
+   * number.
    */
   readonly pending: TimedTable
   /** The timers whose command is missing from some member's code. */
@@ -45,7 +48,8 @@ export class TimerTables {
   constructor(isSaved: boolean, seed: number, limits: SystemLimits) {
     this.limits = limits
 
-    // A table calls its callback for each row that it gains (`sign` is 1) or loses (-1), which keeps the counts current.
+    // A table calls its callback for each row that it gains (`sign` is 1) or loses (-1), which keeps the counts
+    // current.
     this.pending = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.pendingCommands, value, sign))
     this.waiting = new TimedTable(isSaved, seed, (value, sign) => countCommand(this.waitingCommands, value, sign))
     this.failed = new TimedTable(isSaved, seed, (value, sign) => (this.failedLength += sign * value.length))
@@ -75,8 +79,8 @@ export class TimerTables {
   }
 
   /**
-   * Records that an executor is about to run a timer's command. If the command hangs or crashes the process, this record
-   * is its only trace. An executor is listed only once: if it tries again, it has survived its earlier attempt.
+   * Records that an executor is about to run a timer's command. If the command hangs or crashes the process, this
+   * record is its only trace. An executor is listed only once: if it tries again, it has survived its earlier attempt.
    */
   attempt(name: string, executor: number): void {
     const timer = this.pending.get(name)
@@ -142,7 +146,9 @@ export function isAttemptedBy(timer: TimedRow, executor: number): boolean {
   return executorsOf(timer).includes(executor)
 }
 
-/** Counts the other executors that have attempted the timer. Each lost its leadership before the command had an outcome. */
+/**
+ * Counts the other executors that have attempted the timer. Each lost its leadership before the command had an outcome.
+ */
 export function attemptsOfOthers(timer: TimedRow, executor: number): number {
   return executorsOf(timer).filter((other) => other !== executor).length
 }

@@ -6,32 +6,57 @@ import { upgradeStageOf, type UpgradeStage } from '../upgrade/level-support.ts'
 
 /** A cluster as one member sees it. `synod replicate status --json` prints this, so fields may only be added. */
 export interface ClusterStatus {
+  /** The cluster's ID. */
   readonly cluster: string
   readonly engine: EngineName
+  /** The name of the member that has responded. */
   readonly reportedBy: string
-  /** Why that member is not ready. */
+  /** Why that member is not ready. Null if it is. */
   readonly problem: string | null
   readonly leader: string | null
+  /** How many more voters can fail before writes stop. If negative, this many are missing from a quorum. */
   readonly tolerance: number
+  /** The version of the user's machine that the cluster runs. */
   readonly machineVersion: number
-  /** Why the cluster does not switch to a newer version that is deployed on some or all members. */
-  readonly blockedSwitch: { readonly version: number; readonly failed: boolean; readonly reason: string } | null
-  /** Members of 0.1.0 report no `level`. */
-  readonly upgrade: { readonly finalized: boolean; readonly obstacle: string | null; readonly level?: number }
-  /** Members of 0.1.0 do not report this. */
+  /**
+   * Set if a newer version of the machine is deployed on some or all members, but the cluster does not switch to it.
+   */
+  readonly blockedSwitch: {
+    readonly version: number
+    /** Whether that version's migration has failed. */
+    readonly failed: boolean
+    readonly reason: string
+  } | null
+  /** The upgrade of Synod itself. */
+  readonly upgrade: {
+    /** Whether the cluster has turned on the features of this release. */
+    readonly finalized: boolean
+    /** What keeps it from doing so. */
+    readonly obstacle: string | null
+    /** The cluster level, which says which features are on. Members of 0.1.0 do not report it. */
+    readonly level?: number
+  }
+  /** The numbers of timers. Members of 0.1.0 do not report this. */
   readonly timers?: {
     readonly pending: number
+    /** Those whose command is missing from some member's code. */
     readonly waiting: number
+    /** Those whose command has thrown an error. */
     readonly failed: number
+    /** False at a cluster level that discards a timer when its command throws. */
     readonly keepsFailed: boolean
   }
   readonly members: readonly {
     readonly name: string
+    /** The address for peers, as `host:port`. */
     readonly address: string | null
     readonly clientAddress: string | null
     readonly votes: boolean
+    /** Its health. */
     readonly condition: Condition
+    /** The number of committed entries that it has not applied. Null if that is unknown. */
     readonly lag: number | null
+    /** How far this member has got with the upgrade of Synod. */
     readonly upgrade: UpgradeStage
   }[]
 }
@@ -77,6 +102,7 @@ export function clusterStatus({ member, machine, events, levelRaiser, versionSwi
   }
 }
 
+/** Returns the first URL as `host:port`, or null if there is none. */
 function firstAddress([url]: readonly string[]): string | null {
   return url?.replace(/^https?:\/\//, '') ?? null
 }

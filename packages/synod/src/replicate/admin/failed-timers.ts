@@ -10,7 +10,9 @@ import type { Replica } from '../replica.ts'
 /** A timer that is due or will be, but does not fire. `Replicated.failedTimers` lists them. */
 export interface FailedTimer {
   readonly name: string
-  /** `failed`: its command has thrown an error. `waiting`: the code lacks its command, and it fires once that is back. */
+  /**
+   * `failed`: its command has thrown an error. `waiting`: the code lacks its command, and it fires once that is back.
+   */
   readonly state: 'failed' | 'waiting'
   /** When it has failed or, if it is waiting, when it is due. In milliseconds since 1970. */
   readonly time: number
@@ -20,15 +22,20 @@ export interface FailedTimer {
   readonly error: string
 }
 
-/** `synod replicate timers --json` prints these, so fields may only be added. It omits the input, which may be large. */
+/**
+ * A timer with only the name of its command, since the command's input may be large. The name is null if the command
+ * has none. `synod replicate timers --json` prints these, so fields may only be added.
+ */
 export type ListedTimer = Omit<FailedTimer, 'command'> & { readonly command: string | null }
 
 /** Maximum number of timers that are listed for each of the two states. */
 const listedMax = 1000
+/** One call can retry or drop all the timers of a listing. */
 const namesMax = 2 * listedMax
 
 /**
- * Lists the timers, with each command in the form that `describe` gives it. Throws `Rejected` if no quorum responds.
+ * Lists the failed timers, and then the waiting ones. A timer's command is stored as text, and `describe` turns that
+ * into the field `command`. Throws `Rejected` if no quorum responds.
  */
 async function listWith<Command>(
   { reads, machine }: Replica,
@@ -50,15 +57,20 @@ async function listWith<Command>(
   return [...failed, ...waiting]
 }
 
+/** Lists the timers with their whole commands, for `Replicated.failedTimers`. */
 export async function failedTimers(replica: Replica): Promise<FailedTimer[]> {
   return listWith(replica, decodeValue)
 }
 
+/** Lists the timers with the names of their commands, for the command line. */
 export async function listedTimers(replica: Replica): Promise<ListedTimer[]> {
   return listWith(replica, (encoded) => commandNameIn(encoded) ?? null)
 }
 
-/** Returns the names that were found. Throws `Rejected` or `Unknown`, or a `TypeError` if `names` is invalid. */
+/**
+ * Retries or drops the timers with these names, and returns the names that were found. Throws `Rejected` or `Unknown`,
+ * or a `TypeError` if `names` is invalid.
+ */
 export async function changeTimers(
   { reads, local, machine }: Replica,
   type: 'retryTimers' | 'dropTimers',
@@ -70,13 +82,15 @@ export async function changeTimers(
   const failure = await reads.untilLinearizable()
   if (failure !== undefined) throw failure
 
-  // Propose nothing if no timer is affected. PBFT and lower cluster levels keep no such timers, and would not accept
-  // it.
+  // Propose nothing if no timer is affected. This also protects the clusters that would not accept the operation, those
+  // with PBFT or a low cluster level: they never have failed or waiting timers.
   const change = { type, names: [...new Set(names)] }
   if (machine.state.system.timers.affectedBy(change).length === 0) return []
 
   const applied = await local.submit(change)
   if (isError(applied)) throw applied
+
+  // The operation's result, its `answer`, is the list of names. Without one, nothing is known about its effect.
   if (applied.outcome?.type !== 'answer') throw new Unknown('this member has stopped', { code: 'stopping' })
   return applied.outcome.answer as string[]
 }

@@ -20,22 +20,27 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
   const { log } = replica.parts
   const backup = new OutgoingBackup(data, async (file, options) => member.backup(file, options))
 
-  /** Returns a handler that logs the request, catches up with the cluster, and then calls `perform`. */
-  function change(description: string, perform: (fields: Fields) => Promise<unknown>) {
+  /**
+   * Returns the handler for a request that changes the cluster. It logs the request, catches up with the cluster, and
+   * then calls `perform` with the request's fields.
+   */
+  function changeHandler(description: string, perform: (fields: Fields) => Promise<unknown>) {
     return async (input: unknown): Promise<unknown> => {
       const fields: Fields = typeof input === 'object' ? { ...input } : {}
+      // The name is not validated yet, so only its beginning is logged.
       const details = typeof fields['name'] === 'string' ? { name: fields['name'].slice(0, 200) } : {}
       log.info(`an administrator asks to ${description}`, details)
 
-      // The administrator's previous request may have gone to another member, so catch up with a linearizable read.
-      // This also rejects the change if there is no quorum.
+      // The administrator's previous change may have gone through another member, and this one must see it. A
+      // linearizable read that selects nothing waits for that. It also fails if there is no quorum.
       const read = await replica.local.read(() => undefined)
       if (isError(read)) throw new Rejected(`no quorum responds: ${read.message}`, { code: 'no-leader' })
 
       try {
         return await perform(fields)
       } catch (error) {
-        // A `TypeError` means invalid arguments. They are checked before anything is proposed, so it is a rejection.
+        // A `TypeError` means invalid arguments. Those are found before anything is proposed, so the request certainly
+        // had no effect, which is what `Rejected` tells the administrator.
         throw isInstance(error, TypeError) ? new Rejected(error.message, { code: 'malformed' }) : error
       }
     }
@@ -43,18 +48,18 @@ export function adminHandlers(member: Operations, replica: Replica, data: string
 
   return {
     status: () => clusterStatus(replica),
-    add: change('add a member', async (fields) =>
+    add: changeHandler('add a member', async (fields) =>
       member.addMember(stringField(fields, 'name'), stringField(fields, 'address'), {
         votes: fields['votes'] !== false,
         ...('publicKey' in fields && { publicKey: stringField(fields, 'publicKey') }),
       }),
     ),
-    promote: change('promote a member', async (fields) => member.promoteMember(stringField(fields, 'name'))),
-    remove: change('remove a member', async (fields) => member.removeMember(stringField(fields, 'name'))),
-    finalize: change('finalize the upgrade', async () => member.finalizeUpgrade()),
+    promote: changeHandler('promote a member', async (fields) => member.promoteMember(stringField(fields, 'name'))),
+    remove: changeHandler('remove a member', async (fields) => member.removeMember(stringField(fields, 'name'))),
+    finalize: changeHandler('finalize the upgrade', async () => member.finalizeUpgrade()),
     timers: async () => listedTimers(replica),
-    retryTimers: change('retry timers', async (fields) => changeTimers(replica, 'retryTimers', fields['names'])),
-    dropTimers: change('drop timers', async (fields) => changeTimers(replica, 'dropTimers', fields['names'])),
+    retryTimers: changeHandler('retry timers', async (fields) => changeTimers(replica, 'retryTimers', fields['names'])),
+    dropTimers: changeHandler('drop timers', async (fields) => changeTimers(replica, 'dropTimers', fields['names'])),
     backup: (_, signal) => {
       log.info('an administrator asks for a backup')
       return backup.send(signal)

@@ -7,27 +7,30 @@ const mebibyte = 2 ** 20
 /** The disk space that a backup must leave free for the journal. */
 const reserveBytes = 64 * mebibyte
 
-type Backup = (file: string, options: { readonly signal: AbortSignal }) => Promise<void>
+type WriteBackup = (file: string, options: { readonly signal: AbortSignal }) => Promise<void>
 
 /**
- * Sends backups to an administrator. Each is first written to the data directory, so a slow download keeps no old state
- * in memory or in the WAL, and the file's checksums cover the transfer too.
+ * Sends backups to an administrator. Each backup is first written to a temporary file in the data directory, and then
+ * sent from there. While a backup is being written, the member must keep the old state in memory or in SQLite's
+ * write-ahead log, and this way a slow download does not prolong that. The file's checksums also cover the transfer.
  */
 export class OutgoingBackup {
-  private readonly data: string
+  private readonly dataDirectory: string
   private readonly folder: string
-  private readonly backup: Backup
+  private readonly writeBackup: WriteBackup
   private isBusy = false
 
-  /** Removes the backup that a crash may have left. The data directory must be locked. */
-  constructor(data: string, backup: Backup) {
-    this.data = data
-    this.folder = join(data, 'outgoing-backup')
-    this.backup = backup
+  /** Removes any file that a crash has left. This process must already hold the lock on the data directory. */
+  constructor(dataDirectory: string, writeBackup: WriteBackup) {
+    this.dataDirectory = dataDirectory
+    this.folder = join(dataDirectory, 'outgoing-backup')
+    this.writeBackup = writeBackup
     if (existsSync(this.folder)) rmSync(this.folder, { recursive: true, force: true })
   }
 
-  /** Writes a backup, and yields its bytes. Throws `Rejected` if another one is in progress, or the disk is too full. */
+  /**
+   * Writes a backup, and yields its bytes. Throws `Rejected` if another one is in progress, or the disk is too full.
+   */
   async *send(signal: AbortSignal): AsyncGenerator<Uint8Array> {
     if (this.isBusy)
       throw new Rejected('this member is already sending a backup: try again later', { code: 'overloaded' })
@@ -37,11 +40,12 @@ export class OutgoingBackup {
     try {
       const file = join(this.folder, 'backup')
       await mkdir(this.folder, { recursive: true })
-      await this.backup(file, { signal })
+      await this.writeBackup(file, { signal })
 
       for await (const chunk of createReadStream(file, { highWaterMark: mebibyte / 4 }))
         yield new Uint8Array(chunk as Buffer)
     } finally {
+      // The next backup may begin only once the folder is gone, or removing it has failed.
       await rm(this.folder, { recursive: true, force: true }).finally(() => (this.isBusy = false))
     }
   }
@@ -51,17 +55,18 @@ export class OutgoingBackup {
    * Twice that is needed, because a database is first compacted into a temporary copy.
    */
   private checkSpace(): void {
-    const sizes = readdirSync(this.data).map(
-      (name) => statSync(join(this.data, name), { throwIfNoEntry: false })?.size ?? 0,
+    const sizes = readdirSync(this.dataDirectory).map(
+      (name) => statSync(join(this.dataDirectory, name), { throwIfNoEntry: false })?.size ?? 0,
     )
-    const needed = sizes.reduce((sum, size) => sum + 2 * size, reserveBytes)
+    const directoryBytes = sizes.reduce((sum, size) => sum + size, 0)
+    const needed = 2 * directoryBytes + reserveBytes
 
-    const { bavail, bsize } = statfsSync(this.data)
-    const free = bavail * bsize
+    const { bavail: availableBlocks, bsize: blockSize } = statfsSync(this.dataDirectory)
+    const free = availableBlocks * blockSize
     if (free >= needed) return
 
     throw new Rejected(
-      `a backup needs up to ${Math.ceil(needed / mebibyte)} MiB in ${this.data}, but ${Math.floor(free / mebibyte)} MiB ` +
+      `a backup needs up to ${Math.ceil(needed / mebibyte)} MiB in ${this.dataDirectory}, but ${Math.floor(free / mebibyte)} MiB ` +
         'are free: free some space, or use another member',
       { code: 'overloaded' },
     )
