@@ -1,16 +1,22 @@
 import type { Term } from '../../core/index.ts'
 import type { Ballot } from './messages.ts'
 
-// A ballot is a round number and the ID of the member that campaigns in it. A _repair_ (repair.ts) is how a member
-// recovers after it has lost journal records, and with them perhaps a promise.
+// A ballot is a round number together with the ID of the member that campaigns in that round.
 
 /** Lower than every ballot of a member. */
 export const noBallot: Ballot = { round: 0, id: '' }
 
-/** Rounds advance one at a time, except in a repair. A larger step than this must first be known to a quorum. */
+/**
+ * A candidate may be at most this many rounds ahead of what a quorum knows. Rounds normally advance one at a time. The
+ * limit exists for members that lose journal records: such a member has forgotten its promise, but can ask a quorum for
+ * their rounds, and then knows how high that promise can have been.
+ */
 export const roundStepMax = 100
 
-/** A repair that cannot ask every peer skips this many rounds, to get past any promise that it has forgotten. */
+/**
+ * If a member has forgotten its promise and cannot reach all its peers, it skips this many rounds. That is well above
+ * `roundStepMax`, so the new round is beyond the forgotten promise.
+ */
 export const skippedRounds: number = 10 * roundStepMax
 
 /**

@@ -21,7 +21,7 @@ import { isLarge } from './promises.ts'
 
 // These tags are part of the wire and disk formats, so they are never reused. They start after Raft's tags, so that a
 // member running the wrong engine rejects a message instead of misreading it.
-const messages = {
+const messageTags = {
   canvass: 33,
   support: 34,
   prepare: 35,
@@ -36,10 +36,11 @@ const messages = {
   askPromise: 44,
   tellPromise: 45,
 } as const
-const records = { hard: 33, accepted: 34, snapshot: 35, checkpoint: 36, repairing: 37, repaired: 38 } as const
+const recordTags = { hard: 33, accepted: 34, snapshot: 35, checkpoint: 36, repairing: 37, repaired: 38 } as const
 
 /**
- * The least that a list item of each kind occupies. `readList` uses it to reject a count that the input cannot hold.
+ * The smallest encoded size of each kind of list item, in bytes. `readList` uses it to reject a list that claims more
+ * items than the input can hold.
  */
 const bytesMin = { slot: 8, proposal: 17, accepted: 21, placed: 25 } as const
 
@@ -64,7 +65,7 @@ function isBulk(message: Message): boolean {
 }
 
 function writeMessage(message: Message, out: Writer): void {
-  out.u8(messages[message.type])
+  out.u8(messageTags[message.type])
   switch (message.type) {
     case 'canvass':
       out.u53(message.round)
@@ -128,13 +129,13 @@ function writeMessage(message: Message, out: Writer): void {
   }
 }
 
-/** The properties of each literal are evaluated in order, so they must stay in the order of `writeMessage`. */
+/** Reads a message. JavaScript evaluates properties in the order written, which must match `writeMessage`. */
 function readMessage(input: Reader): Message {
   const tag = input.u8()
   switch (tag) {
-    case messages.canvass:
+    case messageTags.canvass:
       return { type: 'canvass', round: input.u53(), decided: input.u53() }
-    case messages.support:
+    case messageTags.support:
       return {
         type: 'support',
         round: input.u53(),
@@ -142,9 +143,9 @@ function readMessage(input: Reader): Message {
         promised: readBallot(input),
         decided: input.u53(),
       }
-    case messages.prepare:
+    case messageTags.prepare:
       return { type: 'prepare', ballot: readBallot(input), from: input.u53(), transfer: input.flag() }
-    case messages.promise:
+    case messageTags.promise:
       return {
         type: 'promise',
         ballot: readBallot(input),
@@ -153,7 +154,7 @@ function readMessage(input: Reader): Message {
         decided: input.u53(),
         accepted: readList(input, bytesMin.placed, readPlaced),
       }
-    case messages.accept:
+    case messageTags.accept:
       return {
         type: 'accept',
         ballot: readBallot(input),
@@ -162,7 +163,7 @@ function readMessage(input: Reader): Message {
         round: input.u53(),
         proposals: readList(input, bytesMin.proposal, readProposal),
       }
-    case messages.accepted:
+    case messageTags.accepted:
       return {
         type: 'accepted',
         ballot: readBallot(input),
@@ -170,24 +171,24 @@ function readMessage(input: Reader): Message {
         round: input.u53(),
         slots: readList(input, bytesMin.slot, () => input.u53()),
       }
-    case messages.refused:
+    case messageTags.refused:
       return { type: 'refused', promised: readBallot(input) }
-    case messages.handOver:
+    case messageTags.handOver:
       return { type: 'handOver', ballot: readBallot(input) }
-    case messages.learn:
+    case messageTags.learn:
       return { type: 'learn', from: input.u53() }
-    case messages.chosen:
+    case messageTags.chosen:
       return {
         type: 'chosen',
         first: input.u53(),
         decided: input.u53(),
         values: readList(input, bytesMin.accepted, readAccepted),
       }
-    case messages.installSnapshot:
+    case messageTags.installSnapshot:
       return { type: 'installSnapshot', snapshot: readSnapshotId(input) }
-    case messages.askPromise:
+    case messageTags.askPromise:
       return { type: 'askPromise' }
-    case messages.tellPromise:
+    case messageTags.tellPromise:
       return {
         type: 'tellPromise',
         promised: readBallot(input),
@@ -200,7 +201,7 @@ function readMessage(input: Reader): Message {
 }
 
 function writeRecord(record: Durable, out: Writer): void {
-  out.u8(records[record.type])
+  out.u8(recordTags[record.type])
   writeBallot(record.promised, out)
   out.u53(record.decided)
 
@@ -234,29 +235,31 @@ function readRecord(input: Reader): Durable {
   const hardState = { promised: readBallot(input), decided: input.u53() }
 
   switch (tag) {
-    case records.hard:
+    case recordTags.hard:
       return { type: 'hard', ...hardState }
-    case records.accepted:
+    case recordTags.accepted:
       return { type: 'accepted', ...hardState, accepted: readList(input, bytesMin.placed, readPlaced) }
-    case records.snapshot: {
+    case recordTags.snapshot: {
       const snapshot = readSnapshotId(input)
       return { type: 'snapshot', ...hardState, snapshot, through: input.u53() }
     }
-    case records.checkpoint: {
+    case recordTags.checkpoint: {
       const last = input.u53()
       const snapshot = readOptional(input, readSnapshotId)
       const memberships = readPlacedMemberships(input)
       const repair = readOptional(input, readRepair)
       return { type: 'checkpoint', ...hardState, last, snapshot, memberships, repair }
     }
-    case records.repairing:
+    case recordTags.repairing:
       return { type: 'repairing', ...hardState, repair: readRepair(input) }
-    case records.repaired:
+    case recordTags.repaired:
       return { type: 'repaired', ...hardState, digest: input.u32() }
     default:
       throw new Malformed(`unknown Multi-Paxos record type ${tag}`)
   }
 }
+
+// The parts that several messages and records share. messages.ts describes their fields.
 
 function writeBallot({ round, id }: Ballot, out: Writer): void {
   out.u53(round)

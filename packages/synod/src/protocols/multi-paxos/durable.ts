@@ -4,22 +4,20 @@ import { acceptedAt, compactThrough, lastIndex, positionOf, put } from './log.ts
 import type { CheckpointRecord, Durable, Repair, SnapshotRecord } from './messages.ts'
 import { initialState, type MultiPaxosState } from './state.ts'
 
-// How journal records become the persistent state. A running member applies each record that it writes with `fold`. At
-// startup, the host passes the journal to `restore`, calls `loseRecords` for each unreadable part (a _gap_), and
-// `MultiPaxos.start` finishes with `connectLogToSnapshot`.
+// How journal records become a member's persistent state: its promise, its log, its snapshot and its memberships.
 //
-// - The journal consists of segments, and old ones are deleted. Each begins with a _head_: a checkpoint record with all
-//   persistent state except the log.
-// - `state.claimed` is the highest slot that the records say is decided.
-// - A gap sets `state.repair`, and repair.ts recovers the rest from the peers. `repair.through` is the last slot in
-//   which the member may have accepted a value.
-// - Every record carries the promised ballot and the decided slot. A `hard` record has nothing else.
+// A running member applies each record that it writes with `fold`. At startup, the host passes each readable record to
+// `restore`, and calls `loseRecords` for each unreadable part of the journal. `connectLogToSnapshot` comes last.
+//
+// - Every record carries the promised ballot and the last decided slot. A `hard` record carries nothing else.
+// - `state.claimed` is the last decided slot according to the records. `state.decided` is the same in memory.
+// - The journal consists of segments, and old segments are deleted. So each segment begins with a `checkpoint` record,
+//   which has all persistent state except the log.
+// - A member that has lost records is _under repair_ until it has recovered them from its peers. `state.repair` is set
+//   meanwhile, and its field `through` is the last slot in which the member may have accepted a value.
 
 /** A repair that has learned nothing yet. */
 const blankRepair: Repair = { through: 0, known: false, round: undefined, awaiting: [], told: [], members: [] }
-
-const fnvOffsetBasis = 0x811c9dc5
-const fnvPrime = 0x01000193
 
 /** Applies a record to the state. Records older than the state occur only when replaying the journal. */
 export function fold(state: MultiPaxosState, record: Durable): void {
@@ -45,37 +43,42 @@ export function fold(state: MultiPaxosState, record: Durable): void {
       cutToSnapshot(state)
   }
 
-  // A head's decided slot is ignored, because the records with those values may still follow it.
+  // The record's decided slot counts only if the log is sure to have all values up to it. Under repair, values may be
+  // missing. And the records with the values that a checkpoint calls decided may still follow that checkpoint.
   if (state.repair === undefined && record.type !== 'checkpoint')
     state.claimed = Math.max(state.claimed, record.decided)
 }
 
+/** Applies a record which says that `snapshot` is durable, and that the log up to `through` can be dropped. */
 function foldSnapshot(state: MultiPaxosState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (through > state.compacted) compactThrough(state, through)
 
   const { memberships, decided } = state
   if (snapshot.index > decided) {
-    // The snapshot was installed from a peer, or replayed. Its membership replaces all earlier ones.
+    // A snapshot is ahead of the decisions if it came from a peer, or if the journal is being replayed. Its membership
+    // then replaces all memberships up to its slot.
     const later = memberships.filter(({ index }) => index > snapshot.index)
     state.memberships = [{ index: snapshot.index, membership: snapshot.membership }, ...later]
   }
 
-  // Keep two memberships from before the compacted slot, because the older one still applies for α (`options.alpha`)
-  // slots after the newer one was chosen.
+  // Drop the memberships that no remaining slot needs. A membership takes effect only some slots after it was chosen
+  // (the option `alpha`), and its predecessor applies until then. So two from the compacted slots must stay, and the
+  // oldest can go only if the third is compacted too.
   while ((state.memberships[2]?.index ?? Infinity) <= through) state.memberships.shift()
 
   if (state.repair === undefined) state.claimed = Math.max(state.claimed, snapshot.index)
 }
 
-/** Whether nothing was restored yet: every checkpoint has a membership. */
+/** Whether no checkpoint has been applied yet. Every checkpoint brings at least one membership. */
 function isFresh(state: MultiPaxosState): boolean {
   return state.memberships.length === 0
 }
 
+/** Applies the record that begins a segment. `last` was the last slot of the log when the record was written. */
 function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, repair }: CheckpointRecord): void {
-  // Compaction is never undone. If the head's log ends before the slots that are compacted already, the member that
-  // wrote it had lost its snapshot and started a new log.
+  // A log never ends before its compacted slots. If this one seems to, then the member had lost its snapshot and
+  // started a new log. The log that the earlier records have built is obsolete.
   if (repair !== undefined && last < state.compacted) {
     giveUpLog(state)
     state.repair = {
@@ -87,6 +90,7 @@ function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, r
     state.compacted = last
   }
 
+  // This is the oldest segment that is left. The slots up to `last` were in deleted segments, so they are compacted.
   if (isFresh(state)) {
     state.compacted = last
     state.log = []
@@ -94,26 +98,28 @@ function foldCheckpoint(state: MultiPaxosState, { last, snapshot, memberships, r
     if (repair !== undefined) state.repair = repair
   }
 
-  // A chosen membership stays chosen, so a later segment head has all those that still matter.
+  // Take over the checkpoint's memberships, unless a newer one is known. The checkpoint has all that still matter.
   const newest = memberships.at(-1)
   const newestKnown = state.memberships.at(-1)?.index ?? 0
   if (newest !== undefined && newest.index >= newestKnown) state.memberships = [...memberships]
 }
 
-/**
- * Applies a record during recovery. After a gap, a record still proves its own content, but not that nothing was lost.
- */
+/** Applies a record that was read from the journal at startup. */
 export function restore(state: MultiPaxosState, record: Durable): void {
   const { repair } = state
   if (repair === undefined) return fold(state, record)
 
-  // A `repaired` record ends the repair only if the log is still the one that it describes.
+  // The member is under repair. A `repaired` record says that an earlier run had completed a repair, but records may
+  // have been lost again since. So it ends the repair only if the log still matches its digest and has no holes.
   if (record.type === 'repaired' && record.digest === digestOf(state) && hasSlotsThrough(state, record.decided))
     return fold(state, record)
 
-  // Otherwise only its promise is used.
+  // Any other record is valid in itself, but cannot show that nothing is missing, so the repair goes on. A `repaired`
+  // record that failed the test above is applied as a `hard` one, for the sake of its promise.
   fold(state, record.type === 'repaired' ? { ...record, type: 'hard' } : record)
-  // Keep the results of an earlier recovery, if this record has them.
+
+  // The peers must be asked anew, so the repair starts out blank. It keeps only the known members, and the highest slot
+  // that anything so far has mentioned. `fold` may have replaced `state.repair` with the one in the record.
   const { through, members } = state.repair ?? repair
   state.repair = {
     ...blankRepair,
@@ -123,8 +129,8 @@ export function restore(state: MultiPaxosState, record: Durable): void {
 }
 
 /**
- * Whether the log has every slot from the snapshot up to `through`. The digest alone cannot show that the record of an
- * installed snapshot was lost, because it skips empty slots.
+ * Whether the log has every slot from the snapshot up to `through`. If the record of a peer's snapshot was lost, the
+ * slots that it covered are empty. The digest skips empty slots, and so would not reveal that.
  */
 function hasSlotsThrough(state: MultiPaxosState, through: Index): boolean {
   for (let slot = positionOf(state.snapshot).index + 1; slot <= through; slot++)
@@ -152,7 +158,10 @@ function giveUpLog(state: MultiPaxosState): void {
   state.claimed = 0
 }
 
-/** Called after the last record. The state machine starts from the snapshot, so decisions must continue from it. */
+/**
+ * Called after the last record. The state machine starts from the snapshot, so the log must continue exactly there, and
+ * everything in the snapshot counts as decided.
+ */
 export function connectLogToSnapshot(state: MultiPaxosState): void {
   const base = positionOf(state.snapshot)
   if (state.compacted > base.index) {
@@ -165,14 +174,18 @@ export function connectLogToSnapshot(state: MultiPaxosState): void {
   state.claimed = Math.max(state.claimed, base.index)
 }
 
-/** After data loss, slots before the snapshot may be incomplete, so they must not be served to peers. */
+/** Drops the slots that the snapshot covers. After a loss they may have holes, so they must not be served to peers. */
 function cutToSnapshot(state: MultiPaxosState): void {
   const base = positionOf(state.snapshot)
   if (base.index > state.compacted) compactThrough(state, base.index)
 }
 
+const fnvOffsetBasis = 0x811c9dc5
+const fnvPrime = 0x01000193
+
 /**
- * An FNV-1a hash of the values accepted after the snapshot. Slot and ballot suffice, because they determine the value.
+ * An FNV-1a hash of the log after the snapshot. It covers only the slot and the ballot of each value, because a ballot
+ * proposes only one value in a slot.
  */
 export function digestOf({ log, compacted, snapshot }: MultiPaxosState): number {
   let digest = fnvOffsetBasis
@@ -198,7 +211,7 @@ export function durablePart(state: MultiPaxosState): MultiPaxosState {
   return Object.assign(initialState(), persistent)
 }
 
-/** Builds a segment head: all persistent state except the log. */
+/** Builds the record that begins a journal segment: all persistent state except the log. */
 export function checkpointOf(state: MultiPaxosState): CheckpointRecord {
   const { promised, decided, snapshot, memberships, repair } = state
   return {

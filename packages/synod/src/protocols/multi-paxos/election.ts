@@ -16,21 +16,27 @@ import { learnFrom } from './learning.ts'
 import type { Ballot, Canvass, HandOver, Prepare, Promise, Support } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { adopt, promiseOf, promisers, sendPromise } from './promises.ts'
-import { becomeLeader, proceed } from './proposing.ts'
+import { becomeLeader, proposeRequiredValues } from './proposing.ts'
 import { electionResult, mayPromiseIn, mustNotCampaign, nextRound } from './recovery.ts'
 import { endRepairAsWinner, isRepairing } from './repair.ts'
 
-// Leader election, which is phase 1 of Paxos for all slots at once. `MultiPaxos` calls these rules when the election
-// timer fires, and for the messages below.
+// Leader election, which is phase 1 of Paxos for all slots of the log at once. `MultiPaxos` calls these rules when the
+// election timer fires, and when one of the messages below arrives.
 //
 //   follower --timeout--> canvasser --quorum of `support`--> candidate --quorum of `promise`--> leader
 //                         sends `canvass`                    sends `prepare`
 //
-// The canvass is like Raft's Pre-Vote: it asks who would promise, and binds nobody. A _round_ is the number in a
-// ballot. repair.ts and recovery.ts have the rules for members that have lost records.
+// The canvass is like Raft's Pre-Vote: it asks who would promise, and binds nobody.
 //
-// The _electors_ are the voters of all slots that may be open, which during a membership change are both the old and
-// the new ones. A candidate needs a majority of each such set (an _electorate_).
+// - A _ballot_ is a _round_ number and the ID of its candidate. `state.promised` is the highest one promised here.
+// - An _electorate_ is the set of voters for a slot. The slots that are not decided yet normally share one electorate,
+//   but have two during a membership change. `openElectorates` lists them, and a candidate needs a majority of each.
+//   The _electors_ are the members of any of them.
+// - A member is _under repair_ if it has lost journal records, and so may have forgotten a promise. It takes no part in
+//   ordinary elections. If most members are under repair, the operator may allow a _recovery election_, in which they
+//   do take part, and in which the candidate needs the promise of every voter.
+// - `awaitElection` restarts the election timer. `awaitPromises` does the same with extra time for slow disks.
+//   `becomeFollower(paxos, undefined)` makes this member a follower that knows no leader.
 
 /**
  * On a leader, checks that a quorum is still reachable. On any other member, restarts the election from its first step,
@@ -48,8 +54,9 @@ export function onElectionTimeout(paxos: MultiPaxosContext): void {
 }
 
 /**
- * Postpones the election while this member's disk is slow. Its canvass would wait for the disk, and those of all
- * members could then leave together and compete. A candidate's prepares may not even have left yet.
+ * Postpones the election while this member's disk is slow. A canvass would have to wait for the disk. If all disks
+ * stall together, all canvasses would then leave at the same moment, and compete. A candidate keeps its ballot, because
+ * its `prepare` messages may not even have left yet.
  */
 function awaitDisk(paxos: MultiPaxosContext): void {
   if (paxos.state.role === 'candidate') return awaitPromises(paxos)
@@ -66,7 +73,7 @@ export function suspectLeader({ state, env, options }: MultiPaxosContext): void 
   if (state.role === 'leader' || state.role === 'candidate') return
 
   state.heardFromLeader = false
-  // The next few election timeouts are shortened. One more, because the first attempt also decrements the count.
+  // Shorten the next `earlyRetries` timeouts. The first attempt is not a retry but decrements the count too, so add 1.
   state.earlyRetriesLeft = earlyRetries + 1
 
   // The remaining voters take turns in the order of their IDs, so that they do not compete.
@@ -90,12 +97,16 @@ function canvass(paxos: MultiPaxosContext): void {
   const round = nextRound(paxos)
   const { promised, decided } = state
   for (const id of electorsOf(openElectorates(state, options.alpha))) {
+    // A member's own vote is a message to itself, so that it is counted like the others.
     if (id === env.self) env.send(id, { type: 'support', round, granted: true, promised, decided })
     else env.send(id, { type: 'canvass', round, decided })
   }
 }
 
-/** Grants support if this member has no live leader and the candidate can catch up without a snapshot. */
+/**
+ * Responds to a canvass, or ignores it if this member has a reason not to want an election. `decided` is the last slot
+ * that the candidate has decided.
+ */
 export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass, from: NodeId): void {
   const { state, env } = paxos
   if (!mayPromiseIn(state, round)) return
@@ -106,25 +117,29 @@ export function onCanvass(paxos: MultiPaxosContext, { round, decided }: Canvass,
   // This member is still sending a large promise to a candidate. Another ballot would make it start over.
   if (state.isSendingPromise === true) return
 
+  // The round must be new, the candidate must be able to catch up from this log (without a snapshot), and it must still
+  // be a voter.
   const granted = round > state.promised.round && decided >= state.compacted && !isFormerVoter(paxos, from, decided)
 
-  // A member that has forgotten its promise bounds it by asking a quorum. So no candidate may get more than
-  // `roundStepMax` rounds ahead of a quorum, and a larger step is persisted here before it is supported. A recovery
-  // election is exempt, because no forgotten promise can hide a value from a candidate that hears every voter.
+  // No candidate may get more than `roundStepMax` rounds ahead of what a quorum has on disk, because a member under
+  // repair relies on that limit to bound its forgotten promise. So before supporting a larger step, record a promise
+  // for the round just below. A recovery election is exempt: its candidate hears every voter, so a forgotten promise
+  // cannot hide a value from it.
   if (granted && round > state.promised.round + roundStepMax && !isRecoveryTerm(round)) {
     becomeFollower(paxos, undefined)
     promise(paxos, startOfRound(round - 1))
   }
 
-  // The candidate is silent until it has stored its ballot. The timer is not reset, or a member that can send but not
-  // receive would prevent all elections.
+  // The candidate will be silent while it stores its ballot, so extend the election timer by the time for that. Do not
+  // restart the timer: a member that can send but not receive would canvass forever, and prevent all other elections.
   if (granted) env.allowForSyncs?.('election', electionSyncs)
   env.send(from, { type: 'support', round, granted, promised: state.promised, decided: state.decided })
 }
 
 /**
- * Whether a candidate is no longer a voter, and does not know it. It might still win with a promise that another member
- * has forgotten, and a repair does not wait for removed members (README, "Repair").
+ * Whether the candidate has been removed from the voters, in a slot that it has not decided yet. Such a candidate must
+ * be refused. A member under repair does not ask removed members what it has promised them, so the candidate might win
+ * with a promise that was forgotten.
  */
 function isFormerVoter({ state, options }: MultiPaxosContext, candidate: NodeId, candidateDecided: Index): boolean {
   return candidateDecided < state.decided && !electorsOf(openElectorates(state, options.alpha)).includes(candidate)
@@ -135,10 +150,7 @@ function isTooFarBeyond(paxos: MultiPaxosContext, supported: Term): boolean {
   return nextRound(paxos) > supported + roundStepMax
 }
 
-/**
- * Candidates are ignored for a minimum election timeout after a leader was heard from. A leader without a quorum steps
- * down by itself.
- */
+/** Whether this member leads, or has heard from its leader within the minimum election timeout. */
 function hasLiveLeader({ state }: MultiPaxosContext): boolean {
   return state.role === 'leader' || (state.leader !== undefined && state.heardFromLeader)
 }
@@ -149,29 +161,32 @@ export function onSupport(paxos: MultiPaxosContext, message: Support, from: Node
   state.highestRoundSeen = Math.max(state.highestRoundSeen, message.promised.round)
   if (state.role !== 'canvasser') return
 
+  // A member that refuses may do so because this one is behind, so catch up from it.
   if (!message.granted && message.decided > state.decided) learnFrom(paxos, from)
+  // Ignore a response to an earlier canvass, if its round is used up or far below the one that would now be tried.
   if (message.round <= state.promised.round || isTooFarBeyond(paxos, message.round)) return
 
   state.votes[from] ??= message.granted
   const result = electionResult(paxos, nextRound(paxos), state.votes)
   if (result === 'lost') becomeFollower(paxos, undefined)
-  else if (result === 'won') campaign(paxos, false)
+  else if (result === 'won') campaign(paxos, { transfer: false })
 }
 
 /** Leadership transfer: starts phase 1 immediately, without canvassing first. */
 export function onHandOver(paxos: MultiPaxosContext, { ballot }: HandOver, from: NodeId): void {
   const { state } = paxos
   const isInvited = state.role === 'follower' && isSame(ballot, state.promised) && state.leader === from
-  if (isInvited && mayCampaign(paxos) && !isTooFarBeyond(paxos, ballot.round)) campaign(paxos, true)
+  if (isInvited && mayCampaign(paxos) && !isTooFarBeyond(paxos, ballot.round)) campaign(paxos, { transfer: true })
 }
 
 /**
  * Phase 1a. The ballot is made durable before it is sent, so that it is never reused. `transfer` is true if the leader
  * has asked this member to take over. The others then promise even though they still hear from that leader.
  */
-export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
+export function campaign(paxos: MultiPaxosContext, { transfer }: Pick<Prepare, 'transfer'>): void {
   const { state, env, options } = paxos
   assert(state.role !== 'leader', 'a leader does not campaign')
+  // The exception, `due`, means that this is a recovery election.
   assert(
     !isRepairing(paxos) || state.recovery === 'due',
     'a member that has forgotten what it accepted does not campaign',
@@ -190,37 +205,61 @@ export function campaign(paxos: MultiPaxosContext, transfer: boolean): void {
   }
 }
 
-/**
- * Phase 1b. A member promises only one ballot per round. Paxos would allow a higher ballot in the same round, but
- * members use the round as the leader's term (README, "Terms").
- */
-export function onPrepare(paxos: MultiPaxosContext, { ballot, from: first, transfer }: Prepare, from: NodeId): void {
-  const { state, env } = paxos
+/** Phase 1b: promises the candidate's ballot, and reports the accepted values from the slot that it asks for. */
+export function onPrepare(paxos: MultiPaxosContext, message: Prepare, from: NodeId): void {
+  const { state } = paxos
+  const { ballot } = message
   assert(ballot.id === from, 'only its own member prepares a ballot')
   state.highestRoundSeen = Math.max(state.highestRoundSeen, ballot.round)
 
-  // The winner of a recovery election also needs the promises of members that are added later.
+  // `mayPromiseIn` refuses the round of a recovery election unless the operator has allowed one on this member. The
+  // established leader is exempt: if it won a recovery election, it still needs promises from members added since.
   const isFromLeader = state.leader === from && isSame(ballot, state.promised) && !isRepairing(paxos)
   if (!isFromLeader && !mayPromiseIn(state, ballot.round)) return
 
-  if (isSame(ballot, state.promised)) {
-    // A repair may have adopted this ballot in place of a forgotten promise to another candidate in the same round.
-    if (state.promisedRound !== ballot.round && state.leader !== from) return
-  } else {
-    if (ballot.round <= state.promised.round) return env.send(from, { type: 'refused', promised: state.promised })
-    if (isFormerVoter(paxos, from, first - 1) || (!transfer && hasLiveLeader(paxos))) return
-    becomeFollower(paxos, undefined)
-    promise(paxos, ballot)
-    state.promisedRound = ballot.round
-  }
+  if (isSame(ballot, state.promised)) repeatPromise(paxos, message, from)
+  else promiseNewBallot(paxos, message, from)
+}
 
-  if (state.leader === undefined) awaitPromises(paxos)
-  sendPromise(paxos, from, first)
+/** Handles a `prepare` for the ballot that is already promised. The candidate is asking again, or for the next part. */
+function repeatPromise(paxos: MultiPaxosContext, { ballot, from: firstSlot }: Prepare, candidate: NodeId): void {
+  const { state } = paxos
+  // A repair may have copied this ballot from a peer, while the forgotten promise went to a rival in the same round. So
+  // respond only if this process made the promise itself (`promisedRound`), or if the candidate has already won.
+  if (state.promisedRound !== ballot.round && state.leader !== candidate) return
+
+  respondToPrepare(paxos, candidate, firstSlot)
+}
+
+function promiseNewBallot(paxos: MultiPaxosContext, message: Prepare, candidate: NodeId): void {
+  const { state, env } = paxos
+  const { ballot, from: firstSlot, transfer } = message
+
+  // A member promises only one ballot per round. Paxos would allow a higher ballot in the same round, but the round
+  // also serves as the leader's term, and a term must have only one leader.
+  if (ballot.round <= state.promised.round) return env.send(candidate, { type: 'refused', promised: state.promised })
+
+  const candidateDecided = firstSlot - 1
+  if (isFormerVoter(paxos, candidate, candidateDecided)) return
+  // A working leader is not deposed, unless it has itself asked the candidate to take over.
+  if (!transfer && hasLiveLeader(paxos)) return
+
+  becomeFollower(paxos, undefined)
+  promise(paxos, ballot)
+  state.promisedRound = ballot.round
+  respondToPrepare(paxos, candidate, firstSlot)
+}
+
+function respondToPrepare(paxos: MultiPaxosContext, candidate: NodeId, firstSlot: Index): void {
+  // While the election is undecided, give the candidate time to finish it.
+  if (paxos.state.leader === undefined) awaitPromises(paxos)
+  sendPromise(paxos, candidate, firstSlot)
 }
 
 /**
- * Handles a promise, or one part of a large one. Even a late promise counts, for slots in which nothing has been
- * proposed yet.
+ * Handles a promise. A large promise comes in parts, each for the slots from `message.from` to `message.through`. In
+ * the final part, `through` is undefined. A promise that arrives after the election is won still counts, for the slots
+ * in which nothing has been proposed yet.
  */
 export function onPromise(paxos: MultiPaxosContext, message: Promise, from: NodeId): void {
   const { state, env } = paxos
@@ -228,17 +267,11 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
     (state.role === 'candidate' || state.role === 'leader') && isSame(message.ballot, state.promised)
   if (!isCurrentBallot || message.ballot.id !== env.self) return
 
-  const before = state.promises[from]
-  // Slots that were decided meanwhile need not be reported.
-  const reported = Math.max(before?.through ?? 0, state.decided)
-  if (before?.complete === true || message.from > reported + 1) return
-
-  // An empty part announces that a large one is on its way, and only keeps a candidate from timing out (`sendPromise`).
-  const isEmpty = message.through === message.from - 1
-  if (isEmpty && (state.role === 'leader' || message.from <= (before?.through ?? 0))) return
+  if (!isUsefulPart(paxos, message, from)) return
 
   if (message.decided > state.decided) {
-    // Promises omit chosen values. Learn them before proposing anything in their slots.
+    // The promise omits the slots that its sender has decided, so those must be fetched. A candidate notes that it may
+    // not lead before it has them. A leader is proposing already, so it must not count this promise yet.
     learnFrom(paxos, from)
     if (state.role === 'leader') return
     state.mustLearnThrough = Math.max(state.mustLearnThrough, message.decided)
@@ -249,26 +282,45 @@ export function onPromise(paxos: MultiPaxosContext, message: Promise, from: Node
     adopt(paxos, slot, { ballot, value })
   }
 
-  // `through` is the last slot of this part if more parts follow, and undefined in the final part.
   const { through } = message
   state.promises[from] = { through: through ?? 0, complete: through === undefined }
-  if (through !== undefined) {
-    // The candidate is making progress, so reset its timeout. With many open slots it could otherwise expire before all
-    // reports arrive.
-    if (state.role === 'candidate') awaitPromises(paxos)
-    if (from === env.self) env.send(from, promiseOf(paxos, through + 1))
-    else env.send(from, { type: 'prepare', ballot: message.ballot, from: through + 1, transfer: false })
-  }
+  if (through !== undefined) requestNextPart(paxos, from, message.ballot, through + 1)
 
-  if (state.role === 'leader') proceed(paxos)
-  else lead(paxos)
+  // With this promise, a leader may be able to propose in further slots, and a candidate may have won.
+  if (state.role === 'leader') proposeRequiredValues(paxos)
+  else leadIfElected(paxos)
+}
+
+/** Whether this part of a promise continues what has arrived from the same member so far. */
+function isUsefulPart({ state }: MultiPaxosContext, message: Promise, from: NodeId): boolean {
+  const received = state.promises[from]
+  if (received?.complete === true) return false
+
+  // The part must leave no gap. Slots that have been decided meanwhile need no report.
+  const reported = Math.max(received?.through ?? 0, state.decided)
+  if (message.from > reported + 1) return false
+
+  // An empty part says that a large one is on its way, and only serves to keep a candidate from timing out. It is of no
+  // use to a leader, or once the large part has arrived.
+  const isEmpty = message.through === message.from - 1
+  if (!isEmpty) return true
+  return state.role !== 'leader' && message.from > (received?.through ?? 0)
+}
+
+function requestNextPart(paxos: MultiPaxosContext, promiser: NodeId, ballot: Ballot, firstSlot: Index): void {
+  const { state, env } = paxos
+  // Restart the candidate's timer, which could otherwise expire before all parts have arrived.
+  if (state.role === 'candidate') awaitPromises(paxos)
+
+  if (promiser === env.self) env.send(promiser, promiseOf(paxos, firstSlot))
+  else env.send(promiser, { type: 'prepare', ballot, from: firstSlot, transfer: false })
 }
 
 /**
  * Completes phase 1 once every quorum that an open slot may need has promised, and this member has learned all values
  * that those members know to be chosen.
  */
-export function lead(paxos: MultiPaxosContext): void {
+export function leadIfElected(paxos: MultiPaxosContext): void {
   const { state } = paxos
   if (state.role !== 'candidate' || state.decided < state.mustLearnThrough) return
   if (electionResult(paxos, state.promised.round, promisers(paxos)) !== 'won') return
@@ -286,8 +338,8 @@ export function onRefused(paxos: MultiPaxosContext, promised: Ballot): void {
   const wasLeader = state.role === 'leader'
   if (state.role !== 'follower') becomeFollower(paxos, undefined)
 
-  // A leader is refused with so distant a round only when a member under repair demands a new election. No other leader
-  // exists then, so waiting for a timeout would just prolong the outage.
+  // A round far beyond the leader's does not come from a rival. It comes from a member under repair, which demands a
+  // new election in order to get past its forgotten promise. No other leader will appear, so canvass at once.
   if (wasLeader && isTooFarBeyond(paxos, state.promised.round) && mayCampaign(paxos)) canvass(paxos)
 }
 
@@ -296,6 +348,7 @@ function checkQuorum(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   const active: Record<NodeId, boolean> = { [env.self]: true }
 
+  // Note who has responded since the last check, and start a new period.
   for (const [id, progress] of Object.entries(state.progress)) {
     active[id] = id === env.self || progress.recentActive
     progress.wasActive = progress.recentActive

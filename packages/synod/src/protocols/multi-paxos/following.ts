@@ -14,9 +14,13 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
  */
 export function awaitElection(paxos: MultiPaxosContext): void {
   const { earlyRetriesLeft, activeMembership } = paxos.state
+  // A shortened timeout must still allow for the round trip to the other voters.
   const roundTrip = earlyRetriesLeft === undefined ? 0 : longestRoundTrip(paxos.env, activeMembership.membership.voters)
   const [min, max] = electionDelay(paxos.options, earlyRetriesLeft, roundTrip)
   paxos.env.setTimer('election', min, max)
+
+  // This flag makes a member ignore canvasses while it sends a large promise. `sendPromise` sets it anew for each part,
+  // so it ends with the timeout in which it was set.
   if (paxos.state.isSendingPromise === true) paxos.state.isSendingPromise = undefined
 }
 
@@ -33,21 +37,25 @@ export function becomeFollower(paxos: MultiPaxosContext, leader: NodeId | undefi
 
   state.role = 'follower'
   state.leader = leader
+
+  // Forget everything that was collected for an election.
   state.votes = {}
   state.promises = {}
   state.adopted = {}
   state.mustLearnThrough = 0
   if (leader === undefined) state.heardFromLeader = false
 
+  // A follower that asks its leader for missing slots doubles the timeout (the `learn` timer) with each retry. If it
+  // has done so, cancel the request, so that an election need not wait for that long timeout.
   if (state.learnBackoff !== undefined) {
-    // The timeout of the request for missing slots has been doubled. Cancel it, so that an election need not wait for
-    // it.
     state.learnBackoff = undefined
     state.learning = false
     env.clearTimer('learn')
   }
 
   if (!wasLeader) return
+
+  // Drop what only a leader has: its timers, its view of the followers, its undecided proposals and its reads.
   env.clearTimer('heartbeat')
   env.clearTimer('transfer')
   state.progress = {}
@@ -78,13 +86,15 @@ export function recognizeLeader(paxos: MultiPaxosContext, ballot: Ballot, leader
   promise(paxos, ballot)
   if (isNew || state.role !== 'follower' || state.leader !== leader) {
     becomeFollower(paxos, leader)
+    // `missed` is how far the previous leader's last heartbeat said that the log was decided.
     state.missed = 0
   }
 
+  // There is a working leader, so elections need no longer be hurried.
   state.earlyRetriesLeft = undefined
   state.heardFromLeader = true
   awaitElection(paxos)
-  // This timer clears `heardFromLeader`.
+  // When the `lease` timer fires, it clears `heardFromLeader`, and this member considers other candidates again.
   env.setTimer('lease', options.electionTimeoutMin, options.electionTimeoutMin)
 }
 

@@ -8,12 +8,17 @@ import type { MultiPaxosState } from './state.ts'
 // The safety properties of Multi-Paxos, which the simulator and the model checker check. `multiPaxosInvariants` at the
 // end lists them.
 //
-// An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
-// called after each event with the node that handled it, and returns a description of the violation or undefined. The
-// `precondition` says whether a bug could violate the invariant in this state, which the simulator counts.
+// Each invariant has these parts:
+//
+// - `watch` is called once per run. Its local variables are what the invariant remembers, and it returns the check.
+// - The check is called after each event, with the member that handled the event and with all members. It returns a
+//   description of the violation, or undefined if there is none.
+// - `precondition` does not affect the check. The simulator counts how often it holds, to show that its runs reach
+//   states in which a bug could violate the invariant.
 //
 // A slot's _electorate_ is the set of voters whose majority chooses its value. A membership that is chosen in slot i
-// becomes the electorate from slot i + α on.
+// becomes the electorate from slot i + α on, where α is the option `alpha`. A member's `repair` is set while it has
+// lost journal records and not yet recovered them from its peers.
 
 /** One member as the invariants see it. */
 export interface MultiPaxosNode {
@@ -36,10 +41,13 @@ function ballotText({ round, id }: Ballot): string {
   return `${round}.${id}`
 }
 
-/** Counts votes by itself: a mistake in the protocol's own count must not hide in its check. */
+/**
+ * Whether `ids` has a majority of the voters, and during a change also of the `outgoing` ones. This does not use the
+ * protocol's own counting, because a mistake there would then go unnoticed.
+ */
 function isQuorum({ voters, outgoing }: Electorate, ids: readonly NodeId[]): boolean {
-  const isMajority = (half: readonly NodeId[]): boolean =>
-    2 * half.filter((id) => ids.includes(id)).length > half.length
+  const isMajority = (group: readonly NodeId[]): boolean =>
+    2 * group.filter((id) => ids.includes(id)).length > group.length
   return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing))
 }
 
@@ -55,28 +63,30 @@ type AcceptedCheck = (slot: Index, accepted: Accepted) => string | undefined
 function trackNewlyAccepted(
   stateOf: (node: MultiPaxosNode) => Accepting,
 ): (node: MultiPaxosNode, visit: AcceptedCheck) => string | undefined {
+  // For each node: the first slot that is still examined, and the ballot that was last seen in each slot from there on.
+  // A restart begins afresh.
   const seen = new Map<NodeId, { incarnation: number; from: Index; ballots: Map<Index, Ballot> }>()
   return (node, visit) => {
     const state = stateOf(node)
-    let before = seen.get(node.id)
-    if (before?.incarnation !== node.incarnation) {
-      before = { incarnation: node.incarnation, from: 1, ballots: new Map() }
-      seen.set(node.id, before)
+    let tracked = seen.get(node.id)
+    if (tracked?.incarnation !== node.incarnation) {
+      tracked = { incarnation: node.incarnation, from: 1, ballots: new Map() }
+      seen.set(node.id, tracked)
     }
 
-    for (let slot = Math.max(before.from, state.compacted + 1); slot <= lastIndex(state); slot++) {
+    for (let slot = Math.max(tracked.from, state.compacted + 1); slot <= lastIndex(state); slot++) {
       const accepted = acceptedAt(state, slot)
-      const known = before.ballots.get(slot)
+      const known = tracked.ballots.get(slot)
       if (accepted === undefined || (known !== undefined && isSame(known, accepted.ballot))) continue
 
-      before.ballots.set(slot, accepted.ballot)
-      const broken = visit(slot, accepted)
-      if (broken !== undefined) return broken
+      tracked.ballots.set(slot, accepted.ballot)
+      const violation = visit(slot, accepted)
+      if (violation !== undefined) return violation
     }
 
     // Forget the decided slots, which later calls skip.
     const settled = Math.min(state.decided, lastIndex(state))
-    for (; before.from <= settled; before.from++) before.ballots.delete(before.from)
+    for (; tracked.from <= settled; tracked.from++) tracked.ballots.delete(tracked.from)
     return undefined
   }
 }
@@ -86,6 +96,7 @@ export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot and ballot',
   precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
   watch: () => {
+    // For each slot and ballot: the first node that accepted a value, and that value.
     const slots = new Map<Index, Map<string, { readonly id: NodeId; readonly value: Value }>>()
     const visitNew = trackNewlyAccepted(({ state }) => state)
     return (node) =>
@@ -110,10 +121,13 @@ export const oneValuePerBallot: Invariant<MultiPaxosNode> = {
  */
 export const p2c: Invariant<MultiPaxosNode> = {
   name: 'P2c',
+  // `termStart` is the leader's first own slot, so this leader has inherited slots from an earlier one.
   precondition: ({ state }) => state.role === 'leader' && state.termStart > 1,
   watch: () => {
     interface Slot {
+      /** For each ballot: its value, and the nodes that have it on disk. */
       readonly ballots: Map<string, { readonly ballot: Ballot; readonly value: Value; readonly by: Set<NodeId> }>
+      /** The first value that a quorum was seen to have, with its ballot. */
       chosen: Accepted | undefined
     }
     const slots = new Map<Index, Slot>()
@@ -136,18 +150,20 @@ export const p2c: Invariant<MultiPaxosNode> = {
         known.ballots.set(name, votes)
         votes.by.add(node.id)
 
+        // If the slot already has a chosen value, every later ballot must agree with it.
         const { chosen } = known
         if (chosen !== undefined) {
           if (compare(ballot, chosen.ballot) < 0 || isSameValue(chosen.value, value)) return undefined
           return `in slot ${slot} ${valueText(chosen.value)} was chosen in ${ballotText(chosen.ballot)}, and ${node.id} accepts ${valueText(value)} in ${name}`
         }
 
-        // Only a node that has decided to within α slots of this one knows its electorate.
+        // Otherwise, see whether this vote completes a quorum. Only a node that has decided to within α slots of this
+        // one knows the slot's electorate.
         const informed = nodes.find(({ state, alpha }) => state.memberships.length > 0 && state.decided >= slot - alpha)
         if (informed === undefined) return undefined
         if (!isQuorum(electorateAt(informed.state, slot, informed.alpha), [...votes.by])) return undefined
 
-        // The value has just been chosen. Higher ballots may already have been accepted.
+        // The value has just been chosen. Values that higher ballots accepted before now must agree with it too.
         known.chosen = { ballot, value }
         for (const other of known.ballots.values()) {
           if (isLower(ballot, other.ballot) && !isSameValue(value, other.value))
@@ -158,7 +174,10 @@ export const p2c: Invariant<MultiPaxosNode> = {
   },
 }
 
-/** No two members decide differently in a slot, or disagree about which later values are void. */
+/**
+ * No two members decide different values in a slot. Members that have decided up to the same slot also agree on
+ * `decidedTerm`, the highest term so far, which determines whether a later value from an old term is skipped.
+ */
 export const oneValueASlot: Invariant<MultiPaxosNode> = {
   name: 'one value a slot',
   precondition: ({ state }) => state.role === 'follower' && state.decided > 0,
@@ -221,49 +240,55 @@ export const durableQuorum: Invariant<MultiPaxosNode> = {
   name: 'durable quorum',
   precondition: ({ state }) => state.role === 'leader' && state.decided > 0,
   watch: () => {
-    /** The last slot that was checked, and the last that any member has decided. */
-    let checked = 0
-    let decidedAnywhere = 0
+    let lastChecked = 0
+    let lastDecidedAnywhere = 0
     const seen = new Set<NodeId>()
     return ({ id, state, alpha }, nodes) => {
-      // The model checker shows each state without its past, so it cannot tell who decided first.
-      const decidedBefore = seen.has(id) ? decidedAnywhere : Infinity
+      // How far any member had decided before this event. The model checker shows each state without its history, so on
+      // the first sight of a node, assume that every slot may have been decided elsewhere.
+      const decidedBefore = seen.has(id) ? lastDecidedAnywhere : Infinity
       seen.add(id)
-      decidedAnywhere = Math.max(decidedAnywhere, state.decided)
+      lastDecidedAnywhere = Math.max(lastDecidedAnywhere, state.decided)
 
-      if (state.role !== 'leader' || state.decided <= checked) return undefined
-      for (let slot = Math.max(checked, state.compacted) + 1; slot <= state.decided; slot++) {
+      if (state.role !== 'leader' || state.decided <= lastChecked) return undefined
+      for (let slot = Math.max(lastChecked, state.compacted) + 1; slot <= state.decided; slot++) {
         const accepted = acceptedAt(state, slot)
-        // What was accepted before this ballot was counted by another leader.
+        // For a value of another ballot, another leader has counted the votes.
         if (accepted === undefined || !isSame(accepted.ballot, state.promised)) continue
 
-        // The value is chosen in this ballot, unless it was already decided and the leader has only learned that.
         const isFirstDecision = slot > decidedBefore
-        const holds = ({ durable, state: live }: MultiPaxosNode): boolean => {
-          const stored = acceptedAt(durable, slot)
-          // A member that knows the value to be chosen may confirm it; and a member that is being repaired has lost
-          // what it had accepted.
-          if (slot <= durable.compacted || slot <= live.decided || durable.repair !== undefined) return true
-          if (stored === undefined || (isFirstDecision && isLower(stored.ballot, accepted.ballot))) return false
-          return isSameValue(stored.value, accepted.value)
-        }
-
-        const others = nodes.filter((node) => node.id !== id)
+        const others = nodes.filter((node) => node.id !== id && countsAsHolder(node, slot, accepted, isFirstDecision))
         const leader = nodes.filter((node) => node.id === id && acceptedAt(node.durable, slot) !== undefined)
-        const holders = [...leader, ...others.filter((node) => holds(node))].map((node) => node.id)
+        const holders = [...leader, ...others].map((node) => node.id)
         if (!isQuorum(electorateAt(state, slot, alpha), holders))
           return `${id} decides slot ${slot}, which is on the disks of ${holders.join(', ')} only`
       }
 
-      checked = state.decided
+      lastChecked = state.decided
       return undefined
     }
   },
 }
 
 /**
- * A leader has the durable promises of a quorum of every electorate that its open slots may need, and has learned the
- * decided slots that they omit.
+ * Whether a follower counts toward the quorum for the value that the leader has `accepted` in a slot. If the leader is
+ * the first to decide the slot, the votes must be from its ballot or a later one. Otherwise the leader may only have
+ * learned of the decision, and the same value from any ballot will do.
+ */
+function countsAsHolder(node: MultiPaxosNode, slot: Index, accepted: Accepted, isFirstDecision: boolean): boolean {
+  const { durable, state } = node
+  // A member that has decided the slot may confirm the value without storing it again. A member under repair may have
+  // stored the value and lost it.
+  if (slot <= durable.compacted || slot <= state.decided || durable.repair !== undefined) return true
+
+  const stored = acceptedAt(durable, slot)
+  if (stored === undefined || (isFirstDecision && isLower(stored.ballot, accepted.ballot))) return false
+  return isSameValue(stored.value, accepted.value)
+}
+
+/**
+ * A new leader has the durable promises of a quorum of every electorate that its undecided slots may need. A promise
+ * omits the slots that its sender has decided, so the leader must also have learned those.
  */
 export const promisedByQuorum: Invariant<MultiPaxosNode> = {
   name: 'promised by a quorum',
@@ -274,10 +299,12 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
     const omitted = new Map<NodeId, { readonly ballot: Ballot; readonly through: Index }>()
     return ({ id, state, alpha }, nodes) => {
       const last = omitted.get(id)
-      // The model checker shows each state without its past. A member may have decided more since it promised.
+      // Note each new promise. The model checker shows each state without its history, so on the first sight of a node,
+      // it is unknown what the node had decided when it promised. Assume that the promise omits nothing.
       if (last === undefined) omitted.set(id, { ballot: state.promised, through: 0 })
       else if (!isSame(last.ballot, state.promised)) omitted.set(id, { ballot: state.promised, through: state.decided })
 
+      // Check each leader once per ballot.
       if (state.role !== 'leader') return undefined
       const before = ledBallots.get(id)
       if (before !== undefined && isSame(before, state.promised)) return undefined
@@ -289,11 +316,10 @@ export const promisedByQuorum: Invariant<MultiPaxosNode> = {
           return `${id} leads ${ballotText(ballot)} without slot ${through}, which the promise of ${promiser} omits`
       }
 
-      // A member that has lost records may have promised this ballot before. It promises nothing else until its peers
-      // have answered.
-      const holds = ({ durable }: MultiPaxosNode): boolean =>
+      // A member under repair counts, because it may have promised this ballot before it lost its records.
+      const hasPromised = ({ durable }: MultiPaxosNode): boolean =>
         durable.repair !== undefined || !isLower(durable.promised, state.promised)
-      const promised = nodes.filter((node) => holds(node)).map((node) => node.id)
+      const promised = nodes.filter((node) => hasPromised(node)).map((node) => node.id)
       // An electorate that lacks a quorum of promises, if there is one.
       const missing = openElectorates(state, alpha).find((electorate) => !isQuorum(electorate, promised))
       if (missing === undefined) return undefined

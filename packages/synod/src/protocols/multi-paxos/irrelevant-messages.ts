@@ -4,27 +4,38 @@ import type { Ballot, Message } from './messages.ts'
 import type { MultiPaxosState } from './state.ts'
 
 /**
- * Whether a member would ignore this message, both now and in any later state. The model checker prunes such messages,
- * and verifies this claim. A later loss of journal records is not considered.
+ * Whether the member with this `state` would ignore the message, both now and in any later state. The model checker
+ * drops such messages to save work, and verifies that they really have no effect.
+ *
+ * The reasoning relies on two facts: a member's promised ballot and its decided slot only ever rise. It does not
+ * consider that the member might later lose journal records.
  */
 export function isIrrelevant(message: Message, from: NodeId, state: MultiPaxosState): boolean {
   switch (message.type) {
     case 'support': {
+      // The response to a canvass (a poll before an election) can matter in three ways: it reveals a higher round, it
+      // is a refusal from a member that has decided more, or it is a vote for a round in which a campaign is still
+      // possible.
       const { round, granted, promised, decided } = message
       const reportsHigherRound = promised.round > Math.max(state.highestRoundSeen, state.promised.round)
       const reportsDecisions = !granted && decided > lastDecided(state)
-      return !reportsHigherRound && !reportsDecisions && round <= state.promised.round
+      const isForPastRound = round <= state.promised.round
+      return !reportsHigherRound && !reportsDecisions && isForPastRound
     }
     case 'promise':
       return isOver(message.ballot, state) || state.promises[from]?.complete === true
     case 'accepted':
       return isOver(message.ballot, state)
     case 'refused':
+      // A refusal matters only if it names a higher ballot than the member has promised.
       return !isLower(state.promised, message.promised)
     case 'handOver':
+      // This invitation to take over comes from a leader that has since been replaced.
       return isLower(message.ballot, state.promised)
-    case 'chosen':
-      return message.first + message.values.length - 1 <= lastDecided(state)
+    case 'chosen': {
+      const lastSlot = message.first + message.values.length - 1
+      return lastSlot <= lastDecided(state)
+    }
     case 'installSnapshot':
       return message.snapshot.index <= lastDecided(state)
     // These may have an effect or get a response at any time, if only a refusal.
@@ -47,7 +58,7 @@ function isOver(ballot: Ballot, { promised, role }: MultiPaxosState): boolean {
   return role !== 'candidate' && role !== 'leader'
 }
 
-/** The highest slot known to be decided, in memory or in the records from which a restart begins. */
+/** The last decided slot, in memory (`decided`) or according to the journal (`claimed`), where a restart begins. */
 function lastDecided({ decided, claimed }: MultiPaxosState): Index {
   return Math.max(decided, claimed)
 }

@@ -3,18 +3,24 @@ import { highest, isLower, isSame } from './ballot.ts'
 import { activeMembership, noOpsThrough } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { awaitElection, becomeFollower, promise } from './following.ts'
-import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, within } from './log.ts'
+import { acceptedAt, chosenAt, isSameValue, isVoid, positionOf, prefixWithin } from './log.ts'
 import type { Accepted, Chosen, InstallSnapshot, Learn, Placed } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
-// The learner's role. A value is _chosen_ once a quorum has accepted it, and a member _decides_ it when it knows that,
-// in slot order, by passing it to its host. A follower normally learns this from the leader's `accept` messages
-// (`decideThrough`). If it lacks a value, it sends `learn` to a member that is ahead, which responds with `chosen` or
-// with a snapshot.
+// The learner's role. A value is _chosen_ once a quorum has accepted it. A member _decides_ a slot when it knows the
+// chosen values of that slot and all earlier ones, and then passes the value to its host.
 //
-// `state.claimed` is the highest decided slot that this member has written to its journal, which it does with a `hard`
-// record. `state.stable` is the slot up to which a quorum of the newest voters has decided. `state.learning` is true
-// while a `learn` request is unanswered. α is `options.alpha`, the number of slots after which a membership applies.
+// A follower normally learns what is chosen from the leader's `accept` messages (`decideThrough`). If it lacks a value,
+// it sends `learn` to a member that is ahead, which responds with `chosen` or with a snapshot. `state.learning` is true
+// while such a request is unanswered.
+//
+// Three fields say how far the log is decided:
+//
+// - `state.decided`: on this member, in memory.
+// - `state.claimed`: on this member, according to its journal. Writing a `hard` record brings it up to `decided`.
+// - `state.stable`: on a quorum of the newest voters.
+//
+// `state.repair` is set while this member has lost journal records, and has not yet recovered them from its peers.
 
 /** How often the timeout of a `learn` request is doubled at most. */
 const learnBackoffMax = 3
@@ -29,13 +35,13 @@ export function decideNext(paxos: MultiPaxosContext): void {
   const slot = state.decided
   const { value } = chosenAt(state, slot)
 
-  // A leader may also learn from another member that one of its slots is chosen.
+  // On a leader, the slot may still be listed as an open proposal. It no longer counts toward the limit on those.
   state.uncommittedBytes -= state.open[slot]?.bytes ?? 0
   delete state.open[slot]
 
   const { term, command, membership } = value
-  // A void value is older than one decided before it, and counts as a no-op. The command's origin has abandoned it, and
-  // may already have proposed it again (README, "Terms").
+  // A value is _void_ if it was first proposed in an older term than a value decided before it. The member that
+  // submitted the command has given it up by now, and may have submitted it again. So decide a no-op (term 0) instead.
   if (isVoid(value, state.decidedTerm)) {
     env.decide(slot, 0, undefined)
     return
@@ -46,11 +52,12 @@ export function decideNext(paxos: MultiPaxosContext): void {
   env.decide(slot, term, command)
 }
 
-/** Records a chosen membership, which takes effect α slots later. Later proposals are checked against it. */
+/** Records a chosen membership. It takes effect `options.alpha` slots later. */
 function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   const { state } = paxos
   const { membership } = chosenAt(state, slot).value
   const newest = state.memberships.at(-1)
+  // After a restart, slots are decided again, so the membership may be known already.
   if (membership === undefined || slot <= (newest?.index ?? -1)) return
   // The initial members already know the membership in the first slot.
   if (slot === 1 && newest !== undefined && newest.membership.voters.length > 0) return
@@ -59,7 +66,10 @@ function recordMembership(paxos: MultiPaxosContext, slot: Index): void {
   refreshMembership(paxos)
 }
 
-/** Updates the active membership after any event that may have changed it. It relies only on durable records. */
+/**
+ * Updates the active membership after any event that may have changed it. A membership is `settled` once it has fully
+ * taken effect. One without voters is the placeholder with which a member starts.
+ */
 export function refreshMembership(paxos: MultiPaxosContext): void {
   const { state, options } = paxos
   const next = activeMembership(state, options.alpha)
@@ -67,18 +77,22 @@ export function refreshMembership(paxos: MultiPaxosContext): void {
   const isNew = before.index !== next.index || before.settled !== next.settled || before.membership.voters.length === 0
   if (isNew) state.activeMembership = next
 
+  // A restart must not take this member back to an earlier membership, so write the decisions to the journal.
   if (state.claimed < state.decided && (isNew || isChanging(paxos))) reportDecided(paxos)
 }
 
-/** Whether the latest change is incomplete, so that the old voters may still be needed. False during a repair. */
+/**
+ * Whether a membership change is in progress. The leader follows a change with no-ops, up to the slot `noOpsThrough`.
+ * The old voters are needed until a quorum of the new voters has decided those. Always false during a repair.
+ */
 export function isChanging({ state, options }: MultiPaxosContext): boolean {
   return state.repair === undefined && state.stable < noOpsThrough(state, options.alpha)
 }
 
 /**
- * Reports how far this member has decided. The old voters are released once a quorum of the new ones has decided every
- * slot that needs the old ones. The report must therefore survive a power failure, so it is made durable before it is
- * sent, even from the leader to itself.
+ * Writes the decided slot to the journal, so that the next report of it survives a power failure. The leader releases
+ * the old voters on the strength of such reports. A follower reports in its next response. A leader reports by a
+ * message to itself, which arrives only once the record is durable.
  */
 export function reportDecided(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
@@ -88,7 +102,7 @@ export function reportDecided(paxos: MultiPaxosContext): void {
   if (role === 'leader') env.send(env.self, { type: 'accepted', ballot, slots: [], decided, round })
 }
 
-/** Persists the decided slot, except during a repair, when records prove nothing about it. */
+/** Writes the decided slot to the journal. During a repair that is pointless, because a restart would not trust it. */
 export function persistDecided(paxos: MultiPaxosContext): void {
   const { state } = paxos
   if (state.repair === undefined && state.claimed < state.decided) record(paxos, { type: 'hard', ...hardState(state) })
@@ -106,8 +120,8 @@ export function learnFrom(paxos: MultiPaxosContext, from: NodeId): void {
 }
 
 /**
- * A follower that still hears its leader is more likely on a slow link than on a lossy one. Each retry would put
- * another copy of the values on that link, ahead of the ones that it needs next, so it backs off.
+ * Allows another `learn` request. If the follower still hears its leader, the response is probably slow rather than
+ * lost. Each retry would then clog the link with another copy of the values, so the next timeout is doubled.
  */
 export function onLearnTimeout({ state }: MultiPaxosContext): void {
   state.learning = false
@@ -115,22 +129,14 @@ export function onLearnTimeout({ state }: MultiPaxosContext): void {
     state.learnBackoff = Math.min((state.learnBackoff ?? 0) + 1, learnBackoffMax)
 }
 
-/** Any member that is ahead can respond, regardless of who leads, because a chosen value never changes. */
+/**
+ * Responds to a request for the decided slots from `first` on. Any member that is ahead can respond, regardless of who
+ * leads, because a chosen value never changes.
+ */
 export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: NodeId): void {
   const { state, env, options } = paxos
   if (first > state.decided) return
-
-  // On the leader: if the requested values are still queued on the link, a heartbeat has overtaken them, so send no
-  // copies. Should they be lost, the member accepts a later one and asks again. A member that has lost records ignores
-  // proposals and so is not accepting. It always gets the values.
-  const progress = state.progress[from]
-  const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
-  if (isAccepting && first > progress.accepted && isInTransit(env, from)) return
-
-  // If earlier messages are still queued for the member, the previous response may be among them. Check that here,
-  // because a candidate repeats its request without backing off.
-  const queuedFor = (env.backlog?.(from) ?? 0) - (env.roundTrip?.(from) ?? 0)
-  if (state.role !== 'leader' && queuedFor > options.heartbeatInterval) return
+  if (mayBeOnTheirWay(paxos, from, first)) return
 
   if (first <= state.compacted) {
     const { snapshot } = state
@@ -138,24 +144,43 @@ export function onLearn(paxos: MultiPaxosContext, { from: first }: Learn, from: 
     return
   }
 
-  const candidates: Accepted[] = []
+  // Gather slightly more than fits into a message, by a rough measure, and then cut the list to size.
+  const gathered: Accepted[] = []
   for (let slot = first, bytes = 0; slot <= state.decided && bytes <= options.maxMessageBytes; slot++) {
     const chosen = chosenAt(state, slot)
     bytes += chosen.value.command?.bytes.length ?? noOpBytes
-    candidates.push(chosen)
+    gathered.push(chosen)
   }
-  const values = within(candidates, options.maxMessageBytes)
+  const values = prefixWithin(gathered, options.maxMessageBytes)
   env.sendAhead(from, { type: 'chosen', first, values, decided: state.decided })
 }
 
-/** Records chosen values as accepted, in the ballot in which the sender has them. */
+/** Whether the values from slot `first` on may still be queued on the link to `to`, so that copies would be wasted. */
+function mayBeOnTheirWay({ state, env, options }: MultiPaxosContext, to: NodeId, first: Index): boolean {
+  // Only a leader has `progress`. Its heartbeat may have overtaken the proposals, and made the follower ask for them
+  // too early. If they are in fact lost, the follower will accept a later one and ask again. That does not hold for a
+  // member under repair, which ignores proposals. Such a member does not count as accepting, and always gets the
+  // values.
+  const progress = state.progress[to]
+  const isAccepting = progress !== undefined && (progress.recentActive || progress.wasActive)
+  if (isAccepting && first > progress.accepted && isInTransit(env, to)) return true
+
+  // Any other member is asked by candidates, which repeat their requests without backing off. If messages wait on the
+  // link for longer than a heartbeat interval, the previous response may be among them.
+  const queuedFor = (env.backlog?.(to) ?? 0) - (env.roundTrip?.(to) ?? 0)
+  return state.role !== 'leader' && queuedFor > options.heartbeatInterval
+}
+
+/**
+ * Handles the response to `learn`: stores the values with the ballots in which the sender has them, and decides them.
+ */
 export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: Chosen, from: NodeId): void {
   const { state, env } = paxos
   const last = first + values.length - 1
   // Ignore values that would leave a gap after the decided slots, or that are all decided already.
   if (first > state.decided + 1 || last <= state.decided) return
 
-  // A member must not hold a value whose ballot is higher than its promise.
+  // A member must not hold a value whose ballot is higher than its promise, so the promise may have to be raised.
   const highestBallot = values.reduce((ballot, value) => highest(ballot, value.ballot), state.promised)
   const isHigher = isLower(state.promised, highestBallot)
   // Phase 1 reported everything that was chosen before the leader's ballot, so a chosen value that it did not propose
@@ -164,30 +189,35 @@ export function onChosen(paxos: MultiPaxosContext, { first, values, decided }: C
   if (isDeposed || isHigher) becomeFollower(paxos, undefined)
   if (isHigher) promise(paxos, highestBallot)
 
+  // Store each value, unless the slot already has it from the same ballot or a higher one.
   const accepted: Placed[] = []
   for (const [i, { ballot, value }] of values.entries()) {
     const slot = first + i
     if (slot <= state.decided) continue
     const existing = acceptedAt(state, slot)
-    const isNewer = existing !== undefined && !isLower(existing.ballot, ballot)
-    if (isNewer && !isSameValue(existing.value, value)) assert(false, `one value a slot: ${slot} is chosen already`)
-    if (!isNewer) accepted.push({ slot, ballot, value })
+    const isStored = existing !== undefined && !isLower(existing.ballot, ballot)
+    if (isStored && !isSameValue(existing.value, value)) assert(false, `one value a slot: ${slot} is chosen already`)
+    if (!isStored) accepted.push({ slot, ballot, value })
   }
   if (accepted.length > 0) record(paxos, { type: 'accepted', ...hardState(state), accepted })
 
   while (state.decided < last) decideNext(paxos)
   state.learning = false
   env.clearTimer('learn')
+  // The sender has decided more than fitted into this message.
   if (state.decided < decided) learnFrom(paxos, from)
   continueAfterLearning(paxos)
 }
 
-/** Called when missing slots have arrived. For a candidate this is progress, so its timeout is reset. */
+/** Called when missing slots have arrived. */
 function continueAfterLearning(paxos: MultiPaxosContext): void {
   const { state } = paxos
+  // `adopted` has the values that phase 1 found, to be proposed again. A decided slot needs no proposal.
   for (const slot of Object.keys(state.adopted).map(Number)) {
     if (slot <= state.decided) delete state.adopted[slot]
   }
+
+  // A candidate that is catching up is making progress, so restart its election timer.
   if (state.role === 'candidate') awaitElection(paxos)
 }
 
@@ -217,7 +247,7 @@ export function decideThrough(paxos: MultiPaxosContext, through: Index): void {
   }
 }
 
-/** At startup, reports the decided slots after the snapshot again. */
+/** At startup, passes the host the slots after the snapshot that the journal says are decided. */
 export function decideAgain(paxos: MultiPaxosContext): void {
   const { state } = paxos
   const base = positionOf(state.snapshot)

@@ -26,6 +26,7 @@ export function chosenAt(state: Log, slot: Index): Accepted {
 /** Stores an accepted value, unless the slot already has one of a higher ballot. */
 export function put(state: Log, { slot, ballot, value }: Placed): void {
   const at = slot - state.compacted - 1
+  // The slot is compacted already.
   if (at < 0) return
 
   while (state.log.length < at) state.log.push(undefined)
@@ -33,6 +34,7 @@ export function put(state: Log, { slot, ballot, value }: Placed): void {
   if (known === undefined || !isLower(ballot, known.ballot)) state.log[at] = { ballot, value }
 }
 
+/** Rough sizes in bytes: of a value without its command, and of a membership. */
 const valueOverheadBytes = 80
 const membershipBytes = 500
 
@@ -41,8 +43,11 @@ export function valueBytes({ command, membership }: Value): number {
   return valueOverheadBytes + (command?.bytes.length ?? 0) + (membership === undefined ? 0 : membershipBytes)
 }
 
-/** As many of `values` as fit into `maxBytes`, at least one. */
-export function within<T extends { readonly value: Value }>(values: readonly T[], maxBytes: number): readonly T[] {
+/** The longest prefix of `values` that fits into `maxBytes`. It has at least one value, even if that is too large. */
+export function prefixWithin<T extends { readonly value: Value }>(
+  values: readonly T[],
+  maxBytes: number,
+): readonly T[] {
   let bytes = 0
   let count = 0
   for (const { value } of values) {
@@ -54,15 +59,18 @@ export function within<T extends { readonly value: Value }>(values: readonly T[]
 }
 
 /** Splits the values into batches of at most `maxBytes`. */
-export function pieces<T extends { readonly value: Value }>(values: readonly T[], maxBytes: number): (readonly T[])[] {
-  const all: (readonly T[])[] = []
+export function splitIntoBatches<T extends { readonly value: Value }>(
+  values: readonly T[],
+  maxBytes: number,
+): (readonly T[])[] {
+  const batches: (readonly T[])[] = []
   let rest = values
   while (rest.length > 0) {
-    const piece = within(rest, maxBytes)
-    all.push(piece)
-    rest = rest.slice(piece.length)
+    const batch = prefixWithin(rest, maxBytes)
+    batches.push(batch)
+    rest = rest.slice(batch.length)
   }
-  return all
+  return batches
 }
 
 /** Whether two values are the same: the same command, membership or no-op, first proposed by the same leader. */
@@ -73,6 +81,8 @@ export function isSameValue(a: Value, b: Value): boolean {
   if (a.command === undefined || b.command === undefined) {
     return a.command === b.command && isSameMembership(a.membership, b.membership)
   }
+
+  // A command is identified by the member that submitted it and that member's sequence number.
   return (
     a.command.origin === b.command.origin &&
     a.command.sequence === b.command.sequence &&
@@ -81,8 +91,13 @@ export function isSameValue(a: Value, b: Value): boolean {
 }
 
 /**
- * Whether a decided value is _void_, and so counts as a no-op: it was first proposed in an older term than a value that
- * is decided before it. `decidedTerm` is the highest term among those. Term 0 marks a no-op that only fills a slot.
+ * Whether a decided value is _void_, which means that it is applied as a no-op.
+ *
+ * A value's `term` is the round of the leader that first proposed it, and `decidedTerm` is the highest term among the
+ * values decided before it. Once a member sees a value of a later term decided, it gives up its commands from earlier
+ * terms, and may submit them again. If the old copy were applied too, the command would run twice.
+ *
+ * Term 0 marks a no-op that only fills a slot.
  */
 export function isVoid({ term }: Value, decidedTerm: Term): boolean {
   return term > 0 && term < decidedTerm

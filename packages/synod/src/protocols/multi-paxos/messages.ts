@@ -4,7 +4,7 @@ import type { Command, Index, Membership, NodeId, SnapshotId, Term } from '../..
 //
 // A slot is a position in the log. A value is "chosen" once a quorum has accepted it, and a member has "decided" a slot
 // once it knows the chosen values of that slot and all earlier ones. In every message, `decided` is the sender's last
-// decided slot.
+// decided slot. "The paper" is Lamport's "Paxos Made Simple".
 
 /**
  * Ballots are totally ordered, by round and then by server ID. A ballot is never reused, even after a restart ("Paxos
@@ -75,6 +75,7 @@ export interface Support {
 export interface Prepare {
   readonly type: 'prepare'
   readonly ballot: Ballot
+  /** The first slot that the promise should report. */
   readonly from: Index
   /** The leader requested this election, so members consider the candidate even though they have a leader. */
   readonly transfer: boolean
@@ -85,7 +86,7 @@ export interface Promise {
   readonly type: 'promise'
   readonly ballot: Ballot
   readonly from: Index
-  /** Undefined if the promise is complete. Otherwise the candidate must request the rest. */
+  /** If the promise does not fit into one message, the last slot of this part. Undefined in the final part. */
   readonly through: Index | undefined
   readonly accepted: readonly Placed[]
   /** Everything up to here is chosen, and the sender can provide it. */
@@ -98,12 +99,9 @@ export interface Accept {
   readonly ballot: Ballot
   readonly proposals: readonly Proposal[]
   readonly decided: Index
-  /** A quorum of the newest membership has decided the slots up to this one. */
+  /** A quorum of the newest voters has decided up to this slot, so earlier voters are not needed for those slots. */
   readonly stable: Index
-  /**
-   * Counts the leader's heartbeats, unlike `ballot.round`. The response echoes it, so that the leader can match the
-   * two.
-   */
+  /** The number of the leader's latest heartbeat, which the response echoes. It is unrelated to `ballot.round`. */
   readonly round: number
 }
 
@@ -118,8 +116,8 @@ export interface AcceptedSlots {
 }
 
 /**
- * Not in the paper: the sender has promised a higher ballot, or may have forgotten such a promise. It saves the
- * proposer a timeout.
+ * Not in the paper: tells a candidate or leader that its ballot is too low, which saves it a timeout. `promised` is the
+ * ballot to exceed. A member that has lost its promise also sends this, with a ballot beyond any it can have promised.
  */
 export interface Refused {
   readonly type: 'refused'
@@ -135,6 +133,7 @@ export interface HandOver {
 /** A learner asks for slots that it has missed. */
 export interface Learn {
   readonly type: 'learn'
+  /** The first slot that the learner lacks. */
   readonly from: Index
 }
 
@@ -164,7 +163,9 @@ export interface AskPromise {
 export interface TellPromise {
   readonly type: 'tellPromise'
   readonly promised: Ballot
+  /** The last slot in which the sender has, or may have had, a value. */
   readonly lastIndex: Index
+  /** The members that the sender knows of, so that the asking member learns whom else it must ask. */
   readonly memberships: readonly PlacedMembers[]
 }
 
@@ -190,7 +191,7 @@ export type Message =
   | AskPromise
   | TellPromise
 
-/** Part of every record, so that each readable record restores both fields. */
+/** The fields that every journal record has, so that any one readable record restores them. */
 export interface HardState {
   readonly promised: Ballot
   /** Everything up to here was chosen, and is in the records before this one. */
@@ -201,9 +202,7 @@ export interface HardState {
 export interface Repair {
   /** The member may have accepted values up to here. */
   readonly through: Index
-  /**
-   * All peers have responded, so this member promised nothing above `promised` and accepted nothing after `through`.
-   */
+  /** True once all peers have responded. The member then has an upper bound for both its promise and its last slot. */
   readonly known: boolean
   /** This member has forgotten no promise or value above this round. Undefined until enough peers have responded. */
   readonly round: Term | undefined
@@ -211,7 +210,7 @@ export interface Repair {
   readonly awaiting: readonly NodeId[]
   /** The peers that have responded. */
   readonly told: readonly NodeId[]
-  /** The members, according to the readable records. The peers' reports name any others. */
+  /** The members according to the readable records. These are asked first, and their responses may name others. */
   readonly members: readonly PlacedMembers[]
 }
 
@@ -229,24 +228,26 @@ export interface SnapshotRecord extends HardState {
 }
 
 /**
- * The first record of a journal or segment, with all persistent state except the log. Earlier records have slots up to
- * `last`. Records that were still queued follow this one, so earlier records may not have all slots up to `decided`.
+ * The first record of a journal segment. It has all persistent state except the log, so that older segments can be
+ * deleted. Records that were waiting to be written end up after it. So, unlike in other records, the values up to
+ * `decided` need not all be in earlier records.
  */
 export interface CheckpointRecord extends HardState {
   readonly type: 'checkpoint'
+  /** The last slot of the log when this record was made. */
   readonly last: Index
   readonly snapshot: SnapshotId | undefined
   readonly memberships: readonly PlacedMembership[]
   readonly repair: Repair | undefined
 }
 
-/** Recovery found that records were lost. */
+/** The member has found at startup that records were lost, or has since made progress in recovering them. */
 export interface RepairingRecord extends HardState {
   readonly type: 'repairing'
   readonly repair: Repair
 }
 
-/** The repair is complete. `digest` covers the log after the snapshot, so a later recovery can verify that log. */
+/** The repair is complete. `digest` is a hash of the log after the snapshot, by which a restart verifies that log. */
 export interface RepairedRecord extends HardState {
   readonly type: 'repaired'
   readonly digest: number

@@ -24,7 +24,7 @@ import { activeMembership, electorsOf, openElectorates } from './configuration.t
 import { checkpointOf, connectLogToSnapshot, loseRecords, loseSnapshot, restore } from './durable.ts'
 import {
   campaign,
-  lead,
+  leadIfElected,
   mayCampaign,
   onCanvass,
   onElectionTimeout,
@@ -46,13 +46,13 @@ import {
   refreshMembership,
 } from './learning.ts'
 import { positionOf } from './log.ts'
-import type { Durable, Message } from './messages.ts'
+import type { AcceptedSlots, Durable, Message } from './messages.ts'
 import type { MultiPaxosContext, MultiPaxosEnvironment } from './multi-paxos-context.ts'
 import { checkOptions, type MultiPaxosOptions } from './options.ts'
-import { canPropose, onAccepted, proceed, proposeNew, sendHeartbeats, trackMembers } from './proposing.ts'
+import { canPropose, onAccepted, proposeRequiredValues, proposeNew, sendHeartbeats, trackMembers } from './proposing.ts'
 import { isConfirmedBy, onSignOfLife, proceedWithReads, read } from './reads.ts'
 import { change, proceedWithMembership } from './reconfiguration.ts'
-import { askPromises, beginRepair, endRepair, isRepairing, onAskPromise, onTellPromise } from './repair.ts'
+import { askPromises, beginRepair, endRepairIfComplete, isRepairing, onAskPromise, onTellPromise } from './repair.ts'
 import { salvage } from './salvage.ts'
 import { compact, snapshotAt } from './snapshot.ts'
 import { initialState, type MultiPaxosState } from './state.ts'
@@ -104,9 +104,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { state, options } = this
     restore(state, record)
 
-    // The host may read the membership before `start`, so compute it for the decided slot that `start` will find. A
-    // segment's checkpoint may name a later membership. If that were shown first, the members that it adds would look
-    // removed when `start` returns to the earlier one.
+    // The host may read the membership before it calls `start`, so keep it up to date. Use the membership of the last
+    // slot that the journal says is decided (`claimed`), as `start` will. The newest one in the journal may be later
+    // than that. If the host saw it first, the members that it adds would seem to be removed again by `start`.
     const decided = Math.max(state.claimed, positionOf(state.snapshot).index)
     const { memberships, stable } = state
     state.activeMembership = activeMembership({ memberships, decided, stable }, options.alpha)
@@ -128,7 +128,8 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
   start(): void {
     const { state, env, options } = this
 
-    // Finish the state that `restore` has read, and decide again what is known to be decided.
+    // Finish the state that `restore` has read, and pass the decided slots to the host again. The active membership is
+    // reset to the empty one, so that `refreshMembership` computes it afresh.
     connectLogToSnapshot(state)
     state.activeMembership = initialState().activeMembership
     decideAgain(this)
@@ -136,11 +137,12 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     refreshMembership(this)
 
     env.reconfigured(state.activeMembership.membership, state.activeMembership.index)
+    // This does nothing unless journal records were lost.
     beginRepair(this)
 
     const isAlone = electorsOf(openElectorates(state, options.alpha)).every((id) => id === env.self)
-    // No other member could lead, so there is no reason to wait.
-    if (isAlone && mayCampaign(this)) this.runHandler(() => campaign(this, false))
+    // If this member is the only voter, no other could lead, so there is no reason to wait for a timeout.
+    if (isAlone && mayCampaign(this)) this.runHandler(() => campaign(this, { transfer: false }))
     else awaitElection(this)
   }
 
@@ -160,6 +162,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
           continueTransfer(this)
           break
         case 'lease':
+          // The leader has been silent for the minimum election timeout, so other candidates may be heard again.
           this.state.heardFromLeader = false
           break
         case 'learn':
@@ -222,7 +225,9 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
 
   setRecovery(stage: RecoveryStage | undefined): void {
     this.state.recovery = stage
-    // A canvass is only good for the kind of election that it has asked for.
+    // The stage determines whether elections are ordinary ones or recover from a loss of records on most members.
+    // Support that was gathered for one kind does not count for the other, so abandon a canvass (the poll before an
+    // election).
     if (this.state.role === 'canvasser') becomeFollower(this, undefined)
   }
 
@@ -247,12 +252,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'accept':
         return onAccept(this, message, from)
       case 'accepted':
-        // An acceptance for another ballot is ignored, and must not trigger anything else.
-        if (!onAccepted(this, message, from)) return undefined
-        proceedWithReads(this)
-        proceedWithMembership(this)
-        if (from === this.state.transfer) continueTransfer(this)
-        return undefined
+        return this.handleAccepted(message, from)
       case 'refused':
         return onRefused(this, message.promised)
       case 'handOver':
@@ -262,16 +262,26 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
       case 'chosen':
         // The new decisions may let a leader propose further slots, or a candidate complete phase 1.
         onChosen(this, message, from)
-        proceed(this)
-        return lead(this)
+        proposeRequiredValues(this)
+        return leadIfElected(this)
       case 'installSnapshot':
         onInstallSnapshot(this, message)
-        return lead(this)
+        return leadIfElected(this)
       case 'askPromise':
         return onAskPromise(this, from)
       case 'tellPromise':
         return onTellPromise(this, message, from)
     }
+  }
+
+  /** Counts an acceptance, and then continues whatever may have been waiting for it. */
+  private handleAccepted(message: AcceptedSlots, from: NodeId): void {
+    // An acceptance for another ballot is ignored, and must not trigger anything else.
+    if (!onAccepted(this, message, from)) return
+
+    proceedWithReads(this)
+    proceedWithMembership(this)
+    if (from === this.state.transfer) continueTransfer(this)
   }
 
   /** Runs a handler, checks its postconditions, and reports a new leader, round or membership to the host. */
@@ -280,7 +290,7 @@ export class MultiPaxos implements LogEngine<MultiPaxosState, Message, Durable>,
     const { promised, leader, decided, activeMembership: before } = state
 
     handle()
-    endRepair(this)
+    endRepairIfComplete(this)
 
     assert(!isLower(state.promised, promised), 'a promise is never taken back')
     assert(state.decided >= decided, 'what is decided stays decided')

@@ -8,7 +8,9 @@ export interface MultiPaxosOptions {
    * healthy leaders will be deposed. A much higher value only slows failover. Default: 1,000.
    */
   readonly electionTimeoutMin: Milliseconds
-  /** Maximum election timeout, in milliseconds. A narrow range makes split votes likelier. Default: twice the minimum. */
+  /**
+   * Maximum election timeout, in milliseconds. A narrow range makes split votes likelier. Default: twice the minimum.
+   */
   readonly electionTimeoutMax?: Milliseconds
   /**
    * Time between the leader's heartbeats, in milliseconds. Must be at most half of `electionTimeoutMin`, or one lost
@@ -16,9 +18,9 @@ export interface MultiPaxosOptions {
    */
   readonly heartbeatInterval: Milliseconds
   /**
-   * Maximum number of undecided slots (α in the paper), and the number of slots before a new membership takes effect.
-   * Never change it in an existing cluster: members with different values would use different quorums for the same
-   * slot. Default: 32.
+   * Maximum number of slots that may be proposed but not yet decided (α in "Paxos Made Simple"). It is also the number
+   * of slots after which a new membership takes effect. Never change it in an existing cluster: members with different
+   * values would use different quorums for the same slot. Default: 32.
    */
   readonly alpha: number
   /**
@@ -51,6 +53,7 @@ export function checkOptions(options: MultiPaxosOptions): void {
     if (!(Number.isFinite(value) && value > 0))
       throw new RangeError(`Multi-Paxos: ${name} must be positive, not ${value}`)
   }
+
   if (!Number.isInteger(alpha)) throw new RangeError(`Multi-Paxos: alpha must be an integer, not ${alpha}`)
   checkElectionTimeouts('Multi-Paxos', options)
   if (heartbeatInterval * 2 > electionTimeoutMin) {

@@ -1,24 +1,24 @@
 import { isInTransit, membersOf, type Index, type NodeId } from '../../core/index.ts'
 import { isLower } from './ballot.ts'
-import { acceptedAt, lastIndex, valueBytes, within } from './log.ts'
+import { acceptedAt, lastIndex, valueBytes, prefixWithin } from './log.ts'
 import type { Accepted, Placed, Promise } from './messages.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 
-// Building, sending and collecting promises (phase 1b). election.ts decides whether to make one. A promise reports the
-// values that its sender has accepted, and comes in parts if they do not fit into one message.
+// Building, sending and collecting promises (phase 1b). A promise reports the values that its sender has accepted in
+// slots that it has not decided. It comes in parts if those values do not fit into one message.
 
 /** The promise with the undecided values from slot `first` on, as many as fit into one message. */
 export function promiseOf(paxos: MultiPaxosContext, first: Index): Promise {
   const { state, options } = paxos
-  const all: Placed[] = []
+  const undecided: Placed[] = []
   for (let slot = Math.max(first, state.decided + 1); slot <= lastIndex(state); slot++) {
     const accepted = acceptedAt(state, slot)
-    if (accepted !== undefined) all.push({ slot, ...accepted })
+    if (accepted !== undefined) undecided.push({ slot, ...accepted })
   }
 
-  const accepted = within(all, options.maxMessageBytes)
+  const accepted = prefixWithin(undecided, options.maxMessageBytes)
   // The last slot of this part if more parts follow, or undefined if the promise is complete.
-  const through = accepted.length < all.length ? accepted.at(-1)?.slot : undefined
+  const through = accepted.length < undecided.length ? accepted.at(-1)?.slot : undefined
   return { type: 'promise', ballot: state.promised, from: first, through, accepted, decided: state.decided }
 }
 
@@ -30,31 +30,38 @@ export function isLarge({ accepted }: Promise): boolean {
 }
 
 /**
- * Sends the promise from slot `first` on. A large one may take longer than an election timeout to arrive. It is sent as
- * a bulk message, unless the link still carries one, and is followed by a part without values, which overtakes it. The
- * candidate responds to that empty part with another prepare, so both keep resetting their timers during the wait.
+ * Sends the promise from slot `first` on.
+ *
+ * A large promise may take longer than an election timeout to arrive, and both members would give up meanwhile. So it
+ * is followed by an empty part, which is small and therefore overtakes it on the link. The candidate responds to the
+ * empty part with another `prepare`, which leads here again. This exchange restarts both timers until the values
+ * arrive.
  */
 export function sendPromise(paxos: MultiPaxosContext, to: NodeId, first: Index): void {
   const { state, env } = paxos
   const message = promiseOf(paxos, first)
   if (!isLarge(message)) return env.send(to, message)
 
+  // While the link is busy, it is probably still carrying the large part, so do not send that again.
   if (!isInTransit(env, to)) {
     env.send(to, message)
+
+    // If this very part was sent before, then it has arrived and the candidate has dropped it, for example because its
+    // disk is full. Send no empty part in that case, so that the candidate times out and another can be elected.
     const { round } = state.promised
-    // If this part was sent before and the link is idle again, the candidate has dropped it, for example because its
-    // disk is full. Send no empty part then, so that its ballot times out.
     if (state.largePromise?.round === round && state.largePromise.first === first) return
     state.largePromise = { round, first }
   }
 
+  // The empty part ends just before it begins. The flag makes this member ignore other candidates for now.
   env.send(to, { ...message, through: first - 1, accepted: [] })
   state.isSendingPromise = true
 }
 
 /**
- * Notes a value that a promise reports, for the leader to propose again. Of several for one slot it keeps that with the
- * highest ballot, rather than the most frequent one ("Paxos Made Simple", P2c). It ignores decided and proposed slots.
+ * Notes a value that a promise reports, so that the leader will propose it again. If several are reported for one slot,
+ * the one with the highest ballot wins, not the most frequent one ("Paxos Made Simple", P2c). A report comes too late
+ * if the slot is decided, or if the leader has already proposed in it.
  */
 export function adopt({ state }: MultiPaxosContext, slot: Index, reported: Accepted): void {
   if (slot <= state.decided || (state.role === 'leader' && slot < state.nextSlot)) return
@@ -63,14 +70,14 @@ export function adopt({ state }: MultiPaxosContext, slot: Index, reported: Accep
   if (known === undefined || isLower(known.ballot, reported.ballot)) state.adopted[slot] = reported
 }
 
-/** The members whose promise is complete, in the form that `voteResult` takes. */
+/** The members whose promise is complete, as votes: each ID maps to true. */
 export function promisers({ state }: MultiPaxosContext): Record<NodeId, boolean> {
   const complete: Record<NodeId, boolean> = {}
   for (const id in state.promises) if (state.promises[id]?.complete === true) complete[id] = true
   return complete
 }
 
-/** On the leader, prepares the members that have not promised yet, because a later membership may need them. */
+/** On the leader, asks for the promises that are still incomplete, because a later membership may need them. */
 export function prepareRest(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   for (const id of membersOf(state.activeMembership.membership)) {
@@ -80,5 +87,6 @@ export function prepareRest(paxos: MultiPaxosContext): void {
     env.send(id, { type: 'prepare', ballot: state.promised, from, transfer: false })
   }
 
+  // The leader may have won before its own promise was complete. That promise is a message to itself.
   if (state.promises[env.self]?.complete !== true) env.send(env.self, promiseOf(paxos, state.decided + 1))
 }

@@ -15,23 +15,24 @@ import { isLower, isSame } from './ballot.ts'
 import { electorateAt, noOpsThrough } from './configuration.ts'
 import { hardState } from './durable.ts'
 import { decideNext, isChanging, reportDecided } from './learning.ts'
-import { acceptedAt, chosenAt, lastIndex, pieces, valueBytes } from './log.ts'
+import { acceptedAt, chosenAt, lastIndex, splitIntoBatches, valueBytes } from './log.ts'
 import type { Accept, AcceptedSlots, Proposal, Value } from './messages.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { prepareRest, promisers } from './promises.ts'
 import type { Progress } from './state.ts'
 
-// The leader's side of phase 2. It proposes values (`proceed`, `proposeNew`), sends those again that seem lost
-// (`sendHeartbeats`), counts the acceptances (`onAccepted`), and announces what is decided (`tellDecided`).
+// The leader's side of phase 2. The leader proposes values, sends those again that seem lost, counts the acceptances,
+// and announces what is decided.
 //
-// - A slot is _open_ from its proposal until it is decided. At most α (`options.alpha`) slots are open at a time.
+// - A slot is _open_ from its proposal until it is decided. At most `options.alpha` slots are open at a time.
 // - A slot's _electorate_ is the set of voters whose majority chooses its value.
-// - A value's `term` is the ballot round in which it was first proposed, or 0 for a no-op that only fills a slot.
-// - `state.termStart` is the slot of the no-op with which this leader's own values begin, or 0 until that is proposed.
 // - An _adopted_ value is one that phase 1 found, and that this leader must propose again.
-// - `state.round` counts heartbeats, and responses echo it. It is unrelated to the ballot's round,
-//   `state.promised.round`.
-// - A _distant_ member has a round trip of several milliseconds or more.
+// - A value's `term` is the round of the ballot in which it was first proposed, or 0 for a no-op that only fills a
+//   slot.
+// - After the adopted values, a leader proposes a no-op of its own term. `state.termStart` is the slot of that no-op,
+//   or 0 until it is proposed. Clients' commands come after it.
+// - `state.round` numbers the heartbeats, and responses echo it. It is unrelated to the round of the ballot.
+// - `state.progress` has what the leader knows about each member.
 
 /** The number of election timeouts for which a leader keeps sending to a removed member that does not respond. */
 const removedPeerTimeouts = 10
@@ -56,15 +57,20 @@ export function becomeLeader(paxos: MultiPaxosContext): void {
   state.transfer = undefined
   trackMembers(paxos)
 
+  // A leader has no use for the `lease` timer, with which a follower notices a silent leader. Its election timer now
+  // triggers the periodic check that a quorum still responds.
   env.clearTimer('lease')
   env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)
 
   beginHeartbeatRound(paxos)
-  proceed(paxos)
+  proposeRequiredValues(paxos)
   for (const follower of followers(paxos)) sendAccept(paxos, follower, [])
 }
 
-/** Tracks the decided members, and for a while those that were removed. */
+/**
+ * Brings `state.progress` in line with the active membership. A member that is new, or was removed and added again,
+ * starts afresh. A removed member is only marked, because the leader must still tell it of its removal.
+ */
 export function trackMembers({ state, env }: MultiPaxosContext): void {
   const { membership } = state.activeMembership
   const members = [...membersOf(membership), env.self]
@@ -79,7 +85,7 @@ export function trackMembers({ state, env }: MultiPaxosContext): void {
   }
 }
 
-/** `accepted` is the last slot that will not be sent to the member, because it was proposed before now. */
+/** `accepted` is the last slot proposed so far. The member was not sent those slots, so none of them is awaited. */
 function newProgress(accepted: Index): Progress {
   return {
     recentActive: false,
@@ -125,27 +131,19 @@ export function canPropose(paxos: MultiPaxosContext, value: Value): boolean {
 }
 
 /**
- * Fills the available slots with, in order: the values found in phase 1, with no-ops in the gaps between them; the
- * no-op that starts the ballot; and the no-ops that put a membership change into effect.
+ * Proposes the values that the protocol itself requires, as opposed to clients' commands, in as many slots as are
+ * available. Does nothing unless this member leads.
  */
-export function proceed(paxos: MultiPaxosContext): void {
+export function proposeRequiredValues(paxos: MultiPaxosContext): void {
   const { state } = paxos
   if (state.role !== 'leader') return
 
   const proposals: Proposal[] = []
-  const last = lastAdopted(paxos)
-  const { round } = state.promised
+  const lastAdoptedSlot = lastAdopted(paxos)
   const lastNoOp = noOpsThrough(state, paxos.options.alpha)
 
   for (let slot = state.nextSlot; mayPropose(paxos, slot); slot++) {
-    const adopted = state.adopted[slot]
-    let value: Value | undefined
-    if (adopted !== undefined) value = adopted.value
-    else if (slot < last) value = noOpFor(paxos, slot)
-    else if (state.termStart === 0) {
-      value = { ...noOpFor(paxos, slot), term: round }
-      state.termStart = slot
-    } else if (slot <= lastNoOp) value = { term: 0 }
+    const value = takeRequiredValue(paxos, slot, lastAdoptedSlot, lastNoOp)
     if (value === undefined) break
 
     delete state.adopted[slot]
@@ -153,6 +151,31 @@ export function proceed(paxos: MultiPaxosContext): void {
   }
 
   propose(paxos, proposals)
+}
+
+/** Returns the value that must be proposed in this slot, or undefined if the slot is free for a client's command. */
+function takeRequiredValue(
+  paxos: MultiPaxosContext,
+  slot: Index,
+  lastAdoptedSlot: Index,
+  lastNoOp: Index,
+): Value | undefined {
+  const { state } = paxos
+
+  // First come the adopted values, with no-ops in the gaps between them.
+  const adopted = state.adopted[slot]
+  if (adopted !== undefined) return adopted.value
+  if (slot < lastAdoptedSlot) return noOpFor(paxos, slot)
+
+  // Then the no-op that starts this leader's term.
+  if (state.termStart === 0) {
+    state.termStart = slot
+    return { ...noOpFor(paxos, slot), term: state.promised.round }
+  }
+
+  // A change of voters is complete only when the slots up to `lastNoOp` are decided. Fill those with no-ops, so that
+  // the change does not have to wait for commands.
+  return slot <= lastNoOp ? { term: 0 } : undefined
 }
 
 /** A no-op. In slot 1 it carries the initial membership, which members that join with an empty disk must learn. */
@@ -186,13 +209,13 @@ function propose(paxos: MultiPaxosContext, proposals: readonly Proposal[]): void
     state.uncommittedBytes += bytes
   }
 
-  for (const piece of pieces(proposals, options.maxMessageBytes)) {
-    for (const follower of followers(paxos)) sendAccept(paxos, follower, piece)
+  for (const batch of splitIntoBatches(proposals, options.maxMessageBytes)) {
+    for (const follower of followers(paxos)) sendAccept(paxos, follower, batch)
 
     const ballot = state.promised
-    const accepted = piece.map(({ slot, value }) => ({ slot, ballot, value }))
+    const accepted = batch.map(({ slot, value }) => ({ slot, ballot, value }))
     record(paxos, { type: 'accepted', ...hardState(state), accepted })
-    const slots = piece.map(({ slot }) => slot)
+    const slots = batch.map(({ slot }) => slot)
     env.send(env.self, { type: 'accepted', ballot, slots, decided: state.decided, round: state.round })
   }
 }
@@ -221,33 +244,36 @@ export function progressOf({ state }: MultiPaxosContext, id: NodeId): Progress {
 function beginHeartbeatRound(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   state.round++
+  // Remember how far the log was decided at recent heartbeats. A learner is promoted only if it keeps up with that.
   rememberCommit(paxos, followers(paxos), state.heartbeatRounds.decided)
   state.heartbeatRounds = { previous: state.heartbeatRounds.latest, latest: state.round, decided: state.decided }
   env.setTimer('heartbeat', options.heartbeatInterval, options.heartbeatInterval)
 }
 
-/**
- * Sends a heartbeat to all members. Values that were sent before the last heartbeat and are not accepted yet count as
- * lost, and are sent again, unless they may still be queued on the link, or waiting for the member's disk.
- */
+/** Sends a heartbeat to all members, and sends values again that seem to be lost. */
 export function sendHeartbeats(paxos: MultiPaxosContext): void {
   const { state } = paxos
   assert(state.role === 'leader', 'only a leader sends heartbeats')
 
+  // Retry whatever else may be stuck: missing promises, required proposals, and the leader's own report of its
+  // decisions during a membership change.
   beginHeartbeatRound(paxos)
   prepareRest(paxos)
-  proceed(paxos)
+  proposeRequiredValues(paxos)
   if (isChanging(paxos)) reportDecided(paxos)
 
-  // The open slots that were last sent before the previous heartbeat.
+  // An open slot is _late_ if its value was last sent before the previous heartbeat.
   const late = Object.keys(state.open)
     .map(Number)
     .filter((slot) => (state.open[slot]?.sent ?? 0) < state.heartbeatRounds.previous)
 
-  // The late slots that some member may still be writing. They stay late, so the next heartbeat considers them again.
+  // The late slots that some member may still be writing to its disk.
   const awaited: Index[] = []
   for (const follower of followers(paxos)) {
     sendAccept(paxos, follower, [])
+
+    // If values are still queued on the link, this heartbeat overtakes them. Copies would be wasted on such a link, and
+    // also on a member that does not respond at all.
     const progress = progressOf(paxos, follower)
     if (isInTransit(paxos.env, follower)) progress.overtakingRound = state.round
     if (!isActive(progress) || isInTransit(paxos.env, follower)) continue
@@ -260,6 +286,8 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
     sendAgain(paxos, follower, lost)
   }
 
+  // The late slots now count as freshly sent. The awaited ones stay late, so that the next heartbeat looks at them
+  // again.
   for (const slot of late) {
     const open = state.open[slot]
     if (open !== undefined && !awaited.includes(slot)) open.sent = state.round
@@ -267,16 +295,18 @@ export function sendHeartbeats(paxos: MultiPaxosContext): void {
 }
 
 /**
- * Whether the member may have the value and still be writing it. It responds to a later heartbeat only after it has
- * stored the value, unless the heartbeat overtook the value on the link.
+ * Whether the follower may have received the slot's value, and still be writing it to disk. A follower responds in
+ * order. So if it has responded to a heartbeat that was sent after the value, but not to the value, the value was lost.
  */
 function mayBeSyncing(paxos: MultiPaxosContext, follower: NodeId, slot: Index): boolean {
   // A host that does not measure its links may lose messages at any time, so an early copy is worth its cost.
   if (paxos.env.backlog === undefined) return false
 
+  // `round` is the latest heartbeat to which the follower has responded. If that heartbeat may have overtaken the value
+  // on the link, the response proves nothing.
   const { round, accepted, overtakingRound = 0 } = progressOf(paxos, follower)
-  // The latest heartbeat that the member has answered may have overtaken this value, so that response proves nothing.
   if (round <= overtakingRound && slot > accepted) return true
+
   return round <= (paxos.state.open[slot]?.sent ?? 0)
 }
 
@@ -290,12 +320,12 @@ function sendAgain(paxos: MultiPaxosContext, to: NodeId, late: readonly Index[])
     if (accepted !== undefined && !isAcknowledged) missing.push({ slot, value: accepted.value })
   }
 
-  for (const piece of pieces(missing, options.maxMessageBytes)) sendAccept(paxos, to, piece)
+  for (const batch of splitIntoBatches(missing, options.maxMessageBytes)) sendAccept(paxos, to, batch)
 }
 
 /**
- * Heartbeats resend nothing while the link is busy. It delivers in order, however, so a value was lost if the member
- * has accepted one that was sent later.
+ * Recovers lost values on a busy link, where `sendHeartbeats` resends nothing. A link delivers values in order. So if
+ * the member has accepted one slot but not an earlier one, the earlier value was lost.
  */
 function resendSkipped(paxos: MultiPaxosContext, to: NodeId): void {
   const { state, env } = paxos
@@ -328,6 +358,7 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
   progress.decided = Math.max(progress.decided, message.decided)
   progress.accepted = Math.max(progress.accepted, ...message.slots)
 
+  // Add the member's vote to each slot, and see whether that completes a quorum.
   for (const slot of message.slots) {
     const open = state.open[slot]
     if (open === undefined || open.chosen || open.accepted.includes(from)) continue
@@ -339,6 +370,8 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
 
   if (from !== paxos.env.self) resendSkipped(paxos, from)
 
+  // New decisions are announced to everyone. Otherwise, the sender may now be ready for an announcement that was held
+  // back.
   const before = state.decided
   decideChosen(paxos)
   if (state.decided > before) {
@@ -347,7 +380,7 @@ export function onAccepted(paxos: MultiPaxosContext, message: AcceptedSlots, fro
     tellDecided(paxos, from)
   }
 
-  // A removed member that responds to a round after its removal has been told of it.
+  // A removed member that responds to a heartbeat sent after its removal knows of the removal, and can be forgotten.
   const { removedPeer } = progress
   if (removedPeer !== undefined && progress.round > removedPeer.round) delete state.progress[from]
   return true
@@ -362,7 +395,7 @@ function decideChosen(paxos: MultiPaxosContext): void {
 
   if (state.decided === before) return
   assert(state.decided <= lastIndex(state), 'nothing is decided that was not accepted')
-  proceed(paxos)
+  proposeRequiredValues(paxos)
 }
 
 /**
@@ -376,9 +409,9 @@ function stableIndex({ state }: MultiPaxosContext): Index {
 }
 
 /**
- * Announces decisions, so that a member with waiting clients need not wait for a heartbeat. While values are in flight
- * to the member, the announcement waits until it has accepted them, because it may not have those slots yet. A distant
- * member is told at once, because that wait would take too long.
+ * Announces new decisions to a member, so that its clients need not wait for the next heartbeat. The announcement is
+ * held back until the member has accepted all proposals, because it may not have the decided values yet. For a member
+ * that is _distant_ (a round trip of several milliseconds or more), that wait would take too long.
  */
 function tellDecided(paxos: MultiPaxosContext, to: NodeId): void {
   const { state } = paxos
@@ -387,7 +420,10 @@ function tellDecided(paxos: MultiPaxosContext, to: NodeId): void {
     sendAccept(paxos, to, [], noClientWaits(paxos, to, toldDecided))
 }
 
-/** Sends the successor the decisions immediately, because deferrable messages with them may not have been sent yet. */
+/**
+ * Tells the target of a leadership transfer at once what is decided, if it has accepted everything. An earlier
+ * announcement may have been deferrable, and so may not have left yet.
+ */
 export function informSuccessor(paxos: MultiPaxosContext, to: NodeId): void {
   const { state } = paxos
   const { accepted, decided } = progressOf(paxos, to)
@@ -395,8 +431,9 @@ export function informSuccessor(paxos: MultiPaxosContext, to: NodeId): void {
 }
 
 /**
- * Whether the announcement can be deferred: all unannounced slots hold other members' commands, so no client at `to` is
- * waiting for it, and `to` is not the target of a leadership transfer.
+ * Whether an announcement of the slots after `told` can be deferred. A client waits at the member through which it sent
+ * its command (the `origin`), so all those slots must hold commands of other members. The target of a leadership
+ * transfer always needs the announcement at once.
  */
 function noClientWaits({ state }: MultiPaxosContext, to: NodeId, told: Index): boolean {
   if (to === state.transfer || told < state.compacted) return false
@@ -408,7 +445,7 @@ function noClientWaits({ state }: MultiPaxosContext, to: NodeId, told: Index): b
   return true
 }
 
-/** Proposes the next membership, with all members that result from the change. */
+/** Proposes a new membership, and returns its slot. */
 export function proposeMembership(paxos: MultiPaxosContext, membership: Membership): Index {
   const { state } = paxos
   const slot = proposeNew(paxos, { term: state.promised.round, membership })

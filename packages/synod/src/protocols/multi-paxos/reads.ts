@@ -11,14 +11,16 @@ import { electorateAt, isSameElectorate } from './configuration.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { followers, sendAccept } from './proposing.ts'
 
-/**
- * Begins a linearizable read, or returns false if this member cannot serve one. A read may be served once everything
- * decided at its arrival is applied, and a quorum has responded to a _round_ of heartbeats that started after its
- * arrival. Those responses prove that none of these members had promised a higher ballot.
- *
- * `state.termStart` is the slot of this leader's first own value, which follows all that phase 1 found. It is 0 until
- * that value is proposed.
- */
+// Linearizable reads on the leader. A read must see every write that completed before it arrived. The leader knows all
+// those writes only if no other member has been elected meanwhile. So it sends a _round_ of heartbeats after the read
+// has arrived. If a quorum responds, none of them had promised a higher ballot, and the read is _confirmed_. The leader
+// then tells its host which slot must be applied before the read is served.
+//
+// `state.round` numbers these rounds, and is unrelated to the round of a ballot. `state.termStart` is the slot of this
+// leader's first own value, which follows all values from earlier leaders. It is 0 until that value is proposed. A
+// slot's _electorate_ is the set of its voters.
+
+/** Begins a linearizable read, or returns false if this member cannot serve one. */
 export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
   const { state } = paxos
   if (state.role !== 'leader' || state.termStart === 0) return false
@@ -27,6 +29,7 @@ export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
     state.reads.every((pending) => pending.id !== id),
     'the id of a read is never used twice',
   )
+  // A read's `round` is 0 until one has begun for it.
   state.reads.push({ id, index: Math.max(state.decided, state.termStart), round: 0 })
   proceedWithReads(paxos)
   return true
@@ -41,14 +44,12 @@ export function read(paxos: MultiPaxosContext, id: ReadId): boolean {
  */
 export function proceedWithReads(paxos: MultiPaxosContext): void {
   const { state } = paxos
-  // Values reported in phase 1 may have been chosen under another leader and seen by clients, so they must be decided
-  // first.
   if (state.role !== 'leader' || state.reads.length === 0 || state.termStart === 0) return
+  // Clients may have seen the values of earlier leaders, so this leader must have decided all of them.
   if (state.decided < state.termStart) return
 
   answerConfirmed(paxos)
 
-  // A read's round is 0 until one has begun for it.
   const needsRound = state.reads.some((pending) => pending.round === 0)
   if (!needsRound) return
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
@@ -76,8 +77,9 @@ function answerConfirmed(paxos: MultiPaxosContext): void {
   state.reads = state.reads.filter((pending) => !isConfirmed(pending.round))
 
   for (const { id, index } of answered) {
-    // The voters may have changed since the read arrived. The new ones cannot tell whether a later leader had already
-    // decided the last slots of the old ones, so the read must include those slots.
+    // Normally the read needs only `index`, the last slot decided at its arrival. But if the voters have changed since,
+    // the confirmation comes from the new voters. They cannot rule out that another leader had by then decided further
+    // slots with the old voters, so the read must include everything that is decided now.
     const hasSameVoters = isSameElectorate(electorateAt(state, index + 1, options.alpha), electorate)
     env.readable(id, hasSameVoters ? index : state.decided)
   }
@@ -91,8 +93,10 @@ function confirmedRound({ state, env }: MultiPaxosContext, id: NodeId): number |
 }
 
 /**
- * A member whose response waits for a slow disk counts for the quorum check and for reads meanwhile. Both need to know
- * only that it had promised no higher ballot when the round arrived. `term` is the round of this leader's ballot.
+ * Handles a _sign of life_, which a follower sends if its response to a heartbeat is waiting for a slow disk. It shows
+ * that the follower is reachable, and had promised no higher ballot when heartbeat `round` arrived. That is enough to
+ * confirm reads, and to keep the leader from stepping down. `term` is the round of the ballot that the follower
+ * follows.
  */
 export function onSignOfLife(paxos: MultiPaxosContext, from: NodeId, term: Term, round: number): void {
   const { state } = paxos
@@ -105,8 +109,8 @@ export function onSignOfLife(paxos: MultiPaxosContext, from: NodeId, term: Term,
 }
 
 /**
- * Whether the leader and `peer` alone are a quorum. A read request from `peer` then confirms the leadership as a
- * response to a round would.
+ * Whether the leader and `peer` alone are a quorum, as in a cluster of three. A read request that `peer` forwards then
+ * needs no heartbeats, because the request itself shows that `peer` still follows this leader.
  */
 export function isConfirmedBy({ state, env, options }: MultiPaxosContext, peer: NodeId): boolean {
   if (state.role !== 'leader' || state.termStart === 0 || state.termStart > state.decided) return false

@@ -20,10 +20,10 @@ import { mostCaughtUp } from './transfer.ts'
 /**
  * Proposes a membership change on the leader, or says why it cannot.
  *
- * A membership is a value like any other. If it is chosen in slot i, it takes effect at slot i + α ("Paxos Made
- * Simple", §3). Each slot has one set of voters, which is known before anything is proposed for it, so any change can
- * be made in one step, without joint consensus. Only one change is allowed at a time, because a snapshot records a
- * single membership.
+ * A membership is a value like any other. If it is chosen in slot i, it takes effect at slot i + α, where α is
+ * `options.alpha` ("Paxos Made Simple", §3). The leader fills the slots in between with no-ops. The voters of each slot
+ * are thus known before anything is proposed for it, so any change can be made in one step. Only one change is allowed
+ * at a time, because a snapshot records a single membership.
  */
 export function change(
   paxos: MultiPaxosContext,
@@ -44,6 +44,7 @@ export function change(
 
   const { membership } = state.activeMembership
   const plan = planChanges(membership, changes, (id) => describeLag(paxos, id))
+  // Only a refusal has a `code`.
   if ('code' in plan) return plan
 
   const next = plan.result
@@ -57,16 +58,16 @@ export function change(
   return { index: proposeMembership(paxos, next) }
 }
 
-/**
- * Whether the last change has taken effect, and its old voters are no longer needed. Its slot (`changedAt`) must be
- * decided, and a quorum of the new voters must have decided (`stable`) the no-ops that follow it.
- */
+/** Whether the last change has taken effect, and its old voters are no longer needed. */
 function isLastChangeDone({ state, options }: MultiPaxosContext): boolean {
   const { decided, stable, changedAt, activeMembership } = state
   return (
+    // The active membership no longer combines old and new voters.
     activeMembership.settled &&
     !isJoint(activeMembership.membership) &&
+    // The last membership that this leader proposed is decided.
     changedAt <= decided &&
+    // A quorum of the new voters has decided the no-ops that follow it.
     stable >= noOpsThrough(state, options.alpha)
   )
 }
@@ -80,6 +81,7 @@ function isCaughtUp(paxos: MultiPaxosContext, id: NodeId): boolean {
   const progress = state.progress[id]
   if (progress === undefined || !isActive(progress)) return false
 
+  // How far the leader had decided: a round trip ago if the member is distant, and otherwise at the last heartbeat.
   const decidedEarlier = commitBeforeRoundTrip(paxos, id) ?? state.heartbeatRounds.decided
   return progress.decided >= Math.max(state.termStart, decidedEarlier)
 }
@@ -117,6 +119,7 @@ export function proceedWithMembership(paxos: MultiPaxosContext): void {
   if (!membership.voters.includes(env.self)) return stepDown(paxos)
 
   if (state.transfer !== undefined) return
+  // A `joining` member is a learner that becomes a voter once it has caught up, unless the host objects.
   const id = membership.joining.find((joining) => isCaughtUp(paxos, joining) && env.mayPromote?.(joining) !== false)
   if (id === undefined) return
 

@@ -5,14 +5,20 @@ import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import type { MultiPaxosState } from './state.ts'
 
-// If most voters have lost records, as after a restore of all their volumes, no ordinary election can succeed. With the
-// operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
-// candidate needs every voter's promise, and a special round marks it. election.ts calls these rules wherever the two
-// kinds differ. "A reverted majority" in the README has the argument.
+// The rules in which a recovery election differs from an ordinary one.
 //
-// `state.recovery` is undefined without that consent. With it, the member starts ordinary elections (`allowed`), no
-// elections until it knows which kind is needed (`waiting`), or only recovery elections (`due`). `state.repair` is set
-// while this member lacks lost records, and `repair.through` is the last slot in which it may have accepted a value.
+// A member that has lost journal records is _under repair_ (`state.repair` is set), and takes no part in ordinary
+// elections. So if most voters have lost records, for example because their disks were restored from backups, no leader
+// can be elected. The operator may then allow a _recovery election_. Members under repair do take part in it, and the
+// candidate needs the promise of every voter, so that it finds every value that is left. Certain round numbers are
+// reserved for such elections (`isRecoveryTerm`). "A reverted majority" in the README explains why this is safe.
+//
+// `state.recovery` is undefined unless the operator has given that permission. Otherwise it says which elections this
+// member starts:
+//
+// - `allowed`: ordinary elections.
+// - `waiting`: none, until the member knows which kind is needed.
+// - `due`: only recovery elections.
 
 /** The round in which this member would campaign. */
 export function nextRound({ state }: MultiPaxosContext): Term {
@@ -20,28 +26,32 @@ export function nextRound({ state }: MultiPaxosContext): Term {
   return state.recovery === 'due' ? recoveryTermAfter(highest) : highest + 1
 }
 
-/**
- * Whether a repair or a recovery keeps this member from campaigning. A member that knows of slots beyond its log leaves
- * the recovery to one that has them. If none has, a recovery could discard far more than the operator expects.
- */
+/** Whether a repair or a recovery keeps this member from campaigning. */
 export function mustNotCampaign(state: MultiPaxosState): boolean {
   const { recovery, repair } = state
   if (recovery === 'waiting') return true
   if (repair === undefined) return false
+
+  // A member under repair campaigns only in a recovery election, and only if its log reaches `repair.through`, the last
+  // slot that it knows to have been used. Otherwise it leaves the election to a member that has those slots. If no
+  // member has them, no recovery takes place, because it could discard far more than the operator expects.
   return recovery !== 'due' || repair.through > lastIndex(state)
 }
 
-/** A member under repair promises only in a recovery election, and no member does so without the operator's consent. */
+/** A promise in a recovery election needs the operator's permission. An ordinary promise needs intact records. */
 export function mayPromiseIn({ recovery, repair }: MultiPaxosState, round: Term): boolean {
   return isRecoveryTerm(round) ? recovery !== undefined : repair === undefined
 }
 
-/** The round of a recovery election, if this process has made its latest promise in one. */
+/** If this member's latest promise since it started was made in a recovery election, returns the round of that. */
 export function promisedRecoveryRound({ promisedRound }: MultiPaxosState): Term | undefined {
   return promisedRound !== undefined && isRecoveryTerm(promisedRound) ? promisedRound : undefined
 }
 
-/** The outcome of this member's canvass or phase 1 for `round`. */
+/**
+ * Counts the votes for this member's campaign in `round`. Each set of voters that an undecided slot may have (an
+ * _electorate_) must agree: by a majority in an ordinary election, and unanimously in a recovery election.
+ */
 export function electionResult(
   { state, options }: MultiPaxosContext,
   round: Term,

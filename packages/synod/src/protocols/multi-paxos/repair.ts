@@ -8,16 +8,20 @@ import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 import { promisedRecoveryRound } from './recovery.ts'
 import type { MultiPaxosState } from './state.ts'
 
-// The repair of a Multi-Paxos member that has lost journal records, and so may have forgotten promises and accepted
-// values. It sends `askPromise` to its peers. Each responds with a _report_ (`tellPromise`) of its promise and its last
-// slot. `repair.told` lists the peers that have reported, and `repair.awaiting` the others.
+// The _repair_ of a member that has lost journal records, and so may have forgotten promises and accepted values. The
+// member sends `askPromise` to its peers. Each responds with a _report_ (`tellPromise`) of its own promise, its last
+// slot and the members that it knows. `repair.told` lists the peers that have reported, and `repair.awaiting` the
+// others.
 //
-// There are two ways to make sure that what was forgotten cannot matter. "Repair" in the README has the argument.
+// There are two ways to make sure that what was forgotten cannot matter. "Repair" in the README has the full argument.
 //
-// - All peers report, which sets the flag `repair.known`. The member adopts the highest promise, and learns the slots
-//   up to the highest reported one, `repair.through`.
-// - If a peer stays silent, the member picks a round that is beyond any forgotten promise, `repair.round`, and makes
-//   the others elect a leader in a later one.
+// - All peers report, which sets the flag `repair.known`. The member adopts the highest reported promise, and learns
+//   the values up to the highest reported slot, `repair.through`.
+// - Some peer stays silent. The member then picks a round that is beyond any promise it can have forgotten,
+//   `repair.round`, and makes the others elect a leader in a later round.
+//
+// If most members are under repair, neither way works. The operator may then allow a _recovery election_, in which
+// those members take part, and which needs the promise of every voter.
 
 /** How often a silent peer is asked again once a quorum has reported. Giving up on it costs an election. */
 const silentTimeoutsMax = 2
@@ -31,8 +35,9 @@ export function isRepairing({ state }: MultiPaxosContext): boolean {
 }
 
 /**
- * Returns false while the member does not know its latest promise, which accepting a value might break. A promise in a
- * recovery election is beyond every forgotten one.
+ * Whether the member knows its latest promise, without which accepting a value might break that promise. It does if it
+ * is not under repair, if all peers have reported, or if it has since promised in a recovery election, whose round is
+ * beyond every forgotten one.
  */
 export function mayAccept({ state }: MultiPaxosContext): boolean {
   return state.repair?.known !== false || promisedRecoveryRound(state) !== undefined
@@ -58,7 +63,7 @@ export function repairWaitsFor({ repair, leader }: MultiPaxosState): string | un
 
 // Asking
 
-/** Called after the last record: asks all other members what they have promised and accepted. */
+/** Called at startup. If records were lost, asks all other members what they have promised and accepted. */
 export function beginRepair(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.repair === undefined) return
@@ -72,8 +77,9 @@ export function beginRepair(paxos: MultiPaxosContext): void {
 }
 
 /**
- * The members according to the readable records. Those outside the latest membership are placed at index 0, so they are
- * awaited only if the peers still name them.
+ * The members according to the readable records, as lists that each carry the slot (`index`) of their membership. Only
+ * the latest lists count as current. The first list has every member ever mentioned. Its slot is 0, so a former
+ * member is awaited only if the peers' reports still name it.
  */
 function knownMembers({ memberships }: MultiPaxosState, repair: Repair): PlacedMembers[] {
   const recorded = repair.members.flatMap(({ members }) => members)
@@ -84,6 +90,7 @@ function knownMembers({ memberships }: MultiPaxosState, repair: Repair): PlacedM
   return latest === undefined ? [all] : [all, withoutLeavingVoters(latest)]
 }
 
+/** The members that remain once this membership has fully taken effect. `learnersNext` are voters being demoted. */
 function withoutLeavingVoters({ index, membership }: PlacedMembership): PlacedMembers {
   const { voters, learners, learnersNext } = membership
   return { index, members: [...voters, ...learners, ...learnersNext] }
@@ -94,7 +101,7 @@ export function askPromises(paxos: MultiPaxosContext): void {
   const { state, env, options } = paxos
   if (state.repair?.known !== false) return
 
-  // Peers that have already responded may report that a silent one has since been removed.
+  // Ask even the peers that have reported, because a new report may show that a silent peer has since been removed.
   const { awaiting, told } = state.repair
   for (const peer of [...awaiting, ...told]) env.send(peer, { type: 'askPromise' })
   env.setTimer('repair', options.electionTimeoutMin, options.electionTimeoutMin)
@@ -103,7 +110,10 @@ export function askPromises(paxos: MultiPaxosContext): void {
   demandLaterRound(paxos, state.repair)
 }
 
-/** The first questions are lost if the connections were not open yet. A leader's heartbeat shows that they are now. */
+/**
+ * Called for a heartbeat. If the leader has not reported yet, the first requests were probably lost because the
+ * connections were not open. The heartbeat shows that they are open now, so ask again without waiting for the timer.
+ */
 export function askAgainIfUnheard({ state, env }: MultiPaxosContext, leader: NodeId): void {
   if (state.repair === undefined || state.reports?.[leader] !== undefined) return
   for (const peer of new Set([leader, ...state.repair.awaiting])) env.send(peer, { type: 'askPromise' })
@@ -117,13 +127,15 @@ export function onAskPromise(paxos: MultiPaxosContext, from: NodeId): void {
   if (!mayAccept(paxos)) return
 
   const memberships = possibleCandidates(paxos)
+  // The last slot that this member knows to be in use: accepted, decided, proposed by it, or found by its own repair.
   const last = Math.max(lastIndex(state), state.decided, state.nextSlot - 1, state.repair?.through ?? 0)
   env.send(from, { type: 'tellPromise', promised: state.promised, lastIndex: last, memberships })
 }
 
 /**
- * The latest members, preceded by the former voters for as long as an open slot needs them. This member refuses any
- * other candidate, even after a restart, because it records its decisions during a change (`refreshMembership`).
+ * The members that this one would accept as candidates, all of which the asking member must hear from. These are the
+ * latest members, preceded by the former voters if an undecided slot still needs those. The answer holds even after a
+ * restart, because a member writes its decisions to the journal during a membership change.
  */
 function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMembers[] {
   const latest = state.memberships.at(-1)
@@ -139,8 +151,10 @@ function possibleCandidates({ state, options }: MultiPaxosContext): PlacedMember
 // The first way: all peers report
 
 /**
- * Records a report. Together, the reports of all peers bound what was forgotten. No peer can hold this member's promise
- * for a ballot above its own promise. And no value was chosen beyond their last slots, since that takes a peer too.
+ * Records a report. Together, the reports of all peers bound what this member has forgotten:
+ *
+ * - A candidate promises its own ballot first. So this member promised nothing above the highest reported promise.
+ * - Choosing a value takes at least one peer. So this member helped to choose nothing beyond the highest reported slot.
  */
 export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, from: NodeId): void {
   const { state, env } = paxos
@@ -166,8 +180,9 @@ export function onTellPromise(paxos: MultiPaxosContext, message: TellPromise, fr
 // The second way: a later round
 
 /**
- * Sets `repair.round` if a quorum has reported and the rest stay silent. No candidate is ever `skippedRounds` ahead of
- * a whole quorum, so that round is beyond every forgotten promise.
+ * Sets `repair.round` if a quorum has reported and the other peers have stayed silent for several timeouts. By now this
+ * member has adopted the highest promise of that quorum. No candidate is ever `skippedRounds` ahead of a whole quorum,
+ * so a round that much higher is beyond every forgotten promise.
  */
 function giveUpOnSilentPeers(paxos: MultiPaxosContext, repair: Repair): void {
   const { state } = paxos
@@ -193,7 +208,10 @@ function hasQuorumReported({ state, options }: MultiPaxosContext): boolean {
   return voteResultOfAll(openElectorates(state, options.alpha), reporters) === 'won'
 }
 
-/** Deposes any leader up to `repair.round`, and tells every possible candidate where to continue. */
+/**
+ * Sends the peers a refusal that names `repair.round`. A leader up to that round steps down, and the next candidate
+ * chooses a later round.
+ */
 function demandLaterRound({ env }: MultiPaxosContext, { round, told }: Repair): void {
   if (round === undefined) return
   for (const peer of told) env.send(peer, { type: 'refused', promised: startOfRound(round) })
@@ -201,25 +219,27 @@ function demandLaterRound({ env }: MultiPaxosContext, { round, told }: Repair): 
 
 // The end
 
-/**
- * Ends the repair once nothing that this member may have forgotten can matter. That holds in two cases:
- *
- * - All peers have reported, and this member has decided every slot in which it or any of them had accepted a value.
- * - A value that was first proposed after `repair.round` is decided. That round's leader had promises from a quorum
- *   without this member. They reported every value that this member had helped to choose, and refuse earlier ballots.
- *   A leader that was elected in or after a recovery round has likewise learned everything that is left.
- */
-export function endRepair(paxos: MultiPaxosContext): void {
+/** Ends the repair once nothing that this member may have forgotten can matter. */
+export function endRepairIfComplete(paxos: MultiPaxosContext): void {
   const { state } = paxos
   const { repair } = state
   if (repair === undefined) return
 
+  // The first way: all peers have reported, and this member has decided every slot in which any of them had a value.
   const hasAllSlots = repair.known && state.decided >= repair.through
+
+  // The second way: this member has decided a value that was first proposed after `repair.round` (`decidedTerm` is the
+  // highest such round). The leader that proposed it was elected by a quorum without this member. That quorum reported
+  // every value that this member had helped to choose, and now refuses all earlier ballots.
   const hasLaterLeader = state.decidedTerm > (repair.round ?? Infinity)
+
+  // Likewise, a leader that was elected in or after a recovery election has learned every value that is left.
   const hasRecovered = state.decidedTerm >= (promisedRecoveryRound(state) ?? Infinity)
+
   if (!hasAllSlots && !hasLaterLeader && !hasRecovered) return
 
-  // A snapshot does not raise the promise, which must cover the forgotten ones.
+  // From now on, the promise must be at least as high as any forgotten one. If all peers have reported, it already is.
+  // Otherwise raise it to the new leader's round. It may still be lower, if the decisions arrived in a snapshot.
   const promised = repair.known ? state.promised : highest(state.promised, startOfRound(state.decidedTerm))
   recordRepaired(paxos, promised)
 }

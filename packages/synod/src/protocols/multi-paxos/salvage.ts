@@ -4,26 +4,26 @@ import { isVoid, positionOf } from './log.ts'
 import type { MultiPaxosState } from './state.ts'
 
 /**
- * The accepted commands after the snapshot, for disaster recovery. They end at the first empty slot: another member may
- * have accepted a value there, and the commands after it may depend on that value.
- *
- * A no-op yields undefined, and so does a _void_ command: one that follows a value of a later term, and is therefore
- * never applied. `decided` is the last slot that the journal records as decided, and `omitted` counts the values after
- * the first empty slot.
+ * Extracts the commands after the snapshot from a member's restored state, for disaster recovery. The list ends at the
+ * first empty slot, because another member may have accepted a value there, on which the later commands depend.
  */
 export function salvage(state: MultiPaxosState): SalvagedLog {
   connectLogToSnapshot(state)
   const base = positionOf(state.snapshot)
   const slots = state.log.slice(base.index - state.compacted)
 
+  // A slot yields undefined if it holds a no-op, or a _void_ command. A command is void if it follows a value of a
+  // later term, and is then never applied.
   const commands: (Command | undefined)[] = []
-  let { term } = base
+  let highestTerm = base.term
   for (const accepted of slots) {
     if (accepted === undefined) break
-    commands.push(isVoid(accepted.value, term) ? undefined : accepted.value.command)
-    term = Math.max(term, accepted.value.term)
+    commands.push(isVoid(accepted.value, highestTerm) ? undefined : accepted.value.command)
+    highestTerm = Math.max(highestTerm, accepted.value.term)
   }
 
+  // `omitted` counts the values after the first empty slot. `claimed` is the last decided slot according to the
+  // journal.
   const omitted = slots.slice(commands.length).filter((accepted) => accepted !== undefined).length
   return { commands, decided: state.claimed, omitted }
 }

@@ -4,7 +4,10 @@ import { hardState } from './durable.ts'
 import { positionOf, termThrough } from './log.ts'
 import { record, type MultiPaxosContext } from './multi-paxos-context.ts'
 
-/** The ID for a snapshot at `index`, which ties the state to its slot ("Paxos Made Live", §5.5). */
+/**
+ * Builds the ID for a snapshot of the state after slot `index`. A member that starts from the snapshot lacks the log up
+ * to there, so the ID records the highest term and the membership as of that slot ("Paxos Made Live", §5.5).
+ */
 export function snapshotAt({ state, options }: MultiPaxosContext, index: Index): SnapshotId {
   assert(index <= state.decided, 'only what is decided is in a snapshot')
   if (state.snapshot?.index === index) return state.snapshot
@@ -18,6 +21,7 @@ export function compact(paxos: MultiPaxosContext, snapshot: SnapshotId, through:
   assert(snapshot.index <= state.decided && through <= snapshot.index, 'only what a snapshot covers is compacted')
   if (snapshot.index < positionOf(state.snapshot).index) return
 
-  const until = Math.max(through, state.compacted)
-  record(paxos, { type: 'snapshot', ...hardState(state), snapshot, through: until })
+  // The log may already be compacted further than the caller asks. `hardState` adds the fields that every record has.
+  const compacted = Math.max(through, state.compacted)
+  record(paxos, { type: 'snapshot', ...hardState(state), snapshot, through: compacted })
 }

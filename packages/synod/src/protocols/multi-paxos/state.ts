@@ -3,8 +3,8 @@ import { noBallot } from './ballot.ts'
 import type { Accepted, Ballot, PlacedMembership, Repair, TellPromise } from './messages.ts'
 
 /**
- * Every member is acceptor and learner at all times. A canvasser asks for support, a candidate is in phase 1, and a
- * leader in phase 2.
+ * What a member does as a proposer. A _canvasser_ asks the others whether they would elect it, a _candidate_ runs phase
+ * 1 of Paxos, and a _leader_ runs phase 2. In every role, the member is also an acceptor and a learner.
  */
 export type Role = 'follower' | 'canvasser' | 'candidate' | 'leader'
 
@@ -28,27 +28,35 @@ export interface Progress {
   /** The latest round that the member has responded to. */
   round: number
   /**
-   * The latest round for which it has sent a sign of life. Unlike `round`, it says nothing about what it has stored.
+   * The latest round for which the member has sent a sign of life, which it does while its response waits for a slow
+   * disk. Unlike `round`, this says nothing about what the member has stored.
    */
   liveRound?: number
   /** The member has decided up to here. */
   decided: Index
   /** The highest decided slot that was announced to the member. */
   toldDecided: Index
-  /** The highest slot that the member has accepted in this ballot. Initially, the last slot that is not sent to it. */
+  /**
+   * The highest slot that the member has accepted in this ballot. It starts at the last slot that was proposed before
+   * the leader began to track the member.
+   */
   accepted: Index
-  /** The leader's next slot when it last resent values that the member had skipped. */
+  /**
+   * The leader's `nextSlot` when it last resent lost values. It resends no more until the member has accepted that
+   * slot.
+   */
   resentBefore?: Index
-  /** The latest heartbeat round that began while values were still on their way to the member. */
+  /** The latest round whose heartbeat may have overtaken values that were still queued for the member. */
   overtakingRound?: number
   /** Set for a removed member until it learns of its removal, or for a limited number of election timeouts. */
   removedPeer: RemovedPeer | undefined
 }
 
-/** The leader's view of a removed member, to which it keeps sending until that knows of its removal. */
+/** A removed member, to which the leader keeps sending until the member knows of its removal. */
 interface RemovedPeer {
   /** The leader's round at the removal. A response to a later one shows that the member was told. */
   readonly round: number
+  /** The number of election timeouts after which the leader gives up. */
   timeoutsLeft: number
 }
 
@@ -58,8 +66,9 @@ export interface OpenSlot {
   readonly accepted: NodeId[]
   /** Whether a quorum has accepted it. The slot stays open until all earlier ones are decided too. */
   chosen: boolean
+  /** The size of the value, which counts toward `uncommittedBytes`. */
   readonly bytes: number
-  /** The leader's round when the value was last sent. */
+  /** The leader's heartbeat round when the value was last sent. */
   sent: number
 }
 
@@ -69,7 +78,7 @@ export interface PendingRead {
   readonly id: ReadId
   /** The read may be served once this slot has been applied. */
   readonly index: Index
-  /** A round that started after the read arrived, or 0 if none has started yet. */
+  /** The heartbeat round that confirms the read, which began after the read arrived. 0 if none has begun yet. */
   round: number
 }
 
@@ -87,7 +96,7 @@ export interface MultiPaxosState {
   snapshot: SnapshotId | undefined
   /** The chosen memberships, in order of their slots: they determine the quorum of each slot. */
   memberships: PlacedMembership[]
-  /** The highest decided slot according to the latest record. It never exceeds `decided` at run time. */
+  /** The last decided slot according to the journal. While the member runs, it is at most `decided`. */
   claimed: Index
   /** Set while the member is recovering lost records. */
   repair: Repair | undefined
@@ -99,23 +108,29 @@ export interface MultiPaxosState {
   leader: NodeId | undefined
   /** Whether a leader was heard from within `electionTimeoutMin`. A timer clears it, so the state holds no time. */
   heardFromLeader: boolean
-  /** After `suspectLeader`, the number of election timeouts that are still shortened. A leader's message clears it. */
+  /**
+   * Once the host suspects that the leader has failed, the next few election timeouts are shortened. This is how many
+   * are left. A message from a leader clears it.
+   */
   earlyRetriesLeft?: number | undefined
   /** Set while this member must not become the leader, for example because its disk is full. */
   ineligible?: boolean
-  /** Set if the operator accepts a recovery from a reverted majority. */
+  /** Set if the operator allows a special election after most members have lost records. See recovery.ts. */
   recovery?: RecoveryStage | undefined
   /** The highest round in any message so far. */
   highestRoundSeen: Term
-  /** All slots up to this one are chosen and have been reported as decided. */
+  /** All slots up to this one are chosen, and their values have been passed to the host. */
   decided: Index
-  /** The highest term among the decided values. A later command from an older term is void (README, "Terms"). */
+  /** The highest term among the decided values. A command from an older term that is decided later becomes a no-op. */
   decidedTerm: Term
   /** A quorum of the newest membership has decided up to here. */
   stable: Index
-  /** The membership that this member uses. It is joint until a chosen change has fully taken effect. */
+  /**
+   * The membership that this member uses. A chosen change takes effect some slots later. Until then, this combines the
+   * old and new voters, and `settled` is false.
+   */
   activeMembership: PlacedMembership & { readonly settled: boolean }
-  /** The leader's decided slot two heartbeats ago. Any value up to it that is still missing was lost. */
+  /** How far the leader had decided at its previous heartbeat. A value up to there that is still missing was lost. */
   missed: Index
   /** Whether the missing slots have been requested. */
   learning: boolean
@@ -123,13 +138,13 @@ export interface MultiPaxosState {
   learnBackoff?: number | undefined
   /** Set while a candidate is waiting for a large promise from this member. */
   isSendingPromise?: true | undefined
-  /** The last large promise that this member has sent. */
+  /** The round and first slot of the last large promise that this member has sent, to recognize a repeated request. */
   largePromise?: { readonly round: Term; readonly first: Index }
   /** The last round in which this member has sent a promise to a candidate since it started. */
   promisedRound?: Term
-  /** The peers' responses since this member started with lost records. */
+  /** After a start with lost records: each peer's report of what it has promised and accepted. */
   reports?: Record<NodeId, TellPromise>
-  /** For how many election timeouts a quorum has reported, while other peers were silent. */
+  /** After a start with lost records: for how many election timeouts a quorum has reported, but not all peers. */
   silentTimeouts?: number
 
   // Volatile, on canvassers and candidates.
@@ -148,6 +163,7 @@ export interface MultiPaxosState {
 
   // Volatile, on leaders, reset in each ballot.
 
+  /** What the leader knows about each member. */
   progress: Record<NodeId, Progress>
   /** The slots that are proposed but not decided. */
   open: Record<Index, OpenSlot>
@@ -161,16 +177,18 @@ export interface MultiPaxosState {
   changedAt: Index
   /** Counts heartbeats and batches of reads, and responses echo it. It is unrelated to the round of a ballot. */
   round: number
-  /** The rounds of the last two heartbeats, and the decided slot at the last one. */
+  /** The values of `round` at the last two heartbeats, and the last decided slot at the latest one. */
   heartbeatRounds: { previous: number; latest: number; decided: Index }
-  /** If a member has a long round trip: `heartbeatRounds.decided` at earlier heartbeats, newest first. */
+  /** Earlier values of `heartbeatRounds.decided`, newest first. Kept only if some member has a long round trip. */
   earlierCommits?: readonly Index[]
+  /** The total size of the values in `open`. */
   uncommittedBytes: number
   reads: PendingRead[]
   /** The target of a leadership transfer in progress. The leader accepts no proposals meanwhile. */
   transfer: NodeId | undefined
 }
 
+/** The membership of a member that has not learned any yet. */
 const noMembers = {
   voters: [],
   outgoing: [],

@@ -10,7 +10,10 @@ import { lastIndex } from './log.ts'
 import type { MultiPaxosContext } from './multi-paxos-context.ts'
 import { isRepairing, isUnrepairable, repairWaitsFor } from './repair.ts'
 
-/** A live, read-only view of the engine's state for its host. It is read in every tick, so it allocates no objects. */
+/**
+ * A live, read-only view of the engine's state for its host. `EngineStatus` documents the properties. The host reads
+ * them very often, so they are getters on the state instead of a copy of it.
+ */
 export class MultiPaxosStatus implements EngineStatus {
   private readonly paxos: MultiPaxosContext
 
@@ -34,7 +37,7 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.decided
   }
 
-  /** Every journal record carries the decided slot. */
+  /** The member still knows after a restart how far it had decided, because every journal record says so. */
   readonly remembersDecided = true
 
   get lastIndex(): Index {
@@ -45,7 +48,10 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.compacted
   }
 
-  /** A membership counts only once it is chosen, because until then it may be overwritten. */
+  /**
+   * The same as `committedMembership`. In Multi-Paxos, a proposed membership may still be overwritten, so it counts
+   * only once it is chosen.
+   */
   get membership(): Membership {
     return this.paxos.state.activeMembership.membership
   }
@@ -54,11 +60,13 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.activeMembership.membership
   }
 
+  /** The removed members to which the leader still sends, so that they learn of their removal. */
   get removedPeers(): readonly NodeId[] {
     const { progress } = this.paxos.state
     return Object.keys(progress).filter((id) => progress[id]?.removedPeer !== undefined)
   }
 
+  /** On the leader, the highest slot that this member has accepted. */
   reached(id: NodeId): Index | undefined {
     return this.leading ? this.paxos.state.progress[id]?.accepted : undefined
   }
@@ -67,6 +75,7 @@ export class MultiPaxosStatus implements EngineStatus {
     return this.paxos.state.snapshot
   }
 
+  /** Whether the member has lost journal records, and is recovering them from its peers. */
   get repairing(): boolean {
     return isRepairing(this.paxos)
   }

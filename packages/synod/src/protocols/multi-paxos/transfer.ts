@@ -20,9 +20,10 @@ export function transfer(paxos: MultiPaxosContext, to: NodeId | undefined): bool
   const backlog = env.backlog?.(target) ?? 0
   const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
   env.setTimer('transfer', timeout, timeout)
-  // On slow disks, the host extends the timer by the time of this many syncs.
+  // The handover also takes a few disk syncs (`transferSyncs`). If disks are slow, the host extends the timer for them.
   env.allowForSyncs?.('transfer', transferSyncs)
 
+  // Tell the target what is decided. If it has caught up already, it can take over at once.
   informSuccessor(paxos, target)
   continueTransfer(paxos)
   return true
@@ -42,15 +43,16 @@ export function mostCaughtUp(paxos: MultiPaxosContext): NodeId | undefined {
 }
 
 /**
- * Tells the target to campaign if no slot is open and it has decided them all. Called after each acknowledgement and at
- * each heartbeat, since the message may be lost.
+ * Tells the target to campaign, once all proposals are decided both here and on the target. This is called after each
+ * of the target's acknowledgements, and also at each heartbeat in case the message was lost.
  */
 export function continueTransfer(paxos: MultiPaxosContext): void {
   const { state, env } = paxos
   if (state.role !== 'leader' || state.transfer === undefined) return
 
   const target = state.progress[state.transfer]
-  if (target === undefined || state.nextSlot !== state.decided + 1 || target.decided < state.decided) return
+  const hasUndecidedProposals = state.nextSlot !== state.decided + 1
+  if (target === undefined || hasUndecidedProposals || target.decided < state.decided) return
   env.sendAhead(state.transfer, { type: 'handOver', ballot: state.promised })
 }
 

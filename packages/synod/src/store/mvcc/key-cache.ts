@@ -2,10 +2,11 @@ import type { KeyTable } from './key-table.ts'
 import type { KeyId } from '../key.ts'
 
 /*
- * The table is an array of 32-bit words, divided into buckets. A bucket fills one CPU cache line:
+ * The hash table is an array of 32-bit words, divided into buckets that each fill one CPU cache line. The lowest bits
+ * of a key's hash select its bucket. The highest five bits put the hash into one of 32 _classes_.
  *
- *     words 0 to 13    seven slots, each with a key's ID (0 if the slot is free) and its hash
- *     word 14          a bitmap of the hash classes that the bucket has evicted (see `classBitOf`)
+ *     words 0 to 13    seven slots of two words: a key's ID (0 if the slot is free), and then its hash
+ *     word 14          one bit for each class, which is set once the bucket has evicted a key of that class
  *     word 15          the number of evictions, which selects the slot to evict next
  */
 const wordsPerBucket = 16
@@ -14,25 +15,30 @@ const slotWords = 2 * slotsPerBucket
 const evictedClassesWord = slotWords
 const evictionCountWord = slotWords + 1
 
-/** The average load at which the cache grows. One bucket in twenty then overflows. A key costs 16 to 32 bytes. */
+/**
+ * The cache doubles when it has more than this many keys per bucket on average. At that load, one bucket in twenty
+ * overflows. A key costs between 16 and 32 bytes.
+ */
 const keysPerBucket = 4
-/** Buckets migrated per insertion while the cache grows. Until all are migrated, it uses 50% more memory. */
+/** While the cache grows, each insertion moves this many buckets. Until all are moved, both arrays take up memory. */
 const bucketsMovedPerInsertion = 8
 
 /**
  * A hash table from a key's bytes to its ID, which `KeyIndex` tries before the tree. It finds most keys in two memory
  * accesses, where the tree needs dozens.
  *
- * A full bucket evicts an ID, and remembers the class of its hash (the top five bits). From then on, a miss in that
- * bucket and class falls back to the tree. Deliberate hash collisions therefore cost no more than a tree search. The
- * cache never affects the store's results.
+ * A full bucket evicts a key to make room, so a miss does not always mean that the store lacks the key. If the bucket
+ * has ever evicted a key of the same class, `find` tells the caller to search the tree. Keys that were chosen to
+ * collide therefore cost no more than a tree search, and the cache never affects the store's results.
  */
 export class KeyCache {
+  /** The records of the keys, which have their bytes. */
   private readonly table: KeyTable
   private words = new Uint32Array(wordsPerBucket)
-  /** While the cache grows, the old table of half the size. Its first `moved` buckets are already in `words`. */
+  /** While the cache grows, the previous array, which has half the size of `words`. */
   private oldWords: Uint32Array | undefined
-  private moved = 0
+  /** How many buckets of `oldWords`, counted from the first, have been moved to `words`. */
+  private bucketsMoved = 0
 
   constructor(table: KeyTable) {
     this.table = table
@@ -42,9 +48,9 @@ export class KeyCache {
   find(key: Uint8Array, hash: number): KeyId | undefined {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
-    for (let at = bucket; at < bucket + slotWords; at += 2) {
-      if (words[at + 1] !== hash) continue
-      const id = words[at] ?? 0
+    for (let slot = bucket; slot < bucket + slotWords; slot += 2) {
+      if (words[slot + 1] !== hash) continue
+      const id = words[slot] ?? 0
       if (id !== 0 && this.table.has(id, key)) return id
     }
 
@@ -68,7 +74,7 @@ export class KeyCache {
   guess(hash: number): KeyId {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
-    for (let at = bucket; at < bucket + slotWords; at += 2) if (words[at + 1] === hash) return words[at] ?? 0
+    for (let slot = bucket; slot < bucket + slotWords; slot += 2) if (words[slot + 1] === hash) return words[slot] ?? 0
     return 0
   }
 
@@ -76,7 +82,7 @@ export class KeyCache {
    * Adds a key that is new to the store, or that only the tree found. Returns the evicted ID, or 0 if there is none.
    */
   keep(id: KeyId, hash: number): KeyId {
-    this.grow()
+    this.growStep()
     const words = this.wordsFor(hash)
     return putInBucket(words, bucketOf(words, hash), id, hash)
   }
@@ -85,19 +91,22 @@ export class KeyCache {
   drop(id: KeyId, hash: number): void {
     const words = this.wordsFor(hash)
     const bucket = bucketOf(words, hash)
-    for (let at = bucket; at < bucket + slotWords; at += 2) if (words[at] === id) words[at] = 0
+    for (let slot = bucket; slot < bucket + slotWords; slot += 2) if (words[slot] === id) words[slot] = 0
   }
 
-  /** Rehashing everything at once would stall the store, so each insertion migrates a few buckets. */
-  private grow(): void {
+  /**
+   * Starts to grow the cache if it is too full, or continues to do so. Moving all keys at once would stall the store,
+   * so each call moves only a few buckets.
+   */
+  private growStep(): void {
     const { oldWords } = this
     if (oldWords === undefined) {
-      // This is `keys <= buckets * keysPerBucket`, with both sides multiplied by `wordsPerBucket`.
-      const hasCapacity = this.table.size * wordsPerBucket <= this.words.length * keysPerBucket
+      const buckets = this.words.length / wordsPerBucket
+      const hasCapacity = this.table.size <= buckets * keysPerBucket
       if (hasCapacity) return
 
       this.oldWords = this.words
-      this.moved = 0
+      this.bucketsMoved = 0
       this.words = new Uint32Array(2 * this.words.length)
       return
     }
@@ -106,59 +115,62 @@ export class KeyCache {
   }
 
   private moveBucket(oldWords: Uint32Array): void {
-    const bucket = this.moved * wordsPerBucket
+    const bucket = this.bucketsMoved * wordsPerBucket
 
-    // The bucket splits into two, and either may be the home of a key that it has evicted.
+    // In the larger array, the bucket splits into two: one at the same index, and one in the new upper half. A key that
+    // was evicted may belong to either, so both inherit the evicted classes.
     const evictedClasses = oldWords[bucket + evictedClassesWord] ?? 0
     this.words[bucket + evictedClassesWord] = evictedClasses
     this.words[bucket + oldWords.length + evictedClassesWord] = evictedClasses
 
-    for (let at = bucket; at < bucket + slotWords; at += 2) {
-      const hash = oldWords[at + 1] ?? 0
-      if (oldWords[at] !== 0) putInBucket(this.words, bucketOf(this.words, hash), oldWords[at] ?? 0, hash)
+    for (let slot = bucket; slot < bucket + slotWords; slot += 2) {
+      const hash = oldWords[slot + 1] ?? 0
+      if (oldWords[slot] !== 0) putInBucket(this.words, bucketOf(this.words, hash), oldWords[slot] ?? 0, hash)
     }
 
-    this.moved++
-    if (this.moved * wordsPerBucket === oldWords.length) this.oldWords = undefined
+    this.bucketsMoved++
+    if (this.bucketsMoved * wordsPerBucket === oldWords.length) this.oldWords = undefined
   }
 
   /** The table that has the bucket for this hash: the old one, until that bucket has been migrated. */
   private wordsFor(hash: number): Uint32Array {
     const { oldWords } = this
-    return oldWords !== undefined && bucketOf(oldWords, hash) >= this.moved * wordsPerBucket ? oldWords : this.words
+    return oldWords !== undefined && bucketOf(oldWords, hash) >= this.bucketsMoved * wordsPerBucket
+      ? oldWords
+      : this.words
   }
 }
 
-/** The index of the bucket's first word. */
+/** The index of the first word of this hash's bucket. The array's length is a power of two. */
 function bucketOf(words: Uint32Array, hash: number): number {
   return (hash * wordsPerBucket) & (words.length - 1)
 }
 
-/** The hash's class, as one of 32 bits. It comes from the highest bits, because the lowest select the bucket. */
+/** The bit that stands for this hash's class in a bucket's word of evicted classes. */
 function classBitOf(hash: number): number {
   return 1 << (hash >>> 27)
 }
 
 /** Puts an ID into a free slot of the bucket, or else evicts the slots in turn. Returns the evicted ID, or 0. */
 function putInBucket(words: Uint32Array, bucket: number, id: KeyId, hash: number): KeyId {
-  let to = bucket
-  while (to < bucket + slotWords && words[to] !== 0) to += 2
+  let slot = bucket
+  while (slot < bucket + slotWords && words[slot] !== 0) slot += 2
 
-  const isFull = to === bucket + slotWords
+  const isFull = slot === bucket + slotWords
   if (isFull) {
     const evictions = words[bucket + evictionCountWord] ?? 0
     words[bucket + evictionCountWord] = evictions + 1
-    to = bucket + 2 * (evictions % slotsPerBucket)
-    words[bucket + evictedClassesWord] = (words[bucket + evictedClassesWord] ?? 0) | classBitOf(words[to + 1] ?? 0)
+    slot = bucket + 2 * (evictions % slotsPerBucket)
+    words[bucket + evictedClassesWord] = (words[bucket + evictedClassesWord] ?? 0) | classBitOf(words[slot + 1] ?? 0)
   }
 
-  const replaced = words[to] ?? 0
-  words[to] = id
-  words[to + 1] = hash
+  const replaced = words[slot] ?? 0
+  words[slot] = id
+  words[slot + 1] = hash
   return replaced
 }
 
-/** FNV-1a with an extra mixing step, because the lowest bits select the bucket. */
+/** The FNV-1a hash, with the high bits mixed into the low ones at the end, because those select the bucket. */
 export function hashOf(bytes: Uint8Array): number {
   let hash = 0x811c_9dc5
   for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ (bytes[i] ?? 0), 0x0100_0193)

@@ -6,14 +6,16 @@ import { KeyTree } from './key-tree.ts'
 import type { KeyId } from '../key.ts'
 
 /**
- * Finds a key's ID by its bytes, for the `Store`. The sorted tree has all keys, and the faster cache has most of them.
+ * Finds a key's ID by its bytes. It combines a sorted tree, which has all keys, with a faster cache, which has most.
  *
- * A snapshot lists keys in the order of their changes, and inserting each into the tree would take half the time of a
- * restore. So a restore calls `deferOrder`, adds all keys, and then runs `order`, which sorts them and builds the tree
- * in one pass. Until then, the tree has only the keys that the cache evicted, and its key counts are meaningless.
+ * Restoring a snapshot is a special case. A snapshot does not list its keys in key order, and inserting them into the
+ * tree one by one would take half the time of the restore. So a restore calls `deferOrder`, adds all keys, and then
+ * runs `order`, which sorts the keys and builds the tree in one pass. While ordering is deferred, the tree has only the
+ * keys that the cache has evicted, and its counts of keys are meaningless.
  */
 export class KeyIndex {
   readonly tree: KeyTree
+  /** The records of the keys, which have their bytes. */
   private readonly table: KeyTable
   readonly cache: KeyCache
   /** All keys while ordering is deferred, followed by spare capacity. Undefined at all other times. */
@@ -28,11 +30,12 @@ export class KeyIndex {
   /** Returns 0 if the store does not know the key. */
   find(bytes: Uint8Array): KeyId {
     const hash = hashOf(bytes)
+    // The cache answers with an ID, with 0 if it is sure that the key is absent, or with undefined if it cannot tell.
     const cached = this.cache.find(bytes, hash)
     if (cached !== undefined) return cached
 
     const found = this.tree.find(keyText(bytes))
-    if (found !== 0) this.keep(found, hash)
+    if (found !== 0) this.addToCache(found, hash)
     return found
   }
 
@@ -40,11 +43,11 @@ export class KeyIndex {
   add(key: KeyId, bytes: Uint8Array): void {
     if (this.unordered === undefined) this.tree.insert(key, keyText(bytes))
     else this.unordered = withKeyAt(this.unordered, this.table.size - 1, key)
-    this.keep(key, hashOf(bytes))
+    this.addToCache(key, hashOf(bytes))
   }
 
   /** Puts the key into the cache, which may evict another one. */
-  private keep(key: KeyId, hash: number): void {
+  private addToCache(key: KeyId, hash: number): void {
     const evicted = this.cache.keep(key, hash)
     const treeHasAllKeys = this.unordered === undefined
     if (evicted === 0 || treeHasAllKeys) return
@@ -54,7 +57,10 @@ export class KeyIndex {
     if (this.tree.find(text) === 0) this.tree.insert(evicted, text)
   }
 
-  /** Updates the tree's counts of existing keys, after a key in the index was recreated (1) or deleted (-1). */
+  /**
+   * A deleted key stays in the index for reads of the past, but the tree counts only keys that exist. Call this after
+   * an indexed key was deleted (-1) or created again (1).
+   */
   recount(bytes: Uint8Array, change: 1 | -1): void {
     if (this.unordered === undefined) this.tree.recount(keyText(bytes), change)
   }

@@ -7,30 +7,29 @@ export const leafCapacity = 64
 const leavesPerBlock = 1024
 
 /**
- * A leaf of the `KeyTree`, with the IDs of up to 64 keys in key order. Deleted keys stay in their leaf until their
- * history is reclaimed, so `length` counts all keys and `count` only the existing ones.
+ * A leaf of the `KeyTree`, with the IDs of up to 64 keys in key order. The `KeyTable` has each key's bytes, and knows
+ * whether the key _exists_. A key that was deleted does not exist, but stays in its leaf for reads of the past.
  */
 export class Leaf {
-  /** The key IDs of this leaf and of the others that share the allocation. */
+  /** An array that many leaves share. This leaf owns the `leafCapacity` elements that begin at `offset`. */
   readonly ids: Uint32Array
-  /** The offset of this leaf's part of `ids`. */
-  readonly from: number
+  readonly offset: number
   /** How many keys the leaf holds, including deleted ones. */
   length = 0
   /** How many of its keys exist, that is, are not deleted. */
   count = 0
 
-  constructor(ids: Uint32Array, from: number) {
+  constructor(ids: Uint32Array, offset: number) {
     this.ids = ids
-    this.from = from
+    this.offset = offset
   }
 
   at(index: number): KeyId {
-    return this.ids[this.from + index] ?? 0
+    return this.ids[this.offset + index] ?? 0
   }
 
   /** The index at which the key `text` is or would be inserted, which is the number of smaller keys in the leaf. */
-  placeOf(table: KeyTable, text: KeyText): number {
+  indexFor(table: KeyTable, text: KeyText): number {
     let low = 0
     let high = this.length
     while (low < high) {
@@ -43,15 +42,15 @@ export class Leaf {
 
   /** Returns the key's ID, or 0 if it is not in this leaf. */
   find(table: KeyTable, text: KeyText): KeyId {
-    const index = this.placeOf(table, text)
+    const index = this.indexFor(table, text)
     const found = index < this.length ? this.at(index) : 0
     return found !== 0 && table.compare(found, text) === 0 ? found : 0
   }
 
   /** Inserts a key that exists, so both `length` and `count` grow. */
   insert(index: number, key: KeyId): void {
-    const at = this.from + index
-    this.ids.copyWithin(at + 1, at, this.from + this.length)
+    const at = this.offset + index
+    this.ids.copyWithin(at + 1, at, this.offset + this.length)
     this.ids[at] = key
     this.length++
     this.count++
@@ -59,23 +58,23 @@ export class Leaf {
 
   /** Fills an empty leaf with sorted keys. */
   fill(keys: Uint32Array, table: KeyTable): void {
-    this.ids.set(keys, this.from)
+    this.ids.set(keys, this.offset)
     this.length = keys.length
     for (let i = 0; i < keys.length; i++) if (table.exists(this.at(i))) this.count++
   }
 
   /** Removes a key that is already deleted. `count` does not include it, and so stays the same. */
   remove(index: number): void {
-    const at = this.from + index
-    this.ids.copyWithin(at, at + 1, this.from + this.length)
+    const at = this.offset + index
+    this.ids.copyWithin(at, at + 1, this.offset + this.length)
     this.length--
   }
 
   /** Moves the keys from `index` onward to the end of another leaf. */
   moveTo(other: Leaf, index: number, table: KeyTable): void {
-    const from = this.from + index
-    const end = this.from + this.length
-    const to = other.from + other.length
+    const from = this.offset + index
+    const end = this.offset + this.length
+    const to = other.offset + other.length
     other.ids.set(this.ids.subarray(from, end), to)
 
     // Count the existing keys among those that move. If the leaf has no deleted key, that is all of them.
@@ -90,8 +89,11 @@ export class Leaf {
   }
 }
 
-/** Allocates leaves in blocks, which are arrays that many leaves share. Block sizes double up to `leavesPerBlock`. */
-export class Leaves {
+/**
+ * Allocates leaves. To avoid one small array per leaf, it cuts them from large arrays (blocks). Each block is twice as
+ * large as the one before, up to `leavesPerBlock` leaves.
+ */
+export class LeafPool {
   private block = new Uint32Array(leafCapacity)
   /** How many leaves of the current block have been handed out. */
   private used = 0
@@ -100,7 +102,7 @@ export class Leaves {
   /** Returns an empty leaf, in the memory of a freed one if there is any. */
   take(): Leaf {
     const freed = this.freed.pop()
-    if (freed !== undefined) return new Leaf(freed.ids, freed.from)
+    if (freed !== undefined) return new Leaf(freed.ids, freed.offset)
 
     const leavesInBlock = this.block.length / leafCapacity
     if (this.used === leavesInBlock) {

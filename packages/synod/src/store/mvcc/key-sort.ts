@@ -1,13 +1,17 @@
 import type { KeyTable } from './key-table.ts'
 
-/** How many keys one step processes. */
+/** The sort yields to other work after it has processed about this many keys. */
 export const keysPerSortStep = 65_536
 /** Groups of up to this size use insertion sort. */
 const smallGroupMax = 16
-/** A digit is what a key is sorted by at one depth: 0 if the key has ended, or else its byte there plus one. */
+/**
+ * Keys are sorted by one _digit_ at a time: a byte plus one (1 to 256), or 0 if the key is too short to have that byte.
+ */
 const digitCount = 257
 
-/** The keys from `from` up to `to`, whose first `depth` bytes are equal. */
+/**
+ * The part of the array from index `from` up to `to` (exclusive), in which all keys share their first `depth` bytes.
+ */
 interface Group {
   readonly from: number
   readonly to: number
@@ -28,6 +32,7 @@ export function* sortKeys(table: KeyTable, keys: Uint32Array): Generator<void, v
   }
 
   const countingSort = new CountingSort(table, keys)
+  // A stack of the groups that are not sorted yet.
   const groups: Group[] = [{ from: 0, to: keys.length, depth: 0 }]
   let work = 0
   for (let group = groups.pop(); group !== undefined; group = groups.pop()) {
@@ -43,14 +48,18 @@ export function* sortKeys(table: KeyTable, keys: Uint32Array): Generator<void, v
   }
 }
 
-/** A counting sort of one group by one byte. */
+/**
+ * A counting sort of one group by one digit. It counts the keys that have each digit, computes from the counts where
+ * each subgroup begins, and then moves the keys there.
+ */
 class CountingSort {
   private readonly table: KeyTable
   private readonly keys: Uint32Array
+  /** Scratch space, in which the keys are arranged before they are copied back to `keys`. */
   private readonly sorted: Uint32Array
-  /** For each key, the byte by which it is being sorted plus one, or 0 if the key has ended. */
+  /** The current digit of the key at each index. */
   private readonly digits: Uint16Array
-  /** For each digit, first the number of keys that have it, and then the position for the next such key. */
+  /** For each digit: at first the number of keys that have it, and later the index at which the next such key goes. */
   private readonly positions = new Uint32Array(digitCount)
 
   constructor(table: KeyTable, keys: Uint32Array) {
@@ -62,37 +71,38 @@ class CountingSort {
 
   /** Sorts the group by one byte, and adds the subgroups that need more sorting to `groups`. */
   *split({ from, to, depth }: Group, groups: Group[]): Generator<void, void> {
-    // Count the keys that have each digit.
     this.positions.fill(0)
     for (let at = from; at < to; at += keysPerSortStep) {
       if (at > from) yield
-      this.count(at, Math.min(to, at + keysPerSortStep), depth)
+      this.countDigits(at, Math.min(to, at + keysPerSortStep), depth)
     }
 
-    const allShareDigit = this.positions[this.digits[from] ?? 0] === to - from
-    this.divide(from, depth + 1, groups)
-    // With a single subgroup, no key has to move.
+    // If the first key's digit was counted for every key, the group is already in order by this digit.
+    const firstDigit = this.digits[from] ?? 0
+    const allShareDigit = this.positions[firstDigit] === to - from
+    this.layOutSubgroups(from, depth + 1, groups)
     if (allShareDigit) return
 
     for (let at = from; at < to; at += keysPerSortStep) {
       if (at > from) yield
-      this.move(at, Math.min(to, at + keysPerSortStep))
+      this.moveToSubgroups(at, Math.min(to, at + keysPerSortStep))
     }
     this.keys.set(this.sorted.subarray(from, to), from)
   }
 
   /** Records the digit of each of these keys at `depth`, and counts the keys that have each digit. */
-  private count(from: number, to: number, depth: number): void {
+  private countDigits(from: number, to: number, depth: number): void {
     const { table, keys, digits, positions } = this
     for (let at = from; at < to; at++) {
+      // `byteAt` returns -1 past the end of the key, which gives the digit 0.
       const digit = table.byteAt(keys[at] ?? 0, depth) + 1
       digits[at] = digit
       positions[digit] = (positions[digit] ?? 0) + 1
     }
   }
 
-  /** Turns the count of each digit into the position of its first key, and queues the subgroups. */
-  private divide(first: number, depth: number, groups: Group[]): void {
+  /** Turns the count of each digit into the index of its subgroup, and queues the subgroups of more than one key. */
+  private layOutSubgroups(first: number, depth: number, groups: Group[]): void {
     const { positions } = this
     for (let digit = 0, from = first; digit < digitCount; digit++) {
       const count = positions[digit] ?? 0
@@ -103,7 +113,7 @@ class CountingSort {
   }
 
   /** Copies each of these keys to the next position for its digit in `sorted`. */
-  private move(from: number, to: number): void {
+  private moveToSubgroups(from: number, to: number): void {
     const { keys, sorted, digits, positions } = this
     for (let at = from; at < to; at++) {
       const digit = digits[at] ?? 0
@@ -117,8 +127,13 @@ class CountingSort {
 function insertionSort(table: KeyTable, keys: Uint32Array, { from, to, depth }: Group): void {
   for (let next = from + 1; next < to; next++) {
     const key = keys[next] ?? 0
+
+    // Shift the greater keys to the right, and put this key into the gap.
     let at = next
-    for (; at > from && isBefore(table, key, keys[at - 1] ?? 0, depth); at--) keys[at] = keys[at - 1] ?? 0
+    while (at > from && isBefore(table, key, keys[at - 1] ?? 0, depth)) {
+      keys[at] = keys[at - 1] ?? 0
+      at--
+    }
     keys[at] = key
   }
 }

@@ -4,28 +4,32 @@ import type { KeyText } from './key-text.ts'
 import type { KeyId, Place } from '../key.ts'
 
 /*
- * Each key has a record: a head of three 32-bit words, followed by the key's bytes. A place is the position of a change
- * in the revision log.
+ * Each key has a _record_: a head of three 32-bit words, followed by the key's bytes. The head points to the key's
+ * newest change, by that change's _place_ (its position in the revision log), which needs more than 32 bits.
  *
- *     word 0    the low 32 bits of the newest change's place
+ *     word 0    the low 32 bits of the place
  *     word 1    the number of changes to the key
- *     word 2    the high 20 bits of the place, whether the key exists (1 bit), and its length (the lowest 11 bits)
+ *     word 2    bits 12 to 31: the high bits of the place; bit 11: whether the key exists; bits 0 to 10: its length
  */
 const headBytes = 12
 const placeShift = 12
 const existsBit = 0x800
-const lengthBits = 0x7ff
-/** Longer keys are stored as strings, and their records have all `lengthBits` set. */
+const lengthMask = 0x7ff
+/**
+ * A key of more bytes than this is _long_, and is stored as a string outside its record. Its length field holds
+ * `lengthMask`, which is itself above this limit, so that one comparison tells both cases apart.
+ */
 const inlineMax = 1024
 
 /*
- * Records are aligned to units of eight bytes (two words), and stored in chunks. A key's ID is the address of its
- * record: the low 17 bits are its first unit within the chunk, and the higher bits are the chunk's number.
+ * Records are stored in chunks of memory, and are aligned to _units_ of two words (eight bytes). A key's ID is the
+ * address of its record: the high bits are the number of the chunk, and the low 17 bits are the record's first unit in
+ * that chunk.
  */
 const chunkBits = 17
 const unitsPerChunk = 2 ** chunkBits
 const unitMask = unitsPerChunk - 1
-/** The initial size of the first chunk. */
+/** The first chunk starts with this size, so that a small store uses little memory. */
 const unitsAtFirst = 64
 
 /** A block of memory, with two views of the same bytes. */
@@ -40,28 +44,30 @@ class Chunk {
 }
 
 /**
- * The records of all keys, stored outside V8's heap, where a million objects would slow down every garbage collection.
- * A record has the key's bytes and the place (the position in the revision log) of its newest change. `KeyIndex` finds
- * a record's ID by the bytes. A removed key's record is reused for the next key of the same size.
+ * The records of all keys. They are stored in typed arrays, because a million objects would slow down every garbage
+ * collection. The table looks keys up by ID only. `KeyIndex` finds the ID for given bytes.
  */
 export class KeyTable {
   private readonly chunks: Chunk[] = [new Chunk(unitsAtFirst)]
   /** The first unused unit in the last chunk. It starts at 1, because 0 is not a valid ID. */
   private used = 1
-  /** The heads of the free lists, by record size in units. Each free record starts with the ID of the next. */
+  /**
+   * For each record size in units, the ID of the first free record of that size, or 0 if there is none. Word 0 of a
+   * free record holds the ID of the next one.
+   */
   private readonly freeLists: KeyId[] = []
   /** The keys that are too long for a record. */
-  private readonly long = new Map<KeyId, KeyText>()
+  private readonly longKeys = new Map<KeyId, KeyText>()
   /** The number of keys. */
   size = 0
   /** The total length of the keys that are stored as strings. */
   longBytes = 0
-  /** Prevents V8 from optimizing away the reads in `prefetch`. */
+  /** Receives the words that prefetching reads, only so that V8 cannot remove those reads as useless. */
   prefetched = 0
 
   /** The number of keys that are stored as strings. */
   get longCount(): number {
-    return this.long.size
+    return this.longKeys.size
   }
 
   private chunkOf(key: KeyId): Chunk {
@@ -70,6 +76,7 @@ export class KeyTable {
 
   /** Adds a key that is not in the table yet. It starts with no changes. */
   add(key: Uint8Array): KeyId {
+    // Reuse the first free record of the right size and take it off its list, or else allocate a new record.
     const units = unitsFor(key.length)
     const reused = this.freeLists[units] ?? 0
     const id = reused === 0 ? this.allocate(units) : reused
@@ -78,14 +85,15 @@ export class KeyTable {
     if (reused !== 0) this.freeLists[units] = chunk.words[2 * unit] ?? 0
 
     const isLong = key.length > inlineMax
-    chunk.words[2 * unit] = 0
-    chunk.words[2 * unit + 1] = 0
-    chunk.words[2 * unit + 2] = isLong ? lengthBits : key.length
+    const word = 2 * unit
+    chunk.words[word] = 0
+    chunk.words[word + 1] = 0
+    chunk.words[word + 2] = isLong ? lengthMask : key.length
     if (isLong) {
-      this.long.set(id, keyText(key))
+      this.longKeys.set(id, keyText(key))
       this.longBytes += key.length
     } else {
-      const start = 8 * unit + headBytes
+      const start = bytesStartOf(unit)
       for (let i = 0; i < key.length; i++) chunk.bytes[start + i] = key[i] ?? 0
     }
 
@@ -93,26 +101,30 @@ export class KeyTable {
     return id
   }
 
-  /** Takes unused units from the last chunk. The first chunk starts small, and grows until it has the full size. */
+  /** Takes unused units from the end of the last chunk, and returns their address. */
   private allocate(units: number): KeyId {
-    let last = this.chunks.length - 1
-    const { words } = present(this.chunks[last], 'a table has a last chunk')
-    const capacity = words.length / 2
-    if (this.used + units > capacity) {
-      if (capacity < unitsPerChunk) {
-        const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * capacity, this.used + units)))
-        larger.words.set(words)
-        this.chunks[last] = larger
-      } else {
-        this.chunks.push(new Chunk(unitsPerChunk))
-        this.used = 0
-        last++
-      }
-    }
+    this.makeRoomFor(units)
 
-    const key = last * unitsPerChunk + this.used
+    const key = (this.chunks.length - 1) * unitsPerChunk + this.used
     this.used += units
     return key
+  }
+
+  /** If the last chunk lacks this many unused units, enlarges it, or adds a chunk if it already has the full size. */
+  private makeRoomFor(units: number): void {
+    const last = this.chunks.length - 1
+    const { words } = present(this.chunks[last], 'a table has a last chunk')
+    const capacity = words.length / 2
+    if (this.used + units <= capacity) return
+
+    if (capacity < unitsPerChunk) {
+      const larger = new Chunk(Math.min(unitsPerChunk, Math.max(2 * capacity, this.used + units)))
+      larger.words.set(words)
+      this.chunks[last] = larger
+    } else {
+      this.chunks.push(new Chunk(unitsPerChunk))
+      this.used = 0
+    }
   }
 
   /** Frees the key's record. Its ID may be reused for another key. */
@@ -121,13 +133,14 @@ export class KeyTable {
     const unit = key & unitMask
     const length = this.length(key)
     const units = unitsFor(length)
-    if (this.long.delete(key)) this.longBytes -= length
+    if (this.longKeys.delete(key)) this.longBytes -= length
 
-    // Put the record at the head of the free list for its size.
-    chunk.words[2 * unit] = this.freeLists[units] ?? 0
-    // Keys are never empty, so a length of 0 matches no key.
+    // Set the length to 0. No key is empty, so `has` then never matches this record.
     chunk.words[2 * unit + 2] = 0
-    // Sizes that have no list yet get an empty one, so that the array has no holes.
+
+    // Put the record at the head of the free list for its size. Smaller sizes that have no list yet get an empty one,
+    // because V8 is slower with an array that has holes.
+    chunk.words[2 * unit] = this.freeLists[units] ?? 0
     while (this.freeLists.length < units) this.freeLists.push(0)
     this.freeLists[units] = key
     this.size--
@@ -143,11 +156,13 @@ export class KeyTable {
     // The typed array keeps only the low 32 bits of `place`.
     words[word] = place
     words[word + 1] = changes + 1
-    words[word + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[word + 2] ?? 0) & lengthBits)
+    words[word + 2] = (high << placeShift) | (exists ? existsBit : 0) | ((words[word + 2] ?? 0) & lengthMask)
     return changes
   }
 
-  /** Loads the record into the CPU caches, up to about the end of a short key. See `prefetch.ts`. */
+  /**
+   * Loads the record into the CPU caches by reading its first and eighth words, which span a record with a short key.
+   */
   prefetch(key: KeyId): void {
     const { words } = this.chunkOf(key)
     const word = 2 * (key & unitMask)
@@ -168,52 +183,53 @@ export class KeyTable {
     return ((this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & existsBit) !== 0
   }
 
-  /** The change that holds the key's current value, or 0 if the key does not exist. */
+  /** The change that holds the key's current value, or 0 if the key does not exist. The ID may be 0, for "no key". */
   current(key: KeyId): Place {
     return key !== 0 && this.exists(key) ? this.newest(key) : 0
   }
 
   /** The key's length in bytes. */
   length(key: KeyId): number {
-    const length = (this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & lengthBits
+    const length = (this.chunkOf(key).words[2 * (key & unitMask) + 2] ?? 0) & lengthMask
     return length > inlineMax ? this.longText(key).length : length
   }
 
   private longText(key: KeyId): KeyText {
-    return present(this.long.get(key), 'a long key has a string')
+    return present(this.longKeys.get(key), 'a long key has a string')
   }
 
   /** The key's bytes, as a view that is valid only until the store changes. */
   view(key: KeyId): Uint8Array {
     const length = this.length(key)
     if (length > inlineMax) return keyBytes(this.longText(key))
-    const from = 8 * (key & unitMask) + headBytes
+    const from = bytesStartOf(key & unitMask)
     return this.chunkOf(key).bytes.subarray(from, from + length)
   }
 
   text(key: KeyId): KeyText {
-    return this.long.get(key) ?? keyText(this.view(key))
+    return this.longKeys.get(key) ?? keyText(this.view(key))
   }
 
   /** The key's byte at `index`, or -1 past the end of the key. */
   byteAt(key: KeyId, index: number): number {
     const { bytes, words } = this.chunkOf(key)
     const unit = key & unitMask
-    const length = (words[2 * unit + 2] ?? 0) & lengthBits
-    if (length <= inlineMax) return index < length ? (bytes[8 * unit + headBytes + index] ?? 0) : -1
+    const length = (words[2 * unit + 2] ?? 0) & lengthMask
+    if (length <= inlineMax) return index < length ? (bytes[bytesStartOf(unit) + index] ?? 0) : -1
+
     const long = this.longText(key)
     return index < long.length ? long.charCodeAt(index) : -1
   }
 
-  /** Whether the ID belongs to the key `wanted`. The ID may refer to a freed record. */
+  /** Whether the key with this ID has exactly the bytes `wanted`. False if the record has been freed. */
   has(key: KeyId, wanted: Uint8Array): boolean {
     const { bytes, words } = this.chunkOf(key)
     const unit = key & unitMask
-    const length = (words[2 * unit + 2] ?? 0) & lengthBits
+    const length = (words[2 * unit + 2] ?? 0) & lengthMask
     if (length > inlineMax) return this.longText(key) === keyText(wanted)
 
     if (length !== wanted.length) return false
-    const from = 8 * unit + headBytes
+    const from = bytesStartOf(unit)
     for (let i = 0; i < length; i++) if (bytes[from + i] !== wanted[i]) return false
     return true
   }
@@ -222,13 +238,13 @@ export class KeyTable {
   compare(key: KeyId, text: KeyText): number {
     const { bytes, words } = this.chunkOf(key)
     const unit = key & unitMask
-    const length = (words[2 * unit + 2] ?? 0) & lengthBits
+    const length = (words[2 * unit + 2] ?? 0) & lengthMask
     if (length > inlineMax) {
       const long = this.longText(key)
       return long < text ? -1 : Number(long > text)
     }
 
-    const from = 8 * unit + headBytes
+    const from = bytesStartOf(unit)
     const common = length < text.length ? length : text.length
     for (let i = 0; i < common; i++) {
       const difference = (bytes[from + i] ?? 0) - text.charCodeAt(i)
@@ -236,6 +252,11 @@ export class KeyTable {
     }
     return length - text.length
   }
+}
+
+/** The offset in a chunk's `bytes` at which the key of the record at `unit` begins. */
+function bytesStartOf(unit: number): number {
+  return 8 * unit + headBytes
 }
 
 /** The size of a record for a key of this length, in units of eight bytes. A long key's record has only the head. */

@@ -9,6 +9,7 @@ const charactersPerCall = 4096
 
 /** Converts a key's bytes to a string with one character per byte. */
 export function keyText(bytes: Uint8Array): KeyText {
+  // `Reflect.apply` passes each byte as one argument.
   if (bytes.length <= charactersPerCall) return Reflect.apply(String.fromCharCode, undefined, bytes)
 
   let text = ''
@@ -32,9 +33,13 @@ export interface Interval {
 }
 
 /**
- * Converts a request's key and range_end to an interval. An empty range_end selects one key: the interval then ends at
- * the next possible key, which is the key followed by a zero byte. A range_end of `\0` means no upper bound. If the end
- * is before the start, the interval is empty.
+ * Converts the `key` and `range_end` of an etcd request to an interval. As in etcd, two values of `rangeEnd` are
+ * special:
+ *
+ * - Empty selects only `key`. The interval then ends at the next possible key, which is `key` followed by a zero byte.
+ * - A single zero byte means that there is no upper bound.
+ *
+ * If the end is not after the start, the interval is empty.
  */
 export function interval(key: Uint8Array, rangeEnd: Uint8Array): Interval {
   const start = keyText(key)

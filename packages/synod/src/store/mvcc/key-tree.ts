@@ -1,17 +1,23 @@
 import { assert, present } from '../../core/index.ts'
-import { Leaf, leafCapacity, Leaves } from './key-leaves.ts'
+import { Leaf, leafCapacity, LeafPool } from './key-leaves.ts'
 import type { KeyTable } from './key-table.ts'
 import type { KeyText } from './key-text.ts'
 import type { KeyId } from '../key.ts'
 
 /** A branch with more children than this is split. */
 const fanOut = 64
-/** The number of keys or children per node in a rebuilt tree. Full nodes would all split within a few puts. */
+/**
+ * The number of keys or children per node in a rebuilt tree. It leaves some room, because full nodes would all split
+ * within a few puts.
+ */
 const builtSize = 48
 /** How many leaves `rebuild` fills before it yields. */
 const leavesPerStep = 1024
 
-/** Keys in `children[i]` are less than `bounds[i]`, and keys in `children[i + 1]` are greater than or equal to it. */
+/**
+ * An inner node. `bounds[i]` separates two children: the keys in `children[i]` are less than it, and the keys in
+ * `children[i + 1]` are greater or equal.
+ */
 class Branch {
   readonly bounds: KeyText[]
   readonly children: Node[]
@@ -28,12 +34,10 @@ class Branch {
 
 type Node = Leaf | Branch
 
-/**
- * The right half of a split node, and its lower bound. `rebuild` uses the same pair for any node that needs a parent.
- */
-interface Split {
+/** A node that still needs a parent, such as the right half of a split. `bound` is the lower bound of its keys. */
+interface Subtree {
   readonly bound: KeyText
-  readonly right: Node
+  readonly node: Node
 }
 
 /**
@@ -45,7 +49,7 @@ interface Split {
  */
 export class KeyTree {
   private readonly table: KeyTable
-  private leaves = new Leaves()
+  private leaves = new LeafPool()
   private root: Node = this.leaves.take()
 
   constructor(table: KeyTable) {
@@ -65,26 +69,27 @@ export class KeyTree {
   /** Adds a key that exists and is not in the tree yet. */
   insert(key: KeyId, text: KeyText): void {
     const split = this.insertInto(this.root, key, text)
-    if (split !== undefined) this.root = new Branch([split.bound], [this.root, split.right])
+    if (split !== undefined) this.root = new Branch([split.bound], [this.root, split.node])
   }
 
   /** Replaces the tree's contents with these sorted keys, building it bottom-up in short steps. */
   *rebuild(keys: Uint32Array): Generator<void, void> {
-    this.leaves = new Leaves()
+    this.leaves = new LeafPool()
     // Fill the leaves, and then add levels of branches until a single root remains.
-    let level: Split[] = []
+    let level: Subtree[] = []
     for (let at = 0; at < keys.length; at += builtSize) {
       const leaf = this.leaves.take()
       leaf.fill(keys.subarray(at, at + builtSize), this.table)
-      level.push({ bound: this.table.text(leaf.at(0)), right: leaf })
+      level.push({ bound: this.table.text(leaf.at(0)), node: leaf })
       if (level.length % leavesPerStep === 0) yield
     }
 
     while (level.length > 1) level = parentsOf(level)
-    this.root = level[0]?.right ?? this.leaves.take()
+    // Without any keys, the root is an empty leaf.
+    this.root = level[0]?.node ?? this.leaves.take()
   }
 
-  /** Records that a key in the tree was recreated (1) or deleted (-1). */
+  /** Updates the counts on the path to a key that was deleted (-1) or created again (1). */
   recount(text: KeyText, change: 1 | -1): void {
     let node = this.root
     while (node instanceof Branch) {
@@ -110,16 +115,19 @@ export class KeyTree {
     return end <= start ? 0 : this.countBelow(end) - this.countBelow(start)
   }
 
+  /** Counts the existing keys that are less than `text`. */
   private countBelow(text: KeyText): number {
+    // Descend to the leaf, and add up the subtrees to the left of the path.
     let below = 0
     let node = this.root
     while (node instanceof Branch) {
       const index = childIndexFor(node.bounds, text)
       for (let i = 0; i < index; i++) below += node.children[i]?.count ?? 0
-      node = present(node.children[index], 'every place of a branch has a child')
+      node = childAt(node, index)
     }
 
-    const index = node.placeOf(this.table, text)
+    // Add the smaller keys in the leaf. Its `length` includes deleted keys, and its `count` does not.
+    const index = node.indexFor(this.table, text)
     const hasNoDeletedKeys = node.count === node.length
     if (hasNoDeletedKeys) return below + index
     for (let i = 0; i < index; i++) if (this.table.exists(node.at(i))) below++
@@ -136,8 +144,8 @@ export class KeyTree {
   }
 
   /**
-   * Visits the existing keys in order, skipping whole subtrees of deleted ones. Otherwise a client that takes the first
-   * key of a queue would scan all the keys taken before.
+   * Like `scan`, but visits only existing keys, and skips whole subtrees of deleted ones. That matters for a queue,
+   * whose first key comes after all the keys that were already taken and deleted.
    */
   scanExisting(start: KeyText, end: KeyText | undefined, visit: (key: KeyId) => boolean): void {
     const { table } = this
@@ -145,34 +153,37 @@ export class KeyTree {
     this.scanNode(this.root, start, end, (key) => !table.exists(key) || visit(key), skipsDeleted)
   }
 
-  /** Returns a split if the node has overflowed. The caller must then add its right half to the parent. */
-  private insertInto(node: Node, key: KeyId, text: KeyText): Split | undefined {
+  /**
+   * Inserts the key below `node`. If the node has to split, returns its right half, for the caller to add to the
+   * parent.
+   */
+  private insertInto(node: Node, key: KeyId, text: KeyText): Subtree | undefined {
     if (node instanceof Leaf) {
-      const index = node.placeOf(this.table, text)
+      const index = node.indexFor(this.table, text)
       node.insert(index, key)
       return node.length === leafCapacity ? this.splitLeaf(node, index) : undefined
     }
 
     node.count++
     const index = childIndexFor(node.bounds, text)
-    const split = this.insertInto(present(node.children[index], 'every place of a branch has a child'), key, text)
+    const split = this.insertInto(childAt(node, index), key, text)
     if (split === undefined) return undefined
 
     node.bounds.splice(index, 0, split.bound)
-    node.children.splice(index + 1, 0, split.right)
+    node.children.splice(index + 1, 0, split.node)
     return node.children.length > fanOut ? splitBranch(node, index + 1) : undefined
   }
 
-  /** `grownAt` is the index at which the last key was inserted. */
-  private splitLeaf(leaf: Leaf, grownAt: number): Split {
+  /** Splits a full leaf, and returns its right half. `grownAt` is the index of the key that was just inserted. */
+  private splitLeaf(leaf: Leaf, grownAt: number): Subtree {
     const right = this.leaves.take()
     leaf.moveTo(right, splitPoint(leaf.length, grownAt), this.table)
-    return { bound: this.table.text(right.at(0)), right }
+    return { bound: this.table.text(right.at(0)), node: right }
   }
 
   private removeFrom(node: Node, text: KeyText): void {
     if (node instanceof Leaf) {
-      const index = node.placeOf(this.table, text)
+      const index = node.indexFor(this.table, text)
       const key = index < node.length ? node.at(index) : 0
       assert(key !== 0 && this.table.compare(key, text) === 0, 'a removed key is in the tree')
       assert(!this.table.exists(key), 'only deleted keys are removed from the tree')
@@ -181,26 +192,26 @@ export class KeyTree {
     }
 
     const index = childIndexFor(node.bounds, text)
-    this.removeFrom(present(node.children[index], 'every place of a branch has a child'), text)
-    this.mergeAround(node, index)
+    this.removeFrom(childAt(node, index), text)
+    this.mergeIfSmall(node, index)
   }
 
   /**
-   * Merges a child that has become small with a neighbor if both fit in one node, so two neighbors never stay small.
+   * If the child at `index` is at most a quarter full, tries to merge it with its left neighbor, and then with its
+   * right one. `leafCapacity` serves as the capacity of branches too, because it equals `fanOut`.
    */
-  private mergeAround(branch: Branch, index: number): void {
-    const child = present(branch.children[index], 'every place of a branch has a child')
-    // Branches use the same thresholds as leaves, because `fanOut` equals `leafCapacity`.
-    if (size(child) > leafCapacity / 4) return
+  private mergeIfSmall(branch: Branch, index: number): void {
+    if (size(childAt(branch, index)) > leafCapacity / 4) return
 
-    if (index > 0 && this.join(branch, index - 1)) return
-    if (index + 1 < branch.children.length) this.join(branch, index)
+    if (index > 0 && this.tryMerge(branch, index - 1)) return
+    if (index + 1 < branch.children.length) this.tryMerge(branch, index)
   }
 
   /**
-   * Merges the right neighbor into the child at `left`. Returns false, and does nothing, if it would be nearly full.
+   * Merges the child at index `left` with the next one. Returns false, and does nothing, if the result would be so full
+   * that it might soon split again. An empty child is always merged.
    */
-  private join(branch: Branch, left: number): boolean {
+  private tryMerge(branch: Branch, left: number): boolean {
     const into = present(branch.children[left], 'a neighbor on the left')
     const from = present(branch.children[left + 1], 'a neighbor on the right')
     const isEitherEmpty = size(into) === 0 || size(from) === 0
@@ -238,28 +249,29 @@ export class KeyTree {
     if (skipsDeleted && node.count === 0) return true
 
     if (node instanceof Leaf) {
-      const last = end === undefined ? node.length : node.placeOf(this.table, end)
-      for (let i = node.placeOf(this.table, start); i < last; i++) if (!visit(node.at(i))) return false
+      const last = end === undefined ? node.length : node.indexFor(this.table, end)
+      for (let i = node.indexFor(this.table, start); i < last; i++) if (!visit(node.at(i))) return false
       return last === node.length
     }
 
     for (let i = childIndexFor(node.bounds, start); i < node.children.length; i++) {
-      const child = present(node.children[i], 'every place of a branch has a child')
+      const child = childAt(node, i)
       if (!this.scanNode(child, start, end, visit, skipsDeleted)) return false
     }
     return true
   }
 }
 
-/** Builds the next level of a rebuilt tree. Each node comes with its lower bound, like the right half of a split. */
-function parentsOf(level: readonly Split[]): Split[] {
-  const parents: Split[] = []
+/** Builds the next higher level of a rebuilt tree, by giving each run of `builtSize` nodes a parent. */
+function parentsOf(level: readonly Subtree[]): Subtree[] {
+  const parents: Subtree[] = []
   for (let at = 0; at < level.length; at += builtSize) {
     const children = level.slice(at, at + builtSize)
+    // The first child's lower bound becomes that of the parent. The other bounds separate the children.
     const { bound } = present(children[0], 'a branch has a child')
     const bounds = children.slice(1).map((child) => child.bound)
-    const nodes = children.map((child) => child.right)
-    parents.push({ bound, right: new Branch(bounds, nodes) })
+    const nodes = children.map((child) => child.node)
+    parents.push({ bound, node: new Branch(bounds, nodes) })
   }
   return parents
 }
@@ -271,7 +283,11 @@ function leafFor(root: Node, text: KeyText): Leaf {
 }
 
 function childFor(branch: Branch, text: KeyText): Node {
-  return present(branch.children[childIndexFor(branch.bounds, text)], 'every place of a branch has a child')
+  return childAt(branch, childIndexFor(branch.bounds, text))
+}
+
+function childAt(branch: Branch, index: number): Node {
+  return present(branch.children[index], 'every place of a branch has a child')
 }
 
 /** The index of the child for `text`, which is the number of bounds less than or equal to it. */
@@ -286,12 +302,15 @@ function childIndexFor(bounds: readonly KeyText[], text: KeyText): number {
   return low
 }
 
-/** Splits at the end after an append, so that ascending inserts leave full nodes instead of half-empty ones. */
+/**
+ * The index at which a full node is split: normally the middle. If the node grew at its end, only the new entry is
+ * split off, so that inserting keys in ascending order leaves full nodes instead of half-empty ones.
+ */
 function splitPoint(length: number, grownAt: number): number {
   return grownAt === length - 1 ? length - 1 : length >>> 1
 }
 
-function splitBranch(branch: Branch, grownAt: number): Split {
+function splitBranch(branch: Branch, grownAt: number): Subtree {
   const point = splitPoint(branch.children.length, grownAt)
   const children = branch.children.splice(point)
   const bounds = branch.bounds.splice(point)
@@ -300,7 +319,7 @@ function splitBranch(branch: Branch, grownAt: number): Split {
 
   // The bound between the two halves belongs to neither, and moves up to the parent.
   const bound = present(branch.bounds.pop(), 'a split leaves a bound between its sides')
-  return { bound, right }
+  return { bound, node: right }
 }
 
 /** The number of keys in a leaf, including deleted ones, or of children in a branch. */

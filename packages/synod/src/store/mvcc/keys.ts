@@ -4,11 +4,14 @@ import type { KeyTree } from './key-tree.ts'
 import type { KeyId, Place } from '../key.ts'
 import type { RevisionLog } from './revisions.ts'
 
-/** A description of a key at the time it was looked up. */
+/**
+ * A description of a key at the time it was looked up. A change (a put or a deletion) is identified by its `Place`,
+ * which is its position in the store's revision log.
+ */
 export interface Key {
   /** The key's bytes, as a string with one character per byte. */
   readonly text: KeyText
-  /** The position of its newest change in the log. */
+  /** The key's newest change. */
   readonly newest: Place
   /** Whether the key exists, meaning that its newest change is not a deletion. */
   readonly exists: boolean
@@ -85,16 +88,22 @@ export class Keys implements ReadonlyMap<KeyText, Key> {
     const newest = table.newest(key)
     const described = { text: table.text(key), newest, exists: table.exists(key), current: table.current(key) }
 
-    const last: Key['last'] = (isBefore) => {
-      // Follow the key's changes from newer to older, for as long as the log still has them.
-      for (let place = newest, page = log.find(place); page !== undefined; page = log.find(place)) {
-        if (isBefore(place)) return place
-        place = page.older(place)
-      }
-      return 0
-    }
-
-    // Not enumerable, so that a key can be cloned and compared.
+    // A function cannot be cloned or compared. `defineProperty` makes it non-enumerable, so that it is left out of
+    // both.
+    const last: Key['last'] = (isBefore) => findChange(log, newest, isBefore)
     return Object.defineProperty(described, 'last', { value: last }) as Key
   }
+}
+
+/** Follows a key's changes from `newest` to older ones, and returns the first that `accepts` accepts, or else 0. */
+function findChange(log: RevisionLog, newest: Place, accepts: (place: Place) => boolean): Place {
+  let place = newest
+  // `find` returns the page of the log that has the change, or undefined if the log no longer has it.
+  let page = log.find(place)
+  while (page !== undefined) {
+    if (accepts(place)) return place
+    place = page.older(place)
+    page = log.find(place)
+  }
+  return 0
 }

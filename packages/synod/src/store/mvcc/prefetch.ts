@@ -3,9 +3,14 @@ import { hashOf } from './key-cache.ts'
 import type { Operation } from '../operations/operation-types.ts'
 import type { Store } from '../store.ts'
 
-// A put to a known key reads its cache bucket, then its record, then its newest change. In a large store, each of these
-// reads misses the CPU caches and depends on the previous one. A tight loop that makes the same read for many puts lets
-// the CPU overlap the misses. This never changes a result.
+// Speeds up a batch of puts by loading their memory into the CPU caches beforehand. This never changes a result.
+//
+// A put to a known key makes three reads, each of which needs the result of the one before: the key's bucket in the
+// hash table, the key's record, and the key's newest change. In a large store, each read misses the CPU caches, and the
+// CPU waits three times per put. If one loop makes the same read for many puts, the CPU can overlap those waits.
+//
+// JavaScript has no prefetch instruction, so the code really reads the memory. It combines the words that it reads and
+// stores the result in `table.prefetched`, only so that V8 cannot remove the reads as useless.
 
 /** The number of keys from which prefetching is used. A store with fewer keys fits in the CPU caches. */
 export const prefetchFrom = 4096
@@ -16,23 +21,22 @@ export function prefetch(store: Store, operations: readonly (Operation | Error)[
   const { cache } = store.index
   if (table.size < prefetchFrom || operations.length < 2) return
 
-  // `| 0` stores each hash as a signed 32-bit integer, and `>>> 0` below makes it unsigned again.
+  // `| 0` stores each hash as a signed 32-bit integer, which V8 handles faster. `>>> 0` below makes it unsigned again.
   const hashes: number[] = []
   for (const operation of operations) {
     const key = isError(operation) ? undefined : firstKeyOf(operation)
     if (key !== undefined) hashes.push(hashOf(key) | 0)
   }
 
-  // First read the cache buckets. The words that are read mean nothing. They are combined and stored in
-  // `table.prefetched` only so that V8 cannot optimize the reads away.
+  // First, read each key's bucket.
   let wordsRead = 0
   for (const hash of hashes) wordsRead ^= cache.firstIn(hash)
 
-  // Then the keys' records.
+  // Second, read each key's record. `guess` returns the ID that the bucket has for the hash, or 0, which is harmless.
   const keys = hashes.map((hash) => cache.guess(hash >>> 0))
   for (const key of keys) table.prefetch(key)
 
-  // Then their newest changes. A place is a change's position in the revision log, or 0 if the key does not exist.
+  // Third, read each key's newest change. A place is a change's position in the revision log, or 0 for an absent key.
   const places = keys.map((key) => table.current(key)).filter((place) => place !== 0)
   const pages = places.map((place) => log.pageOf(place))
   for (let i = 0; i < pages.length; i++) wordsRead ^= pages[i]?.prefetch(places[i] ?? 0) ?? 0

@@ -3,8 +3,9 @@ import type { ReclaimBounds } from './revision-page.ts'
 import type { RevisionLog } from './revisions.ts'
 
 /**
- * Frees the changes that a compaction has made obsolete. The `Store` calls `begin` after a compaction, which starts a
- * pass over the pages of the revision log, and then calls `step` repeatedly to process a few pages at a time.
+ * Frees the changes in the revision log that a compaction has made obsolete. The `Store` calls `begin` after a
+ * compaction, which starts a _pass_ over the pages of the log. It then calls `step` repeatedly, to process a few pages
+ * at a time.
  */
 export class Reclaiming {
   private readonly log: RevisionLog
@@ -13,13 +14,14 @@ export class Reclaiming {
   /** The index of the next page to process, or undefined if no pass is in progress. */
   private nextPage: number | undefined
   /**
-   * The revisions that decide what the current pass may free. They never rise during a pass: a key is removed together
-   * with its last change, and higher bounds could free that change after the pass had kept an earlier one of the key.
+   * The revisions that decide what the current pass may free. They must not rise during a pass. A key is removed when
+   * its last change is freed, so no earlier change of that key may be left by then. With rising bounds, the pass could
+   * keep an early change, and then free the last one.
    */
   private bounds: ReclaimBounds = { compacted: 0, wholeAfter: 0, keptFrom: Infinity }
   /** The revision of a compaction that arrived during the current pass. It gets its own pass afterward. */
   private queuedCompaction: number | undefined
-  /** Deletions after this revision are kept for the next incremental snapshot. Infinity means that none are kept. */
+  /** The revision that was last passed to `keepFrom`. Infinity means that no deletions need to be kept. */
   keptFrom: number = Infinity
 
   constructor(log: RevisionLog, forget: (key: KeyId, place: Place) => void) {
@@ -31,7 +33,7 @@ export class Reclaiming {
     return this.nextPage !== undefined
   }
 
-  /** Starts a pass, or queues one if another is in progress. */
+  /** Starts a pass for a compaction at the revision `compacted`, or queues one if a pass is in progress. */
   begin(compacted: number): void {
     if (this.nextPage !== undefined) {
       this.queuedCompaction = compacted
@@ -43,16 +45,18 @@ export class Reclaiming {
   }
 
   /**
-   * Keeps the deletions after `revision` for the next incremental snapshot, even if they are obsolete. The previous
-   * snapshot still has their keys.
+   * Called when a snapshot is taken at `revision`. The next incremental snapshot must tell which of its keys were
+   * deleted since, so the deletions after `revision` are kept, even if they are obsolete. `compacted` is the store's
+   * compacted revision.
    */
   keepFrom(revision: number, compacted: number): void {
-    const before = this.keptFrom
+    const previous = this.keptFrom
     this.keptFrom = revision
+    // A pass in progress may only become more careful.
     this.bounds.keptFrom = Math.min(this.bounds.keptFrom, revision)
 
-    // Deletions that an earlier pass had to keep may now be freed.
-    if (before < revision && before < compacted) this.begin(compacted)
+    // Earlier passes have kept the obsolete deletions after `previous`. If the bound has risen, some can now be freed.
+    if (previous < revision && previous < compacted) this.begin(compacted)
   }
 
   /**

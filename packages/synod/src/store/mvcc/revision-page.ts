@@ -4,37 +4,44 @@ import type { KeyValue } from '../../wire/requests.ts'
 import type { Change, KeyId, Place } from '../key.ts'
 import { ValueSlabs } from './value-slabs.ts'
 
-/** The numeric fields of a change, stored as one row. The key ID is 0 once the change has been reclaimed. */
+/**
+ * The numeric fields of a change, which are stored as one row of numbers. Each value is the field's position in the
+ * row.
+ */
 const columns = {
   modRevision: 0,
   createRevision: 1,
+  /** The number of puts since the key was created, or 0 if the change is a deletion. */
   version: 2,
   /** The revision of the next change to the same key, or 0 if there is none yet. */
-  next: 3,
-  /** Where the value is in the page's `ValueSlabs`, and its length. */
-  offset: 4,
-  length: 5,
+  supersededAt: 3,
+  /** Where the value is in the page's `ValueSlabs`. */
+  valueOffset: 4,
+  valueLength: 5,
+  /** The key's ID, or 0 once the change has been _reclaimed_: freed, because a compaction has made it obsolete. */
   key: 6,
   /** The position of the change within its revision. */
   position: 7,
 } as const
-/** The number of columns. */
-const width = 8
+const columnCount = 8
 
-/** Integers take four bytes each, until one of them needs more. */
+/**
+ * An array of integers. It starts with four bytes for each, and is replaced by a wider one if an integer needs more.
+ */
 type Numbers = Uint32Array | Float64Array
 
 export const changesPerPage = 1024
 /** The initial capacity of a log's first page, so that a small store uses little memory. */
 const changesAtFirst = 16
 /**
- * Up to this size of the log, large slabs of values get their own memory mappings. Linux allows a process only 65,530
- * mappings by default, so a larger log adds no more.
+ * A large array of values can get its own memory mapping, which returns to the system when the array is freed. Linux
+ * allows a process only 65,530 mappings by default, so no more are made once the log has this size.
  */
 const mappedBytesMax = 4 * 2 ** 30
 
 /** Links to earlier changes of the same key. */
 export interface Links {
+  /** The key's previous change, or 0 if there is none. */
   readonly older: Place
   /** A skip link further back, so that any earlier change is only a few steps away. */
   readonly jump: Place
@@ -44,20 +51,21 @@ export interface Links {
 export interface ReclaimBounds {
   /** The revision of the compaction, which decides what is obsolete. */
   readonly compacted: number
-  /** All changes after this revision are kept. */
+  /** All changes after this revision are kept, because a watch may start there. */
   readonly wholeAfter: number
-  /** Deletions after this revision are kept. */
+  /** Deletions after this revision are kept, because the next incremental snapshot needs them. */
   keptFrom: number
 }
 
 /**
- * A page of the `RevisionLog`: up to 1,024 consecutive changes, some of which may have been reclaimed.
+ * A page of the `RevisionLog`: up to 1,024 consecutive changes (puts and deletions), some of which may have been
+ * reclaimed.
  *
- * Each change is a row of eight numbers in one typed array (see `columns`). The code refers to a change in three ways:
+ * Each change is a row of numbers in one typed array (see `columns`). The code refers to a change in three ways:
  *
  * - `place` is its position in the whole log, which never changes.
  * - `index` is the number of its row. This is `place - first`, until `shrink` drops the reclaimed rows.
- * - `row` is the array offset at which the row starts, which is `index * width`.
+ * - `row` is the array offset at which the row starts, which is `index * columnCount`.
  */
 export class Page {
   /** The page covers the places from `first` (inclusive) to `end` (exclusive). */
@@ -71,22 +79,22 @@ export class Page {
   private rows: Numbers
   /** The lease of each row. Allocated when the first change with a lease is added. */
   private leases: BigInt64Array | undefined
-  /** `older` and `jump` for each row. Allocated when the first change with a predecessor is added. */
+  /** Two numbers for each row: its `older` and `jump` links. Allocated when the first change with links is added. */
   private links: Numbers | undefined
   private readonly values: ValueSlabs
-  /** Each row's distance from `first`. Set only once the page has shrunk. */
+  /** Once `shrink` has dropped rows: `place - first` for each remaining row, in ascending order. */
   private distances: Uint16Array | undefined
 
   /**
-   * `before` is the previous page, which is used to estimate the size of this page's values. `logBytes` is the size of
-   * the whole log so far.
+   * `previous` is the page before this one, if there is one. This page expects its values to be as large as those of
+   * that page. `logBytes` is the size of the whole log so far.
    */
-  constructor(table: KeyTable, first: Place, before?: Page, logBytes = 0) {
+  constructor(table: KeyTable, first: Place, previous?: Page, logBytes = 0) {
     this.table = table
     this.first = first
     this.end = first
-    this.rows = new Uint32Array((before === undefined ? changesAtFirst : changesPerPage) * width)
-    this.values = new ValueSlabs(logBytes < mappedBytesMax, before?.values.used)
+    this.rows = new Uint32Array((previous === undefined ? changesAtFirst : changesPerPage) * columnCount)
+    this.values = new ValueSlabs(logBytes < mappedBytesMax, previous?.values.used)
   }
 
   get isFull(): boolean {
@@ -94,7 +102,7 @@ export class Page {
   }
 
   append(change: Change, key: KeyId, links: Links): void {
-    const row = this.count * width
+    const row = this.count * columnCount
     if (row === this.rows.length) this.resize(Math.min(changesPerPage, 2 * this.count))
 
     const { value, modRevision, createRevision, version } = change
@@ -103,17 +111,18 @@ export class Page {
     rows[row + columns.modRevision] = modRevision
     rows[row + columns.createRevision] = createRevision
     rows[row + columns.version] = version
-    rows[row + columns.offset] = this.values.add(value)
-    rows[row + columns.length] = value.length
+    rows[row + columns.valueOffset] = this.values.add(value)
+    rows[row + columns.valueLength] = value.length
     rows[row + columns.key] = key
     rows[row + columns.position] = change.position
 
+    // Most changes have no lease, and many have no links, so those arrays exist only if they are needed.
     if (change.lease !== 0n) {
-      this.leases ??= new BigInt64Array(rows.length / width)
+      this.leases ??= new BigInt64Array(rows.length / columnCount)
       this.leases[this.count] = change.lease
     }
     if (links.older !== 0) {
-      this.links = widened(this.links ?? new Uint32Array((2 * rows.length) / width), links.older)
+      this.links = widened(this.links ?? new Uint32Array((2 * rows.length) / columnCount), links.older)
       this.links[2 * this.count] = links.older
       this.links[2 * this.count + 1] = links.jump
     }
@@ -123,9 +132,10 @@ export class Page {
     this.live++
   }
 
+  /** Changes the capacity of all arrays that have an entry for each change. */
   private resize(changes: number): void {
     const { leases } = this
-    this.rows = resized(this.rows, changes * width)
+    this.rows = resized(this.rows, changes * columnCount)
     this.links &&= resized(this.links, 2 * changes)
 
     if (leases === undefined) return
@@ -136,7 +146,7 @@ export class Page {
   /** Records the revision of the next change to the same key. */
   supersede(place: Place, modRevision: number): void {
     this.rows = widened(this.rows, modRevision)
-    this.rows[this.rowOf(place) + columns.next] = modRevision
+    this.rows[this.rowOf(place) + columns.supersededAt] = modRevision
   }
 
   /** Whether the change is in this page and has not been reclaimed. */
@@ -155,15 +165,15 @@ export class Page {
   }
 
   modRevision(place: Place): number {
-    return this.number(place, columns.modRevision)
+    return this.field(place, columns.modRevision)
   }
 
   createRevision(place: Place): number {
-    return this.number(place, columns.createRevision)
+    return this.field(place, columns.createRevision)
   }
 
   version(place: Place): number {
-    return this.number(place, columns.version)
+    return this.field(place, columns.version)
   }
 
   /** The previous change to the same key, which may have been reclaimed, or 0 if there was none. */
@@ -171,12 +181,13 @@ export class Page {
     return this.links?.[2 * this.indexOf(place)] ?? 0
   }
 
+  /** An earlier change to the same key, possibly far back. See `Links`. */
   jump(place: Place): Place {
     return this.links?.[2 * this.indexOf(place) + 1] ?? 0
   }
 
   position(place: Place): number {
-    return this.number(place, columns.position)
+    return this.field(place, columns.position)
   }
 
   lease(place: Place): bigint {
@@ -184,13 +195,13 @@ export class Page {
   }
 
   valueLength(place: Place): number {
-    return this.number(place, columns.length)
+    return this.field(place, columns.valueLength)
   }
 
   /** Returns a view, whose bytes are never overwritten. */
   value(place: Place): Uint8Array {
     const row = this.rowOf(place)
-    return this.values.read(this.rows[row + columns.offset] ?? 0, this.rows[row + columns.length] ?? 0)
+    return this.values.read(this.rows[row + columns.valueOffset] ?? 0, this.rows[row + columns.valueLength] ?? 0)
   }
 
   /** The key-value pair that a client gets. */
@@ -207,8 +218,8 @@ export class Page {
   }
 
   /**
-   * Whether a compaction at `compacted` leaves no readable revision that contains this change. A key's newest change up
-   * to the compacted revision is kept, unless it is a deletion.
+   * Whether a compaction at the revision `compacted` has made this change obsolete. Reads at that revision or later
+   * need only each key's newest change up to it, and not even that if it is a deletion.
    */
   obsolete(place: Place, compacted: number): boolean {
     return this.isRowObsolete(this.rowOf(place), compacted)
@@ -217,25 +228,27 @@ export class Page {
   private isRowObsolete(row: number, compacted: number): boolean {
     if ((this.rows[row + columns.modRevision] ?? 0) > compacted) return false
 
-    const next = this.rows[row + columns.next] ?? 0
-    const isSuperseded = next !== 0 && next <= compacted
-    return this.rows[row + columns.version] === 0 || isSuperseded
+    const supersededAt = this.rows[row + columns.supersededAt] ?? 0
+    const isSuperseded = supersededAt !== 0 && supersededAt <= compacted
+    const isDeletion = this.rows[row + columns.version] === 0
+    return isDeletion || isSuperseded
   }
 
-  private number(place: Place, column: number): number {
+  private field(place: Place, column: number): number {
     return this.rows[this.rowOf(place) + column] ?? 0
   }
 
   private rowOf(place: Place): number {
-    return this.indexOf(place) * width
+    return this.indexOf(place) * columnCount
   }
 
-  /** The row of a change. For a reclaimed change, this is its former row or that of a later change. */
+  /** The index of a change's row. If `shrink` has dropped that row, returns the index of the next one that is left. */
   private indexOf(place: Place): number {
     const distance = place - this.first
     const distances = this.distances
     if (distances === undefined) return distance
 
+    // Rows have been dropped, so find the distance by binary search.
     let low = 0
     let high = distances.length
     while (low < high) {
@@ -252,16 +265,16 @@ export class Page {
 
   /** The key of the change in this row, or 0 if the change was reclaimed. */
   keyAt(index: number): KeyId {
-    return this.rows[index * width + columns.key] ?? 0
+    return this.rows[index * columnCount + columns.key] ?? 0
   }
 
   /**
-   * Prefetches the memory that the next change to this key reads. The result means nothing: `prefetch.ts` keeps it only
-   * so that V8 cannot remove the reads.
+   * Loads the change's row and links into the CPU caches, because the next change to its key will read them. The result
+   * means nothing: the caller keeps it only so that V8 cannot remove the reads.
    */
   prefetch(place: Place): number {
     const index = this.indexOf(place)
-    return (this.rows[index * width] ?? 0) ^ (this.links?.[2 * index] ?? 0)
+    return (this.rows[index * columnCount] ?? 0) ^ (this.links?.[2 * index] ?? 0)
   }
 
   /** Prefetches all key records, for a reader that scans the whole page. */
@@ -279,32 +292,34 @@ export class Page {
   /** Visits the changes that are obsolete after a compaction but not yet reclaimed. */
   eachObsolete(compacted: number, visit: (key: KeyId, valueLength: number) => void): void {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1))
-      if (this.isRowObsolete(index * width, compacted))
-        visit(this.keyAt(index), this.rows[index * width + columns.length] ?? 0)
+      if (this.isRowObsolete(index * columnCount, compacted))
+        visit(this.keyAt(index), this.rows[index * columnCount + columns.valueLength] ?? 0)
   }
 
-  /** Removes the changes that are obsolete after a compaction, except for those that the bounds keep. */
+  /** Frees the obsolete changes, except for those that the bounds keep, and calls `forgotten` for each. */
   reclaim(
     { compacted, wholeAfter, keptFrom }: ReclaimBounds,
     forgotten: (key: KeyId, place: Place, valueLength: number) => void,
   ): void {
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
-      const row = index * width
+      const row = index * columnCount
       const modRevision = this.rows[row + columns.modRevision] ?? 0
       if (!this.isRowObsolete(row, compacted) || modRevision > wholeAfter) continue
       const isDeletion = this.rows[row + columns.version] === 0
       if (isDeletion && modRevision > keptFrom) continue
 
       const key = this.keyAt(index)
-      const length = this.rows[row + columns.length] ?? 0
-      this.values.remove(this.rows[row + columns.offset] ?? 0, length)
+      const length = this.rows[row + columns.valueLength] ?? 0
+      this.values.remove(this.rows[row + columns.valueOffset] ?? 0, length)
       this.rows[row + columns.key] = 0
       this.live--
       forgotten(key, this.placeAt(index), length)
     }
   }
 
-  /** Moves the remaining data to smaller arrays if much of the space is unused. No changes may be appended afterward. */
+  /**
+   * Moves the remaining data to smaller arrays if much of the space is unused. No changes may be appended afterward.
+   */
   shrink(): void {
     if (this.live === 0) return
 
@@ -315,12 +330,13 @@ export class Page {
     if (isThirdOfSlabsUnused) this.shrinkValues()
   }
 
+  /** Drops the rows of reclaimed changes, by moving the other rows to the front. */
   private shrinkRows(): void {
     const distances = new Uint16Array(this.live)
     let kept = 0
     for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
       distances[kept] = this.placeAt(index) - this.first
-      this.rows.copyWithin(kept * width, index * width, (index + 1) * width)
+      this.rows.copyWithin(kept * columnCount, index * columnCount, (index + 1) * columnCount)
       this.leases?.copyWithin(kept, index, index + 1)
       this.links?.copyWithin(2 * kept, 2 * index, 2 * index + 2)
       kept++
@@ -332,12 +348,16 @@ export class Page {
     this.count = kept
   }
 
+  /** Copies the remaining values to new slabs, and records their new offsets. */
   private shrinkValues(): void {
     const { rows } = this
     this.values.rewrite((move) => {
       for (let index = this.nextIndex(0); index < this.count; index = this.nextIndex(index + 1)) {
-        const row = index * width
-        rows[row + columns.offset] = move(rows[row + columns.offset] ?? 0, rows[row + columns.length] ?? 0)
+        const row = index * columnCount
+        rows[row + columns.valueOffset] = move(
+          rows[row + columns.valueOffset] ?? 0,
+          rows[row + columns.valueLength] ?? 0,
+        )
       }
     })
   }
@@ -345,7 +365,7 @@ export class Page {
 
 const noBytes = new Uint8Array(0)
 
-/** Returns the numbers in an array that can also hold `largest`. */
+/** Returns an array that can also hold `largest`: the same one if it is wide enough, and otherwise a wider copy. */
 function widened(numbers: Numbers, largest: number): Numbers {
   return largest <= 0xffff_ffff || isInstance(numbers, Float64Array) ? numbers : new Float64Array(numbers)
 }

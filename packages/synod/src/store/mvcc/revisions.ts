@@ -11,21 +11,24 @@ export const changeOverhead = 128
 const pagesPerStep = 32
 
 /**
- * The store's history: every put and deletion of a key (a change), in order. A change is identified by its place, which
- * is its position in the log, counted from 1. The `KeyTable` has the place of each key's newest change, and each change
- * links to earlier changes of its key, so a read at a past revision follows these links.
+ * The store's history: every _change_ (a put or deletion of a key), in order. A change is identified by its _place_,
+ * which is its position in the log, counted from 1. The place 0 means "no change".
+ *
+ * The `KeyTable` has the place of each key's newest change. Each change links to the previous change of its key
+ * (`older`), and to one further back (`jump`). A read at a past revision follows these links.
  *
  * Changes are stored in pages of large arrays, because half a million objects or small arrays would slow down every
  * garbage collection.
  *
- * The log is append-only, so writes do not disturb a reader that stops at the revision at which it started. Reclaiming
- * removes the changes that a compaction has made obsolete from the middle, and pauses while there are readers.
+ * New changes are only appended, so writes do not disturb a reader that stops at the revision at which it started. A
+ * compaction makes old changes _obsolete_, and those are later _reclaimed_ (freed) in the background. Two things can
+ * delay that: an open `LogReader` stops all reclaiming, and a `hold` stops the reclaiming for later compactions.
  */
 export class RevisionLog {
   private readonly table: KeyTable
   /** The pages in order. Except while reclaiming, every page but the last has at least one change. */
   private pages: Page[]
-  /** The pages by number. Every page covers the same number of places, so a place gives its page number. */
+  /** The pages by page number, which can be computed from a place. Unlike an index in `pages`, it never changes. */
   private readonly byNumber = new Map<number, Page>()
   /** The size of all changes in bytes. */
   size = 0
@@ -35,15 +38,18 @@ export class RevisionLog {
   wholeAfter = 0
   /** The size of the changes that were reclaimed. */
   private reclaimedSize = 0
-  /** The cached size of all changes that compaction has made obsolete, whether or not they are reclaimed. */
-  private obsolete = { compacted: 0, size: 0 }
+  /** The result of the last `measure`: the size of all changes, reclaimed or not, that were obsolete at `compacted`. */
+  private measured = { compacted: 0, size: 0 }
   private nextPlace: Place = 1
   /** The number of open readers. Each one "pins" the log, which stops all reclaiming. */
   private pins = 0
-  /** The compacted revision at the start of each read in progress. */
+  /** The holds in force. Each is an object, so that two holds of the same revision stay distinct. */
   private readonly holds = new Set<{ readonly compacted: number }>()
   private readonly releaseListeners: (() => void)[] = []
-  /** A direct-mapped cache of recently read pages, because lookups in a large `Map` miss the CPU caches. */
+  /**
+   * A cache in front of `byNumber`, because lookups in a large `Map` miss the CPU caches. Its length is a power of two,
+   * and the low bits of a page's number are its index here.
+   */
   private recent: (Page | undefined)[] = [undefined]
 
   constructor(table: KeyTable) {
@@ -65,9 +71,12 @@ export class RevisionLog {
 
   /** The first place after the changes of a readable revision. */
   endOf(revision: number): Place {
-    const { page, index } = positionAfter(this, revision)
-    const found = present(this.pages[page], 'a page within its log')
-    return index < found.count ? found.placeAt(index) : (this.pages[page + 1]?.first ?? this.nextPlace)
+    const { pageIndex, rowIndex } = positionAfter(this, revision)
+    const page = present(this.pages[pageIndex], 'a page within its log')
+    if (rowIndex < page.count) return page.placeAt(rowIndex)
+
+    // The revision ends with this page.
+    return this.pages[pageIndex + 1]?.first ?? this.nextPlace
   }
 
   /**
@@ -107,15 +116,10 @@ export class RevisionLog {
 
   /** Appends a change, and returns its place. Copies the value, and marks the key's previous change as superseded. */
   append(change: Change, key: KeyId): Place {
-    let page = this.lastPage
-    if (page.isFull) {
-      page = new Page(this.table, this.nextPlace, page, this.size)
-      this.pages.push(page)
-      this.byNumber.set(pageNumberOf(this.nextPlace), page)
-      // Doubling keeps the cache's length a power of two, and each cached page in its slot.
-      if (this.pages.length > this.recent.length) this.recent = this.recent.concat(this.recent)
-    }
+    const { lastPage } = this
+    const page = lastPage.isFull ? this.addPage() : lastPage
 
+    // Make this the key's newest change, and link it to the one that was newest so far. Version 0 is a deletion.
     const place = this.nextPlace++
     const older = this.table.newest(key)
     const earlierChanges = this.table.push(key, place, change.version > 0)
@@ -128,14 +132,29 @@ export class RevisionLog {
     return place
   }
 
+  private addPage(): Page {
+    const page = new Page(this.table, this.nextPlace, this.lastPage, this.size)
+    this.pages.push(page)
+    this.byNumber.set(pageNumberOf(this.nextPlace), page)
+
+    // Doubling the cache with a copy of itself keeps each cached page at the right index.
+    if (this.pages.length > this.recent.length) this.recent = this.recent.concat(this.recent)
+    return page
+  }
+
   /**
-   * Computes the skip link for a key's next change. The nth change links to the change whose number is n with its
-   * lowest set bit cleared, so any change is about log² n steps away.
+   * Computes the `jump` link for a key's next change, given the key's `newest` change and its number of `changes` so
+   * far.
+   *
+   * If a key's changes are numbered from 1, change n jumps to the number that results from clearing the lowest set bit
+   * of n. For example, change 12 (binary 1100) jumps to change 8 (1000). Any change is then about log² n steps away.
+   * The target is found by starting at change n - 1, and following one jump for each of its trailing 1 bits: 11, 10, 8.
    */
   private jumpFrom(newest: Place, changes: number): Place {
     let place = newest
     for (let bits = changes; bits % 2 === 1; bits = (bits - 1) / 2) {
       const page = this.find(place)
+      // If the chain has ended or was reclaimed, the link goes no further.
       if (page === undefined) return place
       place = page.jump(place)
     }
@@ -180,23 +199,24 @@ export class RevisionLog {
     while (page !== undefined && page.modRevision(place) > revision) {
       const jump = page.jump(place)
       const jumpPage = this.find(jump)
-      // Take the skip link if it still leads to a change that is too new. A reclaimed change is never too new.
+      // Take the jump if it still leads to a change that is too new. A reclaimed change is never too new.
       const takesJump = jumpPage !== undefined && jumpPage.modRevision(jump) > revision
       place = takesJump ? jump : page.older(place)
       page = takesJump ? jumpPage : this.find(place)
     }
 
+    // The key did not exist if it had no change yet, or if that change is a deletion (version 0).
     return page === undefined || page.version(place) === 0 ? 0 : place
   }
 
-  /** The key's newest change before the place `end`, or 0 if the key did not exist then. */
+  /** Like `at`, but the limit is a place: the key's newest change before `end`, or 0 if the key did not exist then. */
   before(key: KeyId, end: Place): Place {
     let place = this.table.newest(key)
     if (place < end) return this.table.exists(key) ? place : 0
 
     let page = this.find(place)
     while (page !== undefined && place >= end) {
-      // Take the skip link if it still leads to a change that is too new.
+      // Take the jump if it still leads to a change that is too new.
       place = page.jump(place) >= end ? page.jump(place) : page.older(place)
       page = this.find(place)
     }
@@ -216,6 +236,7 @@ export class RevisionLog {
       const page = present(this.pages[at], 'a page within its log')
       for (let index = page.count - 1; index >= 0; index--) {
         const key = page.keyAt(index)
+        // The key 0 marks a reclaimed change.
         if (key === 0) continue
         const place = page.placeAt(index)
         if (page.modRevision(place) <= revision) return true
@@ -226,22 +247,22 @@ export class RevisionLog {
     return true
   }
 
-  /** The size without obsolete changes, which is equal on all members. */
+  /** The size without obsolete changes. Unlike `size`, it does not depend on reclaiming, so is equal on all members. */
   readableSize(compacted: number): number {
     finish(this.measure(compacted))
-    return this.size + this.reclaimedSize - this.obsolete.size
+    return this.size + this.reclaimedSize - this.measured.size
   }
 
   /** The size of the obsolete changes that are not reclaimed yet. A lower bound until `measure` has finished. */
   get measuredObsoleteSize(): number {
-    return Math.max(0, this.obsolete.size - this.reclaimedSize)
+    return Math.max(0, this.measured.size - this.reclaimedSize)
   }
 
-  /** After a compaction, reads the log up to the compacted revision, so that `readableSize` need not. */
+  /** Adds up the size of the obsolete changes, in steps. Running this after a compaction keeps `readableSize` fast. */
   *measure(compacted: number): Steps<void> {
-    if (this.obsolete.compacted === compacted) return
+    if (this.measured.compacted === compacted) return
 
-    // Holding every revision stops all reclaiming, which would change the pages between the steps.
+    // Reclaiming would change the pages between the steps. A hold below every revision stops all of it.
     const release = this.hold(-1)
     let size = this.reclaimedSize
     for (const [i, page] of this.pages.entries()) {
@@ -251,7 +272,7 @@ export class RevisionLog {
     }
 
     release()
-    this.obsolete = { compacted, size }
+    this.measured = { compacted, size }
   }
 
   private sizeOf(key: KeyId, valueLength: number): number {
@@ -269,7 +290,7 @@ export class RevisionLog {
       forgotten(key, place)
     })
 
-    // The last page still grows.
+    // Shrinking closes a page for appends, so the last page is left as it is.
     if (page !== this.lastPage) page.shrink()
   }
 
@@ -313,11 +334,13 @@ function pageNumberOf(place: Place): number {
 export class LogReader {
   private readonly log: RevisionLog
   private readonly through: number
+  /** The reader's position: a page, and a row in it. Row -1 is the position before the page's first row. */
   private pageIndex = 0
-  private index = -1
+  private rowIndex = -1
   private open = true
   /** The page with the current change. */
   page: Page
+  /** The place of the current change, or 0 before the first call of `next`. */
   place: Place = 0
 
   constructor(log: RevisionLog, through: number, after: number) {
@@ -325,9 +348,10 @@ export class LogReader {
     this.through = through
     if (after > 0) {
       const first = positionAfter(log, after)
-      this.pageIndex = first.page
-      this.index = first.index - 1
+      this.pageIndex = first.pageIndex
+      this.rowIndex = first.rowIndex - 1
     }
+    // This is only a placeholder until `next` is called.
     this.page = present(log.page(0), 'a log has a first page')
   }
 
@@ -335,21 +359,22 @@ export class LogReader {
   next(): boolean {
     assert(this.open, 'a reader that was closed reads no more')
     for (let page = this.log.page(this.pageIndex); page !== undefined; page = this.log.page(this.pageIndex)) {
-      this.index = page.nextIndex(this.index + 1)
-      if (this.index < page.count) {
-        // A reader that reaches a second page is probably doing a long scan.
+      // Go to the next row of this page that has not been reclaimed.
+      this.rowIndex = page.nextIndex(this.rowIndex + 1)
+      if (this.rowIndex < page.count) {
+        // A reader that reaches a second page is probably doing a long scan, which will need all keys of the page.
         if (this.place !== 0 && page !== this.page) page.prefetchKeys()
         this.page = page
-        this.place = page.placeAt(this.index)
+        this.place = page.placeAt(this.rowIndex)
         if (page.modRevision(this.place) <= this.through) return true
 
-        // Step back, so that another call stops at the same change.
-        this.index--
+        // This change is beyond the reader's last revision. Step back, so that another call stops here too.
+        this.rowIndex--
         return false
       }
 
       this.pageIndex++
-      this.index = -1
+      this.rowIndex = -1
     }
     return false
   }
@@ -361,14 +386,15 @@ export class LogReader {
   }
 }
 
-/** The position of the first change after a revision: the index of its page, and its index within that page. */
-function positionAfter(log: RevisionLog, revision: number): { readonly page: number; readonly index: number } {
-  const page = firstPage(log, revision + 1)
-  return { page, index: firstIndex(present(log.page(page), 'a log has a first page'), revision + 1) }
+/** The position of the first change after a revision. If `rowIndex` is past the page's end, it is on the next page. */
+function positionAfter(log: RevisionLog, revision: number): { readonly pageIndex: number; readonly rowIndex: number } {
+  const pageIndex = lastPageStartingBefore(log, revision + 1)
+  const page = present(log.page(pageIndex), 'a log has a first page')
+  return { pageIndex, rowIndex: firstRowFrom(page, revision + 1) }
 }
 
-/** The last page that starts before revision `from`, which is where the search for that revision begins. */
-function firstPage(log: RevisionLog, from: number): number {
+/** The index of the last page whose first change is before the revision `from`, or 0 if there is no such page. */
+function lastPageStartingBefore(log: RevisionLog, from: number): number {
   const beginsBefore = (index: number): boolean => {
     const page = log.page(index)
     return page !== undefined && page.count > 0 && page.modRevision(page.placeAt(0)) < from
@@ -388,7 +414,7 @@ function firstPage(log: RevisionLog, from: number): number {
 }
 
 /** The index of the page's first change at revision `from` or later. */
-function firstIndex(page: Page, from: number): number {
+function firstRowFrom(page: Page, from: number): number {
   let low = 0
   let high = page.count
   while (low < high) {

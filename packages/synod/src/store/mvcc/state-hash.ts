@@ -5,20 +5,24 @@ import type { LogReader, RevisionLog } from './revisions.ts'
 /** The parts of the store that the hash reads. */
 export interface Hashed {
   readonly log: RevisionLog
+  /** The revision of the last compaction. */
   readonly compacted: number
   readonly checksum: Checksum
 }
 
 /** Encoded changes are buffered, and added to the checksum once there are this many bytes. */
 const blockBytes = 64 * 1024
-/** A fixed cost in bytes for each change, because even a small or skipped change takes time to read. */
+/** Each change counts as this many extra bytes of a step's work, because even a small or skipped one takes time. */
 const overheadPerChange = 32
 
 /**
- * Computes the checksum of all readable history up to a revision. It leaves out the changes that compaction had made
- * obsolete when the hash started, so the result does not depend on how a member reached its state, or on how much it
- * has reclaimed. Hashing a large state takes long, so it runs in steps, between which writes may continue. It holds a
- * reader of the revision log, so call `close` if you abandon it before the last step.
+ * Computes a checksum of the store's history up to a revision, which members compare to detect corruption.
+ *
+ * Members free the changes that a compaction has made obsolete at different times. So the checksum leaves out all
+ * changes that were obsolete when it started, and does not depend on how a member reached its state.
+ *
+ * Hashing a large store takes long, so it runs in steps, between which writes may continue. It holds a reader of the
+ * revision log meanwhile, so call `close` if you abandon it before the last step.
  *
  * Members of different releases compare this checksum, and stop if it differs. So its definition must never change: a
  * different checksum would have to be introduced with new operations.
@@ -28,7 +32,8 @@ export class StateHash {
   readonly compactRevision: number
   private readonly checksum: Checksum
   private readonly reader: LogReader
-  private readonly out = new Writer()
+  private readonly buffer = new Writer()
+  /** The checksum of everything that has been flushed from `buffer`. */
   private sum = 0
 
   constructor(store: Hashed, revision: number) {
@@ -36,31 +41,34 @@ export class StateHash {
     this.compactRevision = store.compacted
     this.checksum = store.checksum
     this.reader = store.log.read(revision)
-    this.out.u53(this.compactRevision)
+    this.buffer.u53(this.compactRevision)
   }
 
   /**
    * Hashes about `bytes` more bytes. Returns the checksum if it has finished, or undefined if more steps are needed.
    */
   step(bytes: number): number | undefined {
-    for (let left = bytes; left > 0;) {
+    let bytesLeft = bytes
+    while (bytesLeft > 0) {
       if (!this.reader.next()) {
         this.flush()
         this.reader.close()
         return this.sum
       }
 
-      const lengthBefore = this.out.length
+      const lengthBefore = this.buffer.length
       const isObsolete = this.reader.page.obsolete(this.reader.place, this.compactRevision)
-      if (!isObsolete) writeChange(this.out, this.reader)
-      left -= this.out.length - lengthBefore + overheadPerChange
-      if (this.out.length >= blockBytes) this.flush()
+      if (!isObsolete) writeChange(this.buffer, this.reader)
+
+      bytesLeft -= this.buffer.length - lengthBefore + overheadPerChange
+      if (this.buffer.length >= blockBytes) this.flush()
     }
     return undefined
   }
 
   /** Runs all steps at once. */
   finish(): number {
+    // An unlimited step always finishes, so the 0 is only there for the type.
     return this.step(Infinity) ?? 0
   }
 
@@ -71,7 +79,7 @@ export class StateHash {
   /** Adds the buffered bytes to the checksum, and empties the buffer. */
   private flush(): void {
     // `control` is the writer's byte buffer.
-    this.sum = this.checksum(this.out.control.subarray(0, this.out.length), this.sum)
-    this.out.reset()
+    this.sum = this.checksum(this.buffer.control.subarray(0, this.buffer.length), this.sum)
+    this.buffer.reset()
   }
 }

@@ -1,12 +1,16 @@
 import { present } from '../../core/index.ts'
 
+/** The limits on the size of a _shared_ slab, which is an array that holds many values. */
 const slabBytesMin = 1024
 const slabBytesMax = 256 * 1024
-/** A larger value gets its own slab, so that it does not cause a half-empty slab to be abandoned. */
-const sharedMax = 32 * 1024
+/**
+ * The largest value that goes into a shared slab. A larger one gets a slab of its own. It would often not fit into the
+ * rest of the current slab, and that rest would then be wasted.
+ */
+const sharedValueMax = 32 * 1024
 
 /** The smallest slab that gets its own memory mapping. A smaller one would waste too much of its last memory page. */
-const mappedMin = 64 * 1024
+const mappedSlabMin = 64 * 1024
 
 const noBytes = new Uint8Array(0)
 
@@ -23,13 +27,13 @@ const ResizableBuffer = ArrayBuffer as new (length: number, options: { maxByteLe
 export class ValueSlabs {
   /** An entry is undefined once its slab has been freed. */
   private slabs: (Uint8Array | undefined)[] = []
-  /**
-   * The index of the shared slab that is being filled (-1 if there is none yet), and how many of its bytes are in use.
-   */
-  private filling = -1
-  private taken = 0
-  /** The total size of the values, and of the slabs. */
+  /** The index of the shared slab that is being filled, or -1 if there is none yet. */
+  private currentSlab = -1
+  /** How many bytes of that slab are in use. */
+  private currentFill = 0
+  /** The total size of the values. */
   used = 0
+  /** The total size of the slabs. */
   allocated = 0
   private readonly mayMap: boolean
   private readonly expected: number
@@ -49,42 +53,53 @@ export class ValueSlabs {
     if (length === 0) return 0
 
     this.used += length
-    if (length > sharedMax) {
+    if (length > sharedValueMax) {
       this.allocated += length
       this.slabs.push(this.allocate(length, value))
       return (this.slabs.length - 1) * slabBytesMax
     }
 
-    const slab = this.slabs[this.filling]
-    if (slab === undefined || this.taken + length > slab.length) return this.addToNewSlab(value)
+    const slab = this.slabs[this.currentSlab]
+    if (slab === undefined || this.currentFill + length > slab.length) return this.addToNewSlab(value)
 
-    slab.set(value, this.taken)
-    const offset = this.filling * slabBytesMax + this.taken
-    this.taken += length
+    slab.set(value, this.currentFill)
+    const offset = this.currentSlab * slabBytesMax + this.currentFill
+    this.currentFill += length
     return offset
   }
 
   private addToNewSlab(value: Uint8Array): number {
-    // Make space for the values that are still expected. Beyond the estimate, grow by what is already in use, but by
-    // at most an eighth of the estimate.
-    const stillExpected = this.expected - this.used + value.length
-    const growthMax = this.expected === 0 ? Infinity : this.expected / 8
-    const wanted = stillExpected > 0 ? stillExpected : Math.min(this.used, growthMax)
-    const size = Math.max(value.length, slabBytesMin, Math.min(slabBytesMax, Math.ceil(wanted)))
+    const wanted = Math.ceil(this.wantedSlabSize(value.length))
+    const size = Math.max(value.length, slabBytesMin, Math.min(slabBytesMax, wanted))
 
     this.slabs.push(this.allocate(size, value))
-    this.filling = this.slabs.length - 1
-    this.taken = value.length
+    this.currentSlab = this.slabs.length - 1
+    this.currentFill = value.length
     this.allocated += size
-    return this.filling * slabBytesMax
+    return this.currentSlab * slabBytesMax
   }
 
   /**
-   * Returns a slab that begins with `value`. It is never resized, but V8 gives a resizable buffer its own memory mapping,
-   * which returns to the system when the buffer is collected. Other buffers come from `malloc`, which keeps the memory.
+   * How large the next shared slab should be. Its first value has `valueLength` bytes, which `used` already includes.
+   */
+  private wantedSlabSize(valueLength: number): number {
+    const stillExpected = this.expected - this.used + valueLength
+    if (stillExpected > 0) return stillExpected
+
+    // The estimate is used up, or there is none. Double the space, but exceed an estimate by only an eighth at a time.
+    const growthMax = this.expected === 0 ? Infinity : this.expected / 8
+    return Math.min(this.used, growthMax)
+  }
+
+  /**
+   * Returns a new slab that begins with `value`.
+   *
+   * An ordinary buffer comes from `malloc`, which keeps the memory after the buffer is collected. V8 gives a resizable
+   * buffer its own memory mapping instead, which returns to the system. So a large slab is made resizable, although it
+   * is never resized.
    */
   private allocate(size: number, value: Uint8Array): Uint8Array {
-    const isMapped = this.mayMap && size >= mappedMin
+    const isMapped = this.mayMap && size >= mappedSlabMin
     if (!isMapped && size === value.length) return value.slice()
 
     const slab = isMapped
@@ -106,23 +121,24 @@ export class ValueSlabs {
   /** Removes a value. A large value's own slab is freed at once, but space in a shared slab only by `rewrite`. */
   remove(offset: number, length: number): void {
     this.used -= length
-    if (length <= sharedMax) return
+    if (length <= sharedValueMax) return
 
     this.slabs[Math.floor(offset / slabBytesMax)] = undefined
     this.allocated -= length
   }
 
   /**
-   * Repacks the values into memory that is just large enough. `each` must call `move` for every value that is still
-   * needed, and gets the value's new offset from it. Old views stay valid.
+   * Repacks the values into memory that is just large enough. Only the caller knows which values are still needed, so
+   * it passes a function that calls `move` for each of them. `move` returns the value's new offset. Old views stay
+   * valid.
    */
-  rewrite(each: (move: (offset: number, length: number) => number) => void): void {
-    const next = new ValueSlabs(this.mayMap, this.used)
-    each((offset, length) => next.add(this.read(offset, length)))
+  rewrite(moveAll: (move: (offset: number, length: number) => number) => void): void {
+    const repacked = new ValueSlabs(this.mayMap, this.used)
+    moveAll((offset, length) => repacked.add(this.read(offset, length)))
 
-    this.slabs = next.slabs
-    this.filling = next.filling
-    this.taken = next.taken
-    this.allocated = next.allocated
+    this.slabs = repacked.slabs
+    this.currentSlab = repacked.currentSlab
+    this.currentFill = repacked.currentFill
+    this.allocated = repacked.allocated
   }
 }

@@ -1,11 +1,11 @@
 import type { Writer } from '../../core/index.ts'
 import type { LogReader } from './revisions.ts'
 
-/** Writes all 64 bits of an ID. */
+/** Writes a 64-bit ID, such as that of a lease, with the low half first. */
 export function writeId(out: Writer, id: bigint): void {
-  // Most keys have no lease, and arithmetic on a bigint allocates.
+  // This is a shortcut for the usual case of a key without a lease, because arithmetic on a bigint allocates memory.
   if (id === 0n) {
-    // This writes eight zero bytes, as the two calls below would.
+    // A `u53` takes eight bytes, so the output is the same as below.
     out.u53(0)
     return
   }
@@ -14,7 +14,11 @@ export function writeId(out: Writer, id: bigint): void {
   out.u32(Number(BigInt.asUintN(32, id >> 32n)))
 }
 
-/** Writes the reader's current change, as the body of a snapshot's revision part. */
+/**
+ * Encodes the change (a put or a deletion) at which the reader stands. Snapshots and the state hash both use this
+ * encoding. The change is the one at position `place` in the revision log, and `page` is the part of the log that has
+ * it.
+ */
 export function writeChange(out: Writer, { page, place }: LogReader): void {
   out.u53(page.modRevision(place))
   out.u32(page.position(place))

@@ -4,31 +4,37 @@ import type { BareOperation, CallerOperation, Operation } from './operation-type
 import type { Code, OperationRow } from './row.ts'
 import { operationRows, rowOf } from './table.ts'
 
-// Converts store operations to and from the bytes in the replicated log. An operation is encoded as its code, and then
-// the fields that its row in `table.ts` writes. A code is a kind from 0 to 15, which for 14 and 15 has a subkind.
+// Converts store operations to and from the bytes in the replicated log. Each type of operation has a _row_ in the
+// table of operations (table.ts), which gives its _code_ and the functions that write and read its fields.
+//
+// An operation is encoded as its code, followed by its fields. A code is a _kind_ from 0 to 15. Those numbers are used
+// up, so the kinds 14 and 15 are followed by another byte, the _subkind_.
 
-/** From this kind on, a subkind byte follows. */
+/** From this kind on, a subkind follows. */
 const firstExtendedKind = 14
-/** A `caller` operation has no row. It wraps another operation, and names the user who requested it. */
+/** A `caller` operation wraps another operation, and names the user who requested it. It has a code, but no row. */
 const callerCode = [14, 1] as const
 
 /** Puts are the most frequent operation. They bypass the table lookup, so that V8 can inline their row's functions. */
 const putRow = rowOf({ type: 'put' })
 const [putKind] = putRow.code
 
+/** The number of kinds. */
+const kindCount = 16
+
 /**
- * Returns the index of a code in `byCode`. The slots come in groups of 16, one slot for each kind. The first group is
- * for codes without a subkind, the second for subkind 0, and so on.
+ * Returns the index of a code in `rowsByCode`. A code without a subkind has its kind as the index. Those with subkind 0
+ * have the next 16 indexes, and so on.
  */
-function slotOf(kind: number, subkind = -1): number {
-  return 16 * (subkind + 1) + kind
+function indexOfCode(kind: number, subkind?: number): number {
+  return subkind === undefined ? kind : kindCount * (subkind + 1) + kind
 }
 
-const byCode: (OperationRow<BareOperation> | undefined)[] = []
+const rowsByCode: (OperationRow<BareOperation> | undefined)[] = []
 for (const row of operationRows) {
-  const slot = slotOf(row.code[0], row.code[1])
-  assert(byCode[slot] === undefined, `only one store operation has the code ${row.code.join('.')}`)
-  byCode[slot] = row
+  const index = indexOfCode(row.code[0], row.code[1])
+  assert(rowsByCode[index] === undefined, `only one store operation has the code ${row.code.join('.')}`)
+  rowsByCode[index] = row
 }
 
 /**
@@ -77,26 +83,27 @@ function readCaller(input: Reader): CallerOperation {
   if (row === 'caller') throw new Malformed('a caller operation is nested in another one')
 
   const operation = row.read(input)
+  // A few operations are valid only without a caller. Their rows say so among the limits on their work (`budget`).
   if (row.budget.forbidsCaller === true)
     throw new Malformed(`'${operation.type}' is not allowed inside a caller operation`)
   return { type: 'caller', user, revision, operation }
 }
 
-/** Reads an operation's code, and returns its row. Throws `Malformed` if the code is unknown. */
+/** Reads an operation's code, and returns its row, or 'caller' for that code. Throws `Malformed` if it is unknown. */
 function readCode(input: Reader): OperationRow<BareOperation> | 'caller' {
   const kind = readKind(input)
-  if (kind < firstExtendedKind) return byCode[kind] ?? throwUnknown(kind)
+  if (kind < firstExtendedKind) return rowsByCode[kind] ?? throwUnknown(kind)
 
   const subkind = input.u8()
   if (kind === callerCode[0] && subkind === callerCode[1]) return 'caller'
 
-  const row = byCode[slotOf(kind, subkind)]
+  const row = rowsByCode[indexOfCode(kind, subkind)]
   if (row !== undefined) return row
 
-  // A row without a subkind, such as `users`, covers the remaining subkinds of its kind. It reads that byte itself, so
-  // step back.
+  // One row may cover all remaining subkinds of its kind, as the row for changes to users does. Such a row reads the
+  // subkind itself, so give the byte back to the reader.
   input.at--
-  return byCode[kind] ?? throwUnknown(kind, subkind)
+  return rowsByCode[kind] ?? throwUnknown(kind, subkind)
 }
 
 function throwUnknown(...code: readonly number[]): never {

@@ -2,7 +2,10 @@ import { Malformed, present, Reader, type Writer } from '../../core/index.ts'
 import { decodeOperation } from './codec.ts'
 import type { Operation } from './operation-types.ts'
 
-/** Appends an encoded operation to a command. A command is a sequence of length-prefixed operations. */
+/**
+ * Appends an encoded operation to a command. A _command_ is the content of one entry of the replicated log: a sequence
+ * of operations, each preceded by its length.
+ */
 export function appendOperation(command: Writer, operation: Uint8Array): void {
   command.bytes(operation)
 }
@@ -14,79 +17,85 @@ type Prefetch = (operations: readonly (Operation | Malformed)[]) => void
 const lengthBytes = 4
 
 /** How many bytes of a command are decoded at once, unless a single operation is larger. */
-const aheadBytes = 16 * 1024
+const batchBytes = 16 * 1024
 
 /**
- * Reads the operations of a command, which is one entry of the replicated log, in order. It decodes a batch at a time,
- * so that the store can prefetch their keys. An invalid length ends the command, because the next boundary is unknown.
+ * Reads the operations of a command in order. It decodes a batch at a time, so that the store can prefetch the memory
+ * for their keys. An invalid length ends the command, because the start of the next operation is then unknown.
  */
 export class Operations {
   private readonly reader: Reader
-  private readonly end: number
-  private readonly foresee: Prefetch | undefined
+  private readonly commandLength: number
+  private readonly prefetch: Prefetch | undefined
   /** The offset of the first operation that has not been decoded yet. */
-  private next = 0
-  /** The last batch of decoded operations, their offsets, and how many of them have been taken. */
-  private ahead: (Operation | Malformed)[] = []
-  private starts: number[] = []
+  private nextOffset = 0
+  /** The operations that were decoded last. */
+  private batch: (Operation | Malformed)[] = []
+  /** The offset at which each operation in `batch` begins. */
+  private batchOffsets: number[] = []
+  /** How many operations of the batch have been taken. */
   private taken = 0
 
   constructor(command: Uint8Array, foresee?: Prefetch) {
     this.reader = new Reader(command)
-    this.end = command.length
-    this.foresee = foresee
+    this.commandLength = command.length
+    this.prefetch = foresee
   }
 
   /** Returns the operations that have not been taken yet, in a copy that outlives the command's own bytes. */
   rest(): Operations {
-    const start = this.starts[this.taken] ?? this.next
+    // If the whole batch has been taken, the rest begins after it.
+    const start = this.batchOffsets[this.taken] ?? this.nextOffset
     // `control` is the reader's byte buffer, which holds the whole command.
-    return new Operations(this.reader.control.slice(start, this.end), this.foresee)
+    return new Operations(this.reader.control.slice(start, this.commandLength), this.prefetch)
   }
 
   get done(): boolean {
-    return this.next >= this.end && this.taken === this.ahead.length
+    return this.nextOffset >= this.commandLength && this.taken === this.batch.length
   }
 
   /** Returns the next operation, or the reason why it cannot be decoded. */
   take(): Operation | Malformed {
-    if (this.taken === this.ahead.length) this.readAhead()
-    return present(this.ahead[this.taken++], 'an operation was read')
+    if (this.taken === this.batch.length) this.decodeBatch()
+    return present(this.batch[this.taken++], 'an operation was read')
   }
 
-  private readAhead(): void {
-    const limit = Math.min(this.end, this.next + aheadBytes)
-    this.starts = [this.next]
-    this.ahead = [this.read()]
+  /** Decodes one operation of any size, and as many more as fit into `batchBytes`. */
+  private decodeBatch(): void {
+    const limit = Math.min(this.commandLength, this.nextOffset + batchBytes)
+    this.batchOffsets = [this.nextOffset]
+    this.batch = [this.decodeNext()]
     this.taken = 0
 
-    // End the batch at a malformed operation. Errors are expensive to create, and the copy that `rest` returns decodes
-    // its operations again, so a batch of many errors could be paid for many times.
-    while (!(this.ahead.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
-      this.starts.push(this.next)
-      this.ahead.push(this.read())
+    // A malformed operation also ends the batch. Errors are expensive to create, and `rest` makes its copy decode the
+    // untaken operations again. A batch full of errors could thus be paid for many times.
+    while (!(this.batch.at(-1) instanceof Malformed) && this.nextEndsBy(limit)) {
+      this.batchOffsets.push(this.nextOffset)
+      this.batch.push(this.decodeNext())
     }
 
-    this.foresee?.(this.ahead)
+    this.prefetch?.(this.batch)
   }
 
   /** Whether the next operation lies entirely before the offset `limit`. */
   private nextEndsBy(limit: number): boolean {
-    const { reader, next } = this
-    if (next + lengthBytes > limit) return false
+    const { reader, nextOffset } = this
+    if (nextOffset + lengthBytes > limit) return false
 
-    reader.at = next
+    // A reader reads from its offset `at`, and never beyond its offset `end`.
+    reader.at = nextOffset
     reader.end = limit
-    return next + lengthBytes + reader.u32() <= limit
+    const length = reader.u32()
+    return nextOffset + lengthBytes + length <= limit
   }
 
-  /** Decodes the operation at the offset `next`, and advances `next` past it. */
-  private read(): Operation | Malformed {
+  /** Decodes the operation at `nextOffset`, and advances that past it. */
+  private decodeNext(): Operation | Malformed {
     const { reader } = this
-    reader.at = this.next
-    reader.end = this.end
-    // If the length turns out to be invalid, the command ends here.
-    this.next = this.end
+    reader.at = this.nextOffset
+    reader.end = this.commandLength
+    // Until the length has proved valid, assume that the command ends with this operation.
+    this.nextOffset = this.commandLength
 
     try {
       const length = reader.u32()
@@ -95,9 +104,10 @@ export class Operations {
       }
 
       const end = reader.at + length
-      this.next = end
+      this.nextOffset = end
 
-      // Without this limit, each operation in a Byzantine member's command could read all the later ones.
+      // Confine the decoder to this operation. Otherwise a malicious member could build a command in which every
+      // operation reads all the later ones.
       reader.end = end
       const operation = decodeOperation(reader)
       if (reader.at !== end) {

@@ -1,10 +1,11 @@
 import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 
-// The encodings that several of the store's operations share in the replicated log. Numbers are little-endian. An ID
-// takes eight bytes. A signed number is a sign byte (1 if negative) and then its magnitude as a u53, an unsigned
-// integer of up to 53 bits. Byte strings and lists are preceded by their length (u32).
+// The encodings of fields that several of the store's operations share in the replicated log.
+//
+// Numbers are little-endian. A `u53` is an unsigned integer of up to 53 bits, the most that a JavaScript number holds
+// exactly, and takes eight bytes. Byte strings and lists are preceded by their length.
 
-/** The high four bits of an operation's first byte. A member rejects formats that it does not know. */
+/** The version of the encoding, which every operation carries. A member rejects versions that it does not know. */
 export const operationFormat = 1
 
 /** Writes an operation's first byte: the format in the high four bits, and the operation's `kind` in the low four. */
@@ -12,6 +13,7 @@ export function writeKind(out: Writer, kind: number): void {
   out.u8((operationFormat << 4) | kind)
 }
 
+/** Reads an operation's first byte, and returns the kind. Throws `Malformed` if the format is unknown. */
 export function readKind(input: Reader): number {
   const first = input.u8()
   const format = first >>> 4
@@ -21,7 +23,7 @@ export function readKind(input: Reader): number {
   return first & 0xf
 }
 
-/** Writes all 64 bits, whether the ID is signed or unsigned. */
+/** Writes a 64-bit ID, signed or unsigned, with the low half first. */
 export function writeId(out: Writer, id: bigint): void {
   out.u32(Number(BigInt.asUintN(32, id)))
   out.u32(Number(BigInt.asUintN(32, id >> 32n)))
@@ -34,6 +36,7 @@ export function readId(input: Reader): bigint {
   return BigInt.asIntN(64, (BigInt(high) << 32n) | BigInt(low))
 }
 
+/** Reads the ID of an actual lease. In etcd's API, 0 means "no lease". */
 export function readLeaseId(input: Reader): bigint {
   const id = readId(input)
   if (id === 0n) throw new Malformed('0 is not a valid lease ID')
@@ -45,7 +48,10 @@ export function readMemberId(input: Reader): bigint {
   return BigInt.asUintN(64, readId(input))
 }
 
-/** Writes a signed integer, clamped to 53 bits. No revision or limit is ever that large. */
+/**
+ * Writes a signed integer, as a sign byte (1 if negative) and a `u53`. A client may send a larger number, which is
+ * clamped. That changes no result, because no revision or count is ever that large.
+ */
 export function writeNumber(out: Writer, value: number): void {
   const bounded = Math.min(Math.max(Math.trunc(value), Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER)
   out.u8(bounded < 0 ? 1 : 0)

@@ -1,11 +1,20 @@
 import type { Alarm } from '../limits/alarms.ts'
 import type { DeleteRangeRequest, PutRequest, TxnRequest } from '../../wire/requests.ts'
 
+// The operations that members write to the replicated log, and that every member's store applies.
+//
+// - The _proposer_ is the member that writes an operation to the log.
+// - The _auth revision_ counts the changes to users and roles.
+// - The _cluster level_ is a number in the replicated state that says which features all members support. It only
+//   rises.
+// - Only the leader keeps time for leases. Another member puts a question to it through the log (`leaseAsk` or
+//   `leaseRenew`), and the leader responds through the log (`leaseTell`).
+
 /** A change to the users, to their roles, or to whether authentication is enabled. */
 export type UsersChange =
   | { readonly type: 'enable' }
   | { readonly type: 'disable' }
-  /** `password` is a slow hash, computed before the proposal. If it is empty, no password matches. */
+  /** `password` is a hash of the password, which the proposer has computed. If it is empty, no password matches. */
   | { readonly type: 'userAdd'; readonly name: string; readonly password: Uint8Array; readonly noPassword: boolean }
   | { readonly type: 'userDelete'; readonly name: string }
   | { readonly type: 'userPassword'; readonly name: string; readonly password: Uint8Array }
@@ -16,7 +25,7 @@ export type UsersChange =
   | {
       readonly type: 'permissionAdd'
       readonly role: string
-      /** One of `permissionTypes`. */
+      /** 0 for read, 1 for write, or 2 for both. */
       readonly permission: number
       readonly key: Uint8Array
       readonly rangeEnd: Uint8Array
@@ -39,10 +48,11 @@ export interface SessionOperation {
   /** The hash of the token. The token itself is never replicated. */
   readonly id: string
   readonly user: string
-  /** The `since` of the user whose password was checked. */
+  /** The auth revision at which the checked password was set. If it has been changed since, the login is invalid. */
   readonly since: number
-  /** When the session expires, and when this was proposed, in milliseconds on the proposer's wall clock. */
+  /** When the session expires, in milliseconds on the proposer's wall clock. */
   readonly until: number
+  /** When this operation was proposed, on the same clock. */
   readonly now: number
 }
 
@@ -69,9 +79,9 @@ export interface CompactOperation {
 
 export interface LeaseGrantOperation {
   readonly type: 'leaseGrant'
-  /** Never 0: if the client did not choose an ID, the proposer did. */
+  /** Never 0. If the client has left the choice to the server, the proposer has chosen an ID. */
   readonly id: bigint
-  /** Already raised to the cluster's minimum TTL, so every member grants exactly this value. */
+  /** The proposer has already raised this to the minimum TTL, so every member grants exactly this value. */
   readonly ttlSeconds: number
 }
 
@@ -84,7 +94,10 @@ export interface LeaseRevokeOperation {
 export interface LeaseExpireOperation {
   readonly type: 'leaseExpire'
   readonly id: bigint
-  /** The sequence number of the expired lease's grant, so that a later lease with the same ID stays active. */
+  /**
+   * The sequence number of the grant that created the lease. If the ID has been granted again since, the numbers
+   * differ, and the new lease stays active.
+   */
   readonly grantedAt: number
   /**
    * The leader's term. The operation has no effect once the leader of a later term has taken over the leases and
@@ -116,38 +129,46 @@ export interface LeaseRenewOperation {
 }
 
 /**
- * Renews a lease through the log in Byzantine mode, where any member may expire a lease. The lease counts as newly
- * granted, so an expiration that was proposed earlier has no effect.
+ * Renews a lease in Byzantine mode. No single member is trusted there, so any member may propose that a lease expires,
+ * and renewals must be in the log. The lease counts as newly granted, so an expiration proposed earlier has no effect.
  */
 export interface LeaseRegrantOperation {
   readonly type: 'leaseRegrant'
   readonly id: bigint
 }
 
-/** The leader's response: the remaining seconds, counted from the request. It does not change the state. */
+/** The leader's response to `leaseAsk` or `leaseRenew`. It does not change the state. */
 export interface LeaseTellOperation {
   readonly type: 'leaseTell'
+  /** The ID of the request. */
   readonly question: bigint
+  /** The lease's remaining TTL, counted from the request. */
   readonly seconds: number
 }
 
 /**
  * Records how much time the leader has counted, so that the next leader does not start every lease from its full TTL.
- * Times are in milliseconds of lease time: see `Leases.time`. It has no effect below cluster level 2.
+ * It has no effect below cluster level 2.
+ *
+ * Times are in milliseconds of _lease time_, a clock that advances only while the cluster has a leader.
  */
 export interface LeaseCheckpointOperation {
   readonly type: 'leaseCheckpoint'
   /** The leader's term. The operation has no effect once a later leader has taken over. */
   readonly term: number
+  /** The current lease time. */
   readonly time: number
-  /** The leases whose `grantedAt` is at most this number were granted before `time`. */
+  /** The sequence number of the last grant before `time`. */
   readonly grantedThrough: number
-  /** The leader may renew these leases until `renewableUntil` without writing to the log again. */
+  /** Leases that are being renewed. */
   readonly renewed: readonly bigint[]
+  /** Until this time, the leader may renew the leases in `renewed` without writing to the log again. */
   readonly renewableUntil: number
 }
 
-/** Raises the cluster level to 2. It predates `raiseLevel`, which earlier releases cannot read. */
+/**
+ * Raises the cluster level to 2. The releases that introduced that level know only this operation, not `raiseLevel`.
+ */
 export interface UpgradeOperation {
   readonly type: 'upgrade'
 }
@@ -155,7 +176,7 @@ export interface UpgradeOperation {
 /** Raises the cluster level, unless it is already that high. A member whose release lacks the level halts. */
 export interface RaiseLevelOperation {
   readonly type: 'raiseLevel'
-  /** At least 3. */
+  /** At least 3. Level 2 is reached with `upgrade`, and level 1 by the first change to users. */
   readonly level: number
 }
 
@@ -169,6 +190,7 @@ export interface HashRequestOperation {
 /** A member's result in a corruption check. It does not change the state. */
 export interface HashReportOperation {
   readonly type: 'hashReport'
+  /** The ID from the `hashRequest`. */
   readonly check: bigint
   readonly member: bigint
   readonly revision: number
@@ -182,7 +204,7 @@ export interface AlarmOperation extends Alarm {
   readonly on: boolean
 }
 
-/** Changes nothing. */
+/** Changes nothing. A member proposes it to find out whether the cluster makes progress. */
 export interface NothingOperation {
   readonly type: 'nothing'
 }
@@ -212,7 +234,7 @@ export type Operation =
   | CallerOperation
   | NothingOperation
 
-/** An operation without the `caller` envelope. Each has a row in `table.ts`. */
+/** Any operation except `caller`, which only wraps another one. */
 export type BareOperation = Exclude<Operation, CallerOperation>
 
 export function withoutCaller(operation: Operation): BareOperation {

@@ -16,25 +16,26 @@ import { readId, readKey, readKind, readLeaseId, readNumber, writeId, writeKind,
 // encoding on its own and inside a transaction. This is Synod's format, not the protobuf that clients send.
 
 /**
- * The codes of the requests. The other numbers belong to other operations. A range is valid only inside a transaction.
+ * The kind of each request, which is the number with which its encoding begins. The store's other operations have the
+ * numbers in between. A range is valid only inside a transaction.
  */
 export const requestKinds = { put: 1, deleteRange: 2, txn: 3, range: 9 } as const
 
-/** The bits in the first byte of a put or a deletion. `lease` says that a lease ID follows. */
-const flags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
+/** The bits in the flags byte of a put. `lease` says that a lease ID follows. A deletion has only `prevKv`. */
+const writeFlags = { prevKv: 1, ignoreValue: 2, ignoreLease: 4, lease: 8 } as const
 const rangeFlags = { serializable: 1, keysOnly: 2, countOnly: 4 } as const
-/** The byte that says which field a comparison's operand is for. */
-const operands = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
+/** The byte that precedes a comparison's operand, and says which field of the key the operand is meant for. */
+const operandTags = { none: 0, version: 1, createRevision: 2, modRevision: 3, value: 4, lease: 5 } as const
 
 /** A comparison takes at least this many bytes. `Reader.count` uses it to reject an impossible count. */
 const compareBytesMin = 12
 
 export function writePut(out: Writer, put: PutRequest): void {
   out.u8(
-    (put.prevKv ? flags.prevKv : 0) |
-      (put.ignoreValue ? flags.ignoreValue : 0) |
-      (put.ignoreLease ? flags.ignoreLease : 0) |
-      (put.lease === 0n ? 0 : flags.lease),
+    (put.prevKv ? writeFlags.prevKv : 0) |
+      (put.ignoreValue ? writeFlags.ignoreValue : 0) |
+      (put.ignoreLease ? writeFlags.ignoreLease : 0) |
+      (put.lease === 0n ? 0 : writeFlags.lease),
   )
   if (put.lease !== 0n) writeId(out, put.lease)
   out.bytes(put.key)
@@ -42,7 +43,7 @@ export function writePut(out: Writer, put: PutRequest): void {
 }
 
 export function writeDeleteRange(out: Writer, request: DeleteRangeRequest): void {
-  out.u8(request.prevKv ? flags.prevKv : 0)
+  out.u8(request.prevKv ? writeFlags.prevKv : 0)
   out.bytes(request.key)
   out.bytes(request.rangeEnd)
 }
@@ -67,11 +68,11 @@ function writeRange(out: Writer, request: RangeRequest): void {
 
 function writeOperand(out: Writer, operand: CompareOperand | undefined): void {
   if (operand === undefined) {
-    out.u8(operands.none)
+    out.u8(operandTags.none)
     return
   }
 
-  out.u8(operands[operand.field])
+  out.u8(operandTags[operand.field])
   if (operand.field === 'value') out.bytes(operand.bytes)
   else if (operand.field === 'lease') writeId(out, operand.id)
   else writeNumber(out, operand.number)
@@ -94,7 +95,8 @@ export function writeTxn(out: Writer, txn: TxnRequest): void {
 }
 
 function writeOp(out: Writer, op: RequestOp): void {
-  // `checkTxn` rejects an empty operation. If one is encoded anyway, every decoder rejects it.
+  // etcd's API lets a client send an empty operation, which validation rejects long before this point. If one is
+  // encoded anyway, it gets kind 0, which every decoder rejects inside a transaction.
   if (op === undefined) {
     writeKind(out, 0)
     return
@@ -109,44 +111,46 @@ function writeOp(out: Writer, op: RequestOp): void {
 
 /** Reads a byte of flags. Throws `Malformed` if it has a bit that `known` lacks. */
 function readFlags(input: Reader, known: number): number {
-  const given = input.u8()
-  if ((given & ~known) !== 0) throw new Malformed(`unknown flags ${given & ~known}`)
-  return given
+  const bits = input.u8()
+  if ((bits & ~known) !== 0) throw new Malformed(`unknown flags ${bits & ~known}`)
+  return bits
 }
 
-const putFlags = flags.prevKv | flags.ignoreValue | flags.ignoreLease | flags.lease
+const allPutFlags = writeFlags.prevKv | writeFlags.ignoreValue | writeFlags.ignoreLease | writeFlags.lease
 
 export function readPut(input: Reader): PutRequest {
-  const given = readFlags(input, putFlags)
-  const lease = (given & flags.lease) === 0 ? 0n : readLeaseId(input)
+  const bits = readFlags(input, allPutFlags)
+  const lease = (bits & writeFlags.lease) === 0 ? 0n : readLeaseId(input)
   const key = readKey(input)
   const value = input.bytes()
 
-  const ignoreValue = (given & flags.ignoreValue) !== 0
-  const ignoreLease = (given & flags.ignoreLease) !== 0
+  const ignoreValue = (bits & writeFlags.ignoreValue) !== 0
+  const ignoreLease = (bits & writeFlags.ignoreLease) !== 0
   if (ignoreValue && value.length > 0) throw new Malformed('a put has both a value and ignore_value')
   if (ignoreLease && lease !== 0n) throw new Malformed('a put has both a lease and ignore_lease')
 
-  return { type: 'put', key, value, lease, prevKv: (given & flags.prevKv) !== 0, ignoreValue, ignoreLease }
+  return { type: 'put', key, value, lease, prevKv: (bits & writeFlags.prevKv) !== 0, ignoreValue, ignoreLease }
 }
 
 export function readDeleteRange(input: Reader): DeleteRangeRequest {
-  const given = readFlags(input, flags.prevKv)
-  return { type: 'deleteRange', key: readKey(input), rangeEnd: input.bytes(), prevKv: (given & flags.prevKv) !== 0 }
+  const bits = readFlags(input, writeFlags.prevKv)
+  return { type: 'deleteRange', key: readKey(input), rangeEnd: input.bytes(), prevKv: (bits & writeFlags.prevKv) !== 0 }
 }
 
+/** Returns the value if it belongs to the enum `known`, and otherwise throws `Malformed`. `what` names the enum. */
 function oneOf(value: number, known: Readonly<Record<string, number>>, what: string): number {
   if (!Object.values(known).includes(value)) throw new Malformed(`unknown ${what} ${value}`)
   return value
 }
 
+/** Here and below, the properties are evaluated in the order written, which must be the order of the encoding. */
 function readRange(input: Reader): RangeRequest {
-  const given = readFlags(input, rangeFlags.serializable | rangeFlags.keysOnly | rangeFlags.countOnly)
+  const bits = readFlags(input, rangeFlags.serializable | rangeFlags.keysOnly | rangeFlags.countOnly)
   return {
     type: 'range',
-    serializable: (given & rangeFlags.serializable) !== 0,
-    keysOnly: (given & rangeFlags.keysOnly) !== 0,
-    countOnly: (given & rangeFlags.countOnly) !== 0,
+    serializable: (bits & rangeFlags.serializable) !== 0,
+    keysOnly: (bits & rangeFlags.keysOnly) !== 0,
+    countOnly: (bits & rangeFlags.countOnly) !== 0,
     sortOrder: oneOf(input.u8(), sortOrders, 'sort order'),
     sortTarget: oneOf(input.u8(), sortTargets, 'sort target'),
     key: readKey(input),
@@ -163,23 +167,24 @@ function readRange(input: Reader): RangeRequest {
 function readOperand(input: Reader): CompareOperand | undefined {
   const field = input.u8()
   switch (field) {
-    case operands.none:
+    case operandTags.none:
       return undefined
-    case operands.version:
+    case operandTags.version:
       return { field: 'version', number: readNumber(input) }
-    case operands.createRevision:
+    case operandTags.createRevision:
       return { field: 'createRevision', number: readNumber(input) }
-    case operands.modRevision:
+    case operandTags.modRevision:
       return { field: 'modRevision', number: readNumber(input) }
-    case operands.value:
+    case operandTags.value:
       return { field: 'value', bytes: input.bytes() }
-    case operands.lease:
+    case operandTags.lease:
       return { field: 'lease', id: readId(input) }
     default:
       throw new Malformed(`a comparison with the unknown field ${field}`)
   }
 }
 
+/** `depth` is the number of transactions that enclose this one. */
 export function readTxn(input: Reader, depth = 0): TxnRequest {
   if (depth >= txnDepthMax) throw new Malformed(`transactions are nested more than ${txnDepthMax} deep`)
 

@@ -20,24 +20,32 @@ import {
 import type { OperationRow } from './row.ts'
 import { readUsersChange, writeUsersChange } from './users-codec.ts'
 
-// This table declares each store operation once. The codec, the store and the budget look up an operation's row for its
-// encoding (`code`, `write`, `read`), the cluster level that it needs, and three checks that may reject it: the
-// caller's `permission`, an active `alarm`, and the work `budget` in Byzantine mode. The helpers below are common
-// values for those three columns.
+// The table of all store operations. Each has one row, with these columns:
 //
-// A `code` is a kind, or a kind and a subkind. A check returns an error, or undefined to allow the operation. A release
-// skips an operation whose code it does not know, so "earlier releases" below are those from before that operation.
+// - `code` identifies the operation in the log, as a kind, or a kind and a subkind. `write` and `read` encode its
+//   fields.
+// - `level` is the cluster level that the operation needs. That level says which features all members support.
+// - `permission` checks the caller's rights, if authentication is enabled.
+// - `alarm` checks whether an active alarm (CORRUPT or NOSPACE) forbids the operation.
+// - `budget` limits what a malicious member can make the others do in Byzantine mode. Its `work` estimates the time,
+//   `leases` names the leases whose keys the permission check must visit, and `limit` caps the growth of the state.
+//
+// A check returns an error, or undefined to allow the operation. Members of different releases may run side by side,
+// and a release skips an operation whose code it does not know. "Earlier releases" below are those that lack the
+// operation.
+//
+// The helpers that follow are the values that many rows share.
 
-/** Permission: only members propose the operation, after their own checks. */
-const unchecked = (): undefined => undefined
+/** Permission: there is nothing to check, because clients cannot request this operation. Only members propose it. */
+const membersOnly = (): undefined => undefined
 
-/** Permission: a client needs the root role. Members also propose the operation on their own. */
+/** Permission: a client needs the root role. A member may also propose the operation on its own, without a caller. */
 function rootOrMember(store: Guarded, caller: Caller | undefined): StoreError | undefined {
   return caller === undefined ? undefined : refuseRoot(store, caller)
 }
 
 /** Alarm: no alarm forbids the operation. */
-const allowed = (): undefined => undefined
+const despiteAlarms = (): undefined => undefined
 
 /** Alarm: CORRUPT forbids the operation, because it could destroy the only intact copy of the data. */
 function needsIntactData({ corrupt }: Alarms): StoreError | undefined {
@@ -52,15 +60,17 @@ function needsSpace(alarms: Alarms): StoreError | undefined {
 /** Budget: the operation adds no state, and takes little time or runs in steps. */
 const unmetered = {}
 
-/** Every store operation, in the order of their codes. `OperationRow` explains the columns. */
+/**
+ * Every store operation, in the order of their codes. The type requires exactly one row for each `type` of operation.
+ */
 const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<BareOperation, { type: Type }>> } = {
   nothing: {
     code: [0],
     level: 0,
     write: () => {},
     read: () => ({ type: 'nothing' }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   put: {
@@ -79,8 +89,9 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     read: readDeleteRange,
     permission: refuseRequest,
     alarm: needsIntactData,
-    // The store deletes in steps, and each key only once, so a deletion counts as no work. With prev_kv its keys do
-    // count, because earlier releases count them, and members of every release must reject the same operations.
+    // The store deletes in steps, and each key only once, so a deletion counts as no work. One that returns the deleted
+    // pairs (`prevKv`) is the exception. Older releases count its keys, and all members must reject the same
+    // operations.
     budget: { work: (store, request) => (request.prevKv ? keysIn(store, request) : 0) },
   },
   txn: {
@@ -102,6 +113,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     read: (input) => ({ type: 'compact', revision: readNumber(input), physical: input.flag() }),
     permission: rootOrMember,
     alarm: needsIntactData,
+    // A compaction costs one pass over the revision log.
     budget: { work: () => logPass },
   },
   leaseGrant: {
@@ -134,7 +146,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       out.u53(term)
     },
     read: (input) => ({ type: 'leaseExpire', id: readId(input), grantedAt: input.u53(), term: input.u53() }),
-    permission: unchecked,
+    permission: membersOnly,
     alarm: needsIntactData,
     budget: unmetered,
   },
@@ -143,8 +155,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     level: 0,
     write: (out, { term }) => out.u53(term),
     read: (input) => ({ type: 'leaseLead', term: input.u53() }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   alarm: {
@@ -164,7 +176,7 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       quotaBytes: input.u53(),
     }),
     permission: rootOrMember,
-    alarm: allowed,
+    alarm: despiteAlarms,
     budget: { limit: limitAlarms, isOutsideQuota: true },
   },
   leaseAsk: {
@@ -175,8 +187,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       writeId(out, question)
     },
     read: (input) => ({ type: 'leaseAsk', id: readId(input), question: readId(input) }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   leaseTell: {
@@ -187,8 +199,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       out.u53(seconds)
     },
     read: (input) => ({ type: 'leaseTell', question: readId(input), seconds: input.u53() }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   leaseRenew: {
@@ -200,17 +212,18 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       writeId(out, question)
     },
     read: (input) => ({ type: 'leaseRenew', id: readId(input), question: readId(input) }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   users: {
+    // This row covers all subkinds of 14 that have no row of their own. The subkind says which change it is.
     code: [14],
     level: 1,
     write: (out, { change }) => writeUsersChange(out, change),
     read: (input) => ({ type: 'users', change: readUsersChange(input) }),
     permission: refuseRoot,
-    alarm: allowed,
+    alarm: despiteAlarms,
     budget: { work: workOfUsers, limit: limitUsers, isOutsideQuota: true },
   },
   session: {
@@ -231,18 +244,18 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       until: input.u53(),
       now: input.u53(),
     }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: { limit: limitSession, isOutsideQuota: true },
   },
   leaseRegrant: {
     code: [15, 0],
-    // Proposed only under PBFT, whose members can all read it.
+    // Only Byzantine mode proposes this, and every release that has that mode can read it.
     level: 0,
     write: (out, { id }) => writeId(out, id),
     read: (input) => ({ type: 'leaseRegrant', id: readId(input) }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   upgrade: {
@@ -250,8 +263,8 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     level: 0,
     write: () => {},
     read: () => ({ type: 'upgrade' }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: unmetered,
   },
   leaseCheckpoint: {
@@ -270,13 +283,14 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       term: input.u53(),
       time: input.u53(),
       grantedThrough: input.u53(),
+      // Each ID takes 8 bytes, which lets `count` reject a length that the input cannot hold.
       renewed: Array.from({ length: input.count(8) }, () => readId(input)),
       renewableUntil: input.u53(),
     }),
-    permission: unchecked,
-    alarm: allowed,
-    // A checkpoint may visit every lease. It does not count as work, because earlier releases skip it and all members
-    // must count the same.
+    permission: membersOnly,
+    alarm: despiteAlarms,
+    // A checkpoint may visit every lease. That cannot count as work, because earlier releases skip the operation, and
+    // all members must count the same. Instead, one entry of the log may contain only one checkpoint.
     budget: { isOncePerCommand: true },
   },
   hashRequest: {
@@ -285,8 +299,9 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
     level: 0,
     write: (out, { check }) => writeId(out, check),
     read: (input) => ({ type: 'hashRequest', check: readId(input) }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
+    // For the same reason, it must not be sent on behalf of a user, whose permission check would count as work.
     budget: { forbidsCaller: true },
   },
   hashReport: {
@@ -305,18 +320,19 @@ const table: { readonly [Type in BareOperation['type']]: OperationRow<Extract<Ba
       revision: input.u53(),
       hash: input.u32(),
     }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: { forbidsCaller: true },
   },
   raiseLevel: {
     code: [15, 5],
-    // Releases before 0.2.0 skip it, so it is proposed, and under PBFT applied, only if no member runs one of them.
+    // Releases before 0.2.0 skip it. So it is proposed only if no member runs such a release. In Byzantine mode,
+    // members also check that when they apply it.
     level: 0,
     write: (out, { level }) => out.u32(level),
     read: (input) => ({ type: 'raiseLevel', level: readRaisedLevel(input) }),
-    permission: unchecked,
-    alarm: allowed,
+    permission: membersOnly,
+    alarm: despiteAlarms,
     budget: { forbidsCaller: true },
   },
 }
@@ -331,8 +347,8 @@ export function rowOf({ type }: Pick<BareOperation, 'type'>): OperationRow<BareO
 }
 
 /**
- * Reads the level of a `raiseLevel`, which must be above `lastLegacyLevel`. Releases before 0.2.0 support the levels up
- * to that one, but skip `raiseLevel`, so they would stay at a lower level than their peers.
+ * Reads the level of a `raiseLevel`. Releases before 0.2.0 support the levels up to `lastLegacyLevel`, but skip this
+ * operation. If it could raise the cluster to one of those levels, they would run on at a lower level than their peers.
  */
 function readRaisedLevel(input: Reader): number {
   const level = input.u32()

@@ -2,8 +2,8 @@ import { Malformed, type Reader, type Writer } from '../../core/index.ts'
 import type { UsersChange } from './operation-types.ts'
 
 /**
- * In the log, a change to users or roles is an operation of kind 14, and its next byte is one of these subkinds.
- * Subkinds 1 and 2 belong to the operations `caller` and `session`. A number is never reused.
+ * In the log, all changes to users or roles share one operation code, 14. The next byte is one of these subkinds, which
+ * says what the change is. Subkinds 1 and 2 belong to other operations. A number is never reused.
  */
 const subkinds = {
   enable: 3,
@@ -36,6 +36,7 @@ export function writeUsersChange(out: Writer, change: UsersChange): void {
   }
 }
 
+/** Decodes a change. The properties are evaluated in the order written, which must match `writeUsersChange`. */
 export function readUsersChange(input: Reader): UsersChange {
   const subkind = input.u8()
   switch (subkind) {
@@ -44,7 +45,7 @@ export function readUsersChange(input: Reader): UsersChange {
     case subkinds.disable:
       return { type: 'disable' }
     case subkinds.userAdd:
-      return { type: 'userAdd', name: readName(input), password: input.bytes(), noPassword: input.flag() }
+      return { type: 'userAdd', name: readNewName(input), password: input.bytes(), noPassword: input.flag() }
     case subkinds.userDelete:
       return { type: 'userDelete', name: input.text() }
     case subkinds.userPassword:
@@ -54,7 +55,7 @@ export function readUsersChange(input: Reader): UsersChange {
     case subkinds.userRoleRemove:
       return { type: 'userRoleRemove', name: input.text(), role: input.text() }
     case subkinds.roleAdd:
-      return { type: 'roleAdd', name: readName(input) }
+      return { type: 'roleAdd', name: readNewName(input) }
     case subkinds.roleDelete:
       return { type: 'roleDelete', name: input.text() }
     case subkinds.permissionAdd: {
@@ -70,7 +71,8 @@ export function readUsersChange(input: Reader): UsersChange {
   }
 }
 
-function readName(input: Reader): string {
+/** Reads the name of a user or role that is being created, which must not be empty. */
+function readNewName(input: Reader): string {
   const name = input.text()
   if (name === '') throw new Malformed('a user or role has an empty name')
   return name

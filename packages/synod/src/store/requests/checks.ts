@@ -14,8 +14,10 @@ import type {
 import { compareResults, compareTargets, sortOrders, sortTargets } from '../../wire/requests.ts'
 import { changeOverhead } from '../mvcc/revisions.ts'
 
-// These checks find every error that depends only on the request, before it is proposed. Every member must apply a
-// decided operation, so only errors that depend on the state may occur at that point.
+// The checks that a member makes before it _proposes_ a client's request, that is, writes it to the replicated log.
+// They find every error that depends only on the request. Once a request is in the log, every member must apply it, and
+// only errors that depend on the state may still occur. Each check returns an error, or undefined if the request is
+// valid.
 
 /** The default limit on the operations in each branch of a transaction, counting comparisons and nested operations. */
 export const txnOperationsMax = 128
@@ -29,7 +31,7 @@ export const txnDepthMax = 128
  */
 export const txnKeysMax = 1_000_000
 
-/** In seconds. */
+/** The longest TTL of a lease, in seconds. */
 export const leaseTtlMax = 9_000_000_000
 
 /** Whether the value is one of an enum's numbers. */
@@ -62,30 +64,30 @@ export function checkDeleteRange(request: DeleteRangeRequest): StoreError | unde
 }
 
 /**
- * Checks both branches of a transaction, including nested ones. Returns undefined if it is valid. `compacted` is the
- * local store's compacted revision, which is the only state that the check needs. Proposers may differ in
- * `operationsMax`, because a store without a budget applies a transaction of any length.
+ * Checks both branches of a transaction, including nested ones. Returns undefined if it is valid.
+ *
+ * `compacted` is the local store's compacted revision, which is the only state that the check needs. `operationsMax` is
+ * a setting of the proposing member. Members may differ in it, because outside Byzantine mode they do not check the
+ * length of a transaction again when they apply it.
  */
 export function checkTxn(
   request: TxnRequest,
   compacted = 0,
   operationsMax: number = txnOperationsMax,
 ): StoreError | undefined {
-  const refused = checkNestedTxn(request, operationsMax, 0)
-  if (refused !== undefined) return refused
+  const error = checkNestedTxn(request, operationsMax, 0)
+  if (error !== undefined) return error
   if (overlaps(request)) return errors.duplicateKey
 
-  // The lowest revision that etcd lets a transaction name: see `readsBelow`.
-  const oldestRevision = compacted === 0 ? -1 : 0
-  return readsBelow(request, oldestRevision) ? errors.compacted : undefined
+  // Outside a transaction, a read at any negative revision means the current one. Inside a transaction, etcd reports a
+  // negative revision as compacted, except for -1 as long as there has been no compaction. etcd does so when it applies
+  // the chosen branch. Synod does so here, for both branches, because members of all releases must apply a transaction
+  // in the same way.
+  const lowestAllowed = compacted === 0 ? -1 : 0
+  return readsBelow(request, lowestAllowed) ? errors.compacted : undefined
 }
 
-/**
- * Whether the operation reads at a revision below `least`. Outside a transaction, any negative revision means the
- * current one. Inside a transaction, etcd rejects revisions below the compacted revision (-1 before the first
- * compaction) when it applies the chosen branch. Synod rejects them in the proposer instead, for either branch, because
- * members that run different releases must apply the same operations.
- */
+/** Whether the operation, or any that is nested in it, reads at a revision below `least`. */
 function readsBelow(op: RequestOp, least: number): boolean {
   if (op?.type === 'range') return op.revision < least
   if (op?.type !== 'txn') return false
@@ -94,7 +96,7 @@ function readsBelow(op: RequestOp, least: number): boolean {
 
 /**
  * Rejects a transaction whose comparisons, in both branches together, would visit so many keys that every member would
- * stall. The proposer makes this check, because members of other releases would apply such a transaction.
+ * stall. Only the proposing member can check this: older releases apply such a transaction, so all members must.
  */
 export function checkComparisons(request: TxnRequest, tree: KeyTree): StoreError | undefined {
   // Comparing each key once is allowed in a store of any size.
@@ -104,6 +106,7 @@ export function checkComparisons(request: TxnRequest, tree: KeyTree): StoreError
 function keysCompared({ compare, success, failure }: TxnRequest, tree: KeyTree): number {
   let keys = 0
   for (const { key, rangeEnd } of compare) {
+    // A comparison of a single key is negligible.
     if (rangeEnd.length === 0) continue
     const { start, end } = interval(key, rangeEnd)
     keys += tree.countBetween(start, end)
@@ -114,12 +117,13 @@ function keysCompared({ compare, success, failure }: TxnRequest, tree: KeyTree):
 }
 
 /**
- * Checks a transaction at one depth of nesting, and those nested in it. As in etcd, each depth uses up as many of the
- * `left` operations as its longest list has.
+ * Checks a transaction at one depth of nesting, and those nested in it. `operationsLeft` is what the enclosing
+ * transactions have left of the limit. As in etcd, a transaction uses up the length of the longest of its three lists.
  */
-function checkNestedTxn(request: TxnRequest, left: number, depth: number): StoreError | undefined {
+function checkNestedTxn(request: TxnRequest, operationsLeft: number, depth: number): StoreError | undefined {
   const spent = Math.max(request.compare.length, request.success.length, request.failure.length)
-  const allowed = depth < txnDepthMax ? left : 0
+  // A transaction that is nested too deeply may have no operations at all.
+  const allowed = depth < txnDepthMax ? operationsLeft : 0
   if (spent > allowed) return errors.tooManyOperations
 
   for (const compare of request.compare) {
@@ -129,7 +133,7 @@ function checkNestedTxn(request: TxnRequest, left: number, depth: number): Store
 
   for (const branch of [request.success, request.failure]) {
     for (const op of branch) {
-      const error = checkOp(op, left - spent, depth)
+      const error = checkOp(op, operationsLeft - spent, depth)
       if (error !== undefined) return error
     }
   }
@@ -142,7 +146,7 @@ function checkCompare(compare: Compare): StoreError | undefined {
   return isOneOf(compare.target, compareTargets) ? undefined : errors.invalidCompareTarget
 }
 
-function checkOp(op: RequestOp, left: number, depth: number): StoreError | undefined {
+function checkOp(op: RequestOp, operationsLeft: number, depth: number): StoreError | undefined {
   switch (op?.type) {
     case 'range':
       return checkRange(op)
@@ -151,7 +155,7 @@ function checkOp(op: RequestOp, left: number, depth: number): StoreError | undef
     case 'deleteRange':
       return checkDeleteRange(op)
     case 'txn':
-      return checkNestedTxn(op, left, depth + 1)
+      return checkNestedTxn(op, operationsLeft, depth + 1)
     case undefined:
       // etcd returns this error for an empty operation.
       return errors.keyNotFound
@@ -163,7 +167,7 @@ export function checkLeaseGrant(ttlSeconds: number): StoreError | undefined {
   return ttlSeconds > leaseTtlMax ? errors.leaseTtlTooLarge : undefined
 }
 
-/** The requests that may use space. Ending a lease and compacting never do. */
+/** The requests whose need for space is estimated. Other operations, such as compactions, never need any. */
 type SpaceRequest = RequestOp | { readonly type: 'leaseGrant' }
 
 /** Whether the request uses space. Deletions, compactions and reads are accepted even when the store is full. */

@@ -8,40 +8,50 @@ import type { RevisionLog } from '../mvcc/revisions.ts'
 import type { Place } from '../key.ts'
 import { costs, type Pace } from './pace.ts'
 
-// Evaluates the comparisons of a transaction, for `choosePath`. `end` is a place (a position in the revision log): a
-// comparison sees only the changes before it, so later writes cannot affect one that takes several steps.
+// Evaluates the comparisons of a transaction.
+//
+// A _place_ is the position of a change (a put or a deletion) in the revision log, and the place 0 stands for a key
+// that does not exist. A comparison sees only the changes before the place `end`. So if it takes several steps, the
+// writes in between cannot affect it.
 
-/** Whether a comparison of one key holds before the change at `end`. */
+const absentKey: Place = 0
+const noBytes = new Uint8Array(0)
+
+/** Whether a comparison of a single key holds. */
 export function holdsForKey(store: Ranged, compare: Compare, end: Place): boolean {
-  // `key` is 0 if the store does not know the key, and `place` is 0 if the key did not exist before `end`.
+  // `find` returns the ID 0 if the store does not know the key.
   const key = store.find(compare.key)
   const place = key === 0 ? 0 : store.log.before(key, end)
   return holdsFor(compare, store.log, place)
 }
 
-/** Whether a comparison holds for every key of its range. An empty range counts as one absent key. */
+/**
+ * Whether a comparison holds for every key of its range. An empty range counts as one absent key. `pace` counts the
+ * work, and says when to yield.
+ */
 export function* holdsForRange(store: Ranged, compare: Compare, end: Place, pace: Pace): Steps<boolean> {
   const scan = new RangeScan(store, interval(compare.key, compare.rangeEnd), end)
   const operandBytes = compare.operand?.field === 'value' ? compare.operand.bytes.length : 0
 
-  const state = { isEmpty: true, holds: true }
-  while (state.holds && !scan.isDone) {
+  // `advance` calls the visitor for each key, until the visitor returns false or the step is full.
+  const soFar = { sawKey: false, allHold: true }
+  while (soFar.allHold && !scan.isDone) {
     if (pace.endsStep()) yield
     scan.advance(pace, (place) => {
       pace.spend(costs.comparison + operandBytes * costs.byteCompared)
-      state.isEmpty = false
-      state.holds = holdsFor(compare, store.log, place)
-      return state.holds
+      soFar.sawKey = true
+      soFar.allHold = holdsFor(compare, store.log, place)
+      return soFar.allHold
     })
   }
 
-  return state.isEmpty ? holdsFor(compare, store.log, 0) : state.holds
+  return soFar.sawKey ? soFar.allHold : holdsFor(compare, store.log, absentKey)
 }
 
-/** Whether the comparison holds for the key whose value was written at `place`, which is 0 for an absent key. */
+/** Whether the comparison holds for the key whose value was written at `place`. */
 function holdsFor(compare: Compare, log: RevisionLog, place: Place): boolean {
   // An absent key has no value, so even "not equal" is false.
-  if (compare.target === compareTargets.value && place === 0) return false
+  if (compare.target === compareTargets.value && place === absentKey) return false
 
   const difference = differenceTo(compare, log, place)
   switch (compare.result) {
@@ -63,7 +73,8 @@ function holdsFor(compare: Compare, log: RevisionLog, place: Place): boolean {
  * equal, positive if it is greater, and NaN for an unknown target. All numeric fields of an absent key are 0.
  */
 function differenceTo({ target, operand }: Compare, log: RevisionLog, place: Place): number {
-  const page = place === 0 ? undefined : log.pageOf(place)
+  // The page is the part of the log that has the change.
+  const page = place === absentKey ? undefined : log.pageOf(place)
   switch (target) {
     case compareTargets.version:
       return (page?.version(place) ?? 0) - numberIn(operand, 'version')
@@ -84,9 +95,9 @@ function differenceTo({ target, operand }: Compare, log: RevisionLog, place: Pla
   }
 }
 
-/** An operand that does not match the target counts as 0, as if it had not been sent. */
+/**
+ * The operand's number. etcd's API lets a client send an operand for another field than the target, which counts as 0.
+ */
 function numberIn(operand: Compare['operand'], field: 'version' | 'createRevision' | 'modRevision'): number {
   return operand !== undefined && 'number' in operand && operand.field === field ? operand.number : 0
 }
-
-const noBytes = new Uint8Array(0)

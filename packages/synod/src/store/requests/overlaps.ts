@@ -3,36 +3,47 @@ import { interval, keyText } from '../mvcc/key-text.ts'
 import type { KeyText } from '../mvcc/key-text.ts'
 import type { PutRequest, RequestOp, TxnRequest } from '../../wire/requests.ts'
 
-// Finds transactions that change the same key twice, which etcd rejects. `checkTxn` calls `overlaps`, below, before a
-// transaction is proposed. It sweeps over the keys in order, and keeps count, for each branch, of the operations that
-// touch the current key. A put conflicts if those counts show another change in its branch or an enclosing one.
+// Finds transactions that change the same key twice, which etcd rejects. The entry point is `overlaps`.
+//
+// Comparing every pair of operations would take quadratic time. Instead, the algorithm sweeps over the keys in
+// ascending order. A put touches one key, and a deletion touches an interval of keys. Each branch of the transaction
+// keeps count of which of its operations touch the current key. At a put, those counts show whether another change
+// conflicts with it.
 
-/** One branch of a transaction. */
+/**
+ * The kinds of changes that are counted. `unbounded` is a deletion with no upper bound, and `deletion` any other one.
+ */
+const kinds = { put: 0, deletion: 1, unbounded: 2 } as const
+const kindCount = 3
+
+/** The success or failure branch of a transaction, with its counts of the changes that touch the current key. */
 class Branch {
   readonly operations: readonly RequestOp[]
-  /** For a branch of a nested transaction, the enclosing branch and the transaction's position in it. */
+  /** If the transaction is nested, the branch that contains it. */
   readonly parent: Branch | undefined
-  readonly position: number
-  /** The bounded deletions that cover the sweep's current key, not counting those in nested transactions. */
+  /** If the transaction is nested, its index among the operations of `parent`. */
+  readonly positionInParent: number
+  /** The changes of the kind `deletion` that are operations of this very branch, and not of a nested transaction. */
   directDeletions = 0
   /**
-   * How many changes of each kind touch the current key, by operation and including those nested in it. It is a Fenwick
-   * tree, so that a long branch is summed in logarithmic time. Its nodes are numbered from 1, and each has a counter
-   * for every kind. Node n sums the `n & -n` (its lowest set bit) operations that end with the nth.
+   * For each operation and kind, how many changes touch the current key. A nested transaction counts all changes in it.
+   *
+   * The counts are stored as a Fenwick tree, which gives the sum over the first operations in logarithmic time. Its
+   * nodes are numbered from 1. Node n holds the sum over the `n & -n` (the lowest set bit of n) operations that end
+   * with the nth.
    */
   private touching: number[] | undefined
 
-  constructor(operations: readonly RequestOp[], parent?: Branch, position = 0) {
+  constructor(operations: readonly RequestOp[], parent: Branch | undefined, positionInParent: number) {
     this.operations = operations
     this.parent = parent
-    this.position = position
+    this.positionInParent = positionInParent
   }
 
   /** The changes of this kind in the operations before `position`. */
   before(position: number, kind: number): number {
     let sum = 0
-    for (let node = position; node > 0; node -= node & -node)
-      sum += this.touching?.[kinds.count * (node - 1) + kind] ?? 0
+    for (let node = position; node > 0; node -= node & -node) sum += this.touching?.[counterIndex(node, kind)] ?? 0
     return sum
   }
 
@@ -44,29 +55,32 @@ class Branch {
   /** Adds `by` to the count of this kind for the operation at `position`, here and in the enclosing branches. */
   count(position: number, kind: number, by: 1 | -1): void {
     const { length } = this.operations
-    this.touching ??= Array.from({ length: kinds.count * length }, () => 0)
+    this.touching ??= Array.from({ length: kindCount * length }, () => 0)
     const { touching } = this
     for (let node = position + 1; node <= length; node += node & -node) {
-      const at = kinds.count * (node - 1) + kind
+      const at = counterIndex(node, kind)
       touching[at] = (touching[at] ?? 0) + by
     }
 
     if (kind === kinds.deletion && this.operations[position]?.type !== 'txn') this.directDeletions += by
-    this.parent?.count(this.position, kind, by)
+    this.parent?.count(this.positionInParent, kind, by)
   }
 }
 
-/** The kinds of changes, and their number. `endless` is a deletion with no upper bound (`range_end` is `\0`). */
-const kinds = { put: 0, deletion: 1, endless: 2, count: 3 } as const
+/** The index in `touching` of a node's counter for one kind. */
+function counterIndex(node: number, kind: number): number {
+  return kindCount * (node - 1) + kind
+}
 
 /** A point at which the sweep meets a change. Intervals are half-open, so a deletion does not touch its end key. */
 interface SweepPoint {
-  /** The key. */
-  readonly at: KeyText
+  readonly key: KeyText
   readonly kind: number
   /** 1 where a change starts, and -1 where a deletion ends. */
   readonly by: 1 | -1
+  /** The branch that has the change. */
   readonly branch: Branch
+  /** The change's index among the operations of that branch. */
   readonly position: number
   /** Undefined for a deletion. */
   readonly put: PutRequest | undefined
@@ -75,17 +89,20 @@ interface SweepPoint {
 /**
  * Whether etcd would reject the transaction for changing a key twice.
  *
- * A put conflicts with every other change to its key that can run in the same transaction. Clients may rely on two
- * exceptions: a deletion in a nested transaction that follows the nested transaction with the put, and a deletion with
- * no upper bound. Deletions never conflict with each other.
+ * A put conflicts with every other change to its key that can run in the same transaction. Deletions never conflict
+ * with each other. etcd overlooks two conflicts, and clients may rely on that, so they are allowed here too:
  *
- * Unlike etcd, Synod also rejects a put with `ignore_value` or `ignore_lease` after a deletion with no upper bound. If
- * both run, etcd's members panic, because the put needs the key that was just deleted.
+ * - The put is in one nested transaction, and the deletion is in a later nested transaction.
+ * - The deletion has no upper bound.
  *
- * The algorithm sweeps over the keys in order. It takes n log n steps for each level of nesting.
+ * Unlike etcd, Synod does reject the second case if the put comes after the deletion and has `ignore_value` or
+ * `ignore_lease`. Such a put needs the key that was just deleted, and makes etcd's members panic.
+ *
+ * This takes n log n steps for each level of nesting.
  */
 export function overlaps(txn: TxnRequest): boolean {
   const points: SweepPoint[] = []
+  // The outermost transaction has no parent branch, and so no position in one.
   collectTxn(txn, undefined, 0, points)
   points.sort(byKey)
 
@@ -94,16 +111,17 @@ export function overlaps(txn: TxnRequest): boolean {
   for (let from = 0; from < points.length;) {
     const first = present(points[from], 'the sweep stays within its steps')
 
-    // First count everything that starts or ends at this key.
-    let through = from + 1
-    while (points[through]?.at === first.at) through++
-    const here = points.slice(from, through)
-    from = through
+    // Take all points at this key.
+    let to = from + 1
+    while (points[to]?.key === first.key) to++
+    const here = points.slice(from, to)
+    from = to
 
-    // Most puts are the only change to their key.
+    // Most puts are the only change to their key, and need no counting.
     const isLonePut = deletions === 0 && here.length === 1 && first.put !== undefined
     if (isLonePut) continue
 
+    // Count everything that starts or ends at this key, and only then check the puts.
     for (const point of here) {
       point.branch.count(point.position, point.kind, point.by)
       if (point.put === undefined) deletions += point.by
@@ -117,8 +135,8 @@ export function overlaps(txn: TxnRequest): boolean {
 }
 
 function byKey(a: SweepPoint, b: SweepPoint): number {
-  if (a.at === b.at) return 0
-  return a.at < b.at ? -1 : 1
+  if (a.key === b.key) return 0
+  return a.key < b.key ? -1 : 1
 }
 
 /**
@@ -132,14 +150,16 @@ function hasConflict(point: SweepPoint, { ignoreValue, ignoreLease }: PutRequest
     const otherPuts = branch.before(position, kinds.put) + branch.after(position, kinds.put)
     if (otherPuts > 0) return true
 
-    // In an enclosing branch, the deletions of later nested transactions are allowed.
+    // In the put's own branch, every later deletion conflicts. In an enclosing branch, those in later nested
+    // transactions are allowed, so only the direct ones count. That number includes earlier ones, but those conflict
+    // anyway.
     const laterDeletions = branch === point.branch ? branch.after(position, kinds.deletion) : branch.directDeletions
     if (branch.before(position, kinds.deletion) + laterDeletions > 0) return true
 
     const needsExistingKey = ignoreValue || ignoreLease
-    if (needsExistingKey && branch.before(position, kinds.endless) > 0) return true
+    if (needsExistingKey && branch.before(position, kinds.unbounded) > 0) return true
 
-    position = branch.position
+    position = branch.positionInParent
   }
   return false
 }
@@ -154,20 +174,20 @@ function collectTxn(txn: TxnRequest, parent: Branch | undefined, position: numbe
 
 function collectOp(op: RequestOp, branch: Branch, position: number, points: SweepPoint[]): void {
   if (op?.type === 'put') {
-    points.push({ at: keyText(op.key), kind: kinds.put, by: 1, branch, position, put: op })
+    points.push({ key: keyText(op.key), kind: kinds.put, by: 1, branch, position, put: op })
   } else if (op?.type === 'deleteRange') {
     const { start, end } = interval(op.key, op.rangeEnd)
     // An empty interval deletes nothing.
     if (end !== undefined && end <= start) return
 
     const deletion = {
-      kind: end === undefined ? kinds.endless : kinds.deletion,
+      kind: end === undefined ? kinds.unbounded : kinds.deletion,
       branch,
       position,
       put: undefined,
     } as const
-    points.push({ ...deletion, at: start, by: 1 })
-    if (end !== undefined) points.push({ ...deletion, at: end, by: -1 })
+    points.push({ ...deletion, key: start, by: 1 })
+    if (end !== undefined) points.push({ ...deletion, key: end, by: -1 })
   } else if (op?.type === 'txn') {
     collectTxn(op, branch, position, points)
   }

@@ -1,5 +1,16 @@
-/** The relative costs of reading, in units of about 50 ns. The store has no clock, so it counts work instead. */
-export const costs = { change: 1, comparison: 1, key: 2, pair: 12, byteCompared: 0.03, byteCopied: 0.03 } as const
+/** The store has no clock, so it estimates time by counting work. These are the costs, in units of about 50 ns. */
+export const costs = {
+  /** Reading one change from the history. */
+  change: 1,
+  /** Evaluating one comparison. */
+  comparison: 1,
+  /** Visiting one key. */
+  key: 2,
+  /** Building one key-value pair for a response. */
+  pair: 12,
+  byteCompared: 0.03,
+  byteCopied: 0.03,
+} as const
 
 /** The work that fills one step, in the units of `costs`. It takes about a millisecond. */
 const workPerStep = 16_384
@@ -9,19 +20,19 @@ const workPerStep = 16_384
  * share one `Pace`, so that many short parts add up to a step.
  */
 export class Pace {
-  private left = workPerStep
+  private workLeft = workPerStep
 
   /** Counts work toward the current step. Returns true if the step has room for more, and false once it is full. */
   spend(work: number): boolean {
-    this.left -= work
-    return this.left > 0
+    this.workLeft -= work
+    return this.workLeft > 0
   }
 
-  /** Returns true if the step is full and the caller must yield. The next step then begins. */
+  /** If the current step is full, starts the next one and returns true. The caller must then yield. */
   endsStep(): boolean {
-    if (this.left > 0) return false
+    if (this.workLeft > 0) return false
 
-    this.left = workPerStep
+    this.workLeft = workPerStep
     return true
   }
 }

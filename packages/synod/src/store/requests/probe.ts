@@ -5,6 +5,7 @@ import type { LessorMember } from '../leases/lessor-ports.ts'
  * reads succeed even while there is no working primary (leader) to order writes.
  */
 export class Probe {
+  /** The local member, whose `submit` writes an operation to the replicated log. */
   private readonly member: Pick<LessorMember, 'submit'>
   private isInFlight = false
 
@@ -24,6 +25,8 @@ export class Probe {
       allowNextProbe()
       onApplied()
     }
+
+    // Exactly one of these callbacks ends a request. `readable` is meant for reads, but the interface requires it.
     this.member.submit({ type: 'nothing' }, { applied, readable: allowNextProbe, failed: allowNextProbe })
   }
 }

@@ -8,27 +8,32 @@ import { costs, type Pace } from './pace.ts'
 
 /** The parts of the store that range requests use. */
 export interface Ranged {
+  /** Returns the key's ID, or 0 if the store does not know the key. */
   find(key: Uint8Array): KeyId
+  /** The bytes of each key, by ID. */
   readonly table: KeyTable
+  /** The IDs of all keys in key order, including deleted keys whose history is still kept. */
   readonly tree: KeyTree
+  /** Every _change_ (put or deletion) in order. A change is identified by its _place_, which is its position here. */
   readonly log: RevisionLog
 }
 
 /**
- * Visits the keys of an interval in order, as they were before the change at `end`. A change is identified by its
- * place, which is its position in the revision log. The store may change between steps without affecting the scan.
+ * Visits the keys of an interval in order, as they were before the change at the place `asOf`. The scan runs in steps,
+ * and writes between the steps do not affect it.
  */
 export class RangeScan {
   private readonly store: Ranged
-  private readonly end: Place
-  /** The keys that remain to be visited: from `from` (inclusive) to `to` (exclusive, or undefined for no bound). */
-  private readonly to: Interval['end']
+  private readonly asOf: Place
+  /** The first key that remains to be visited. */
   private from: KeyText
+  /** The end of the interval (exclusive), or undefined if it has none. */
+  private readonly to: Interval['end']
   isDone = false
 
-  constructor(store: Ranged, keys: Interval, end: Place) {
+  constructor(store: Ranged, keys: Interval, asOf: Place) {
     this.store = store
-    this.end = end
+    this.asOf = asOf
     this.from = keys.start
     this.to = keys.end
   }
@@ -38,14 +43,14 @@ export class RangeScan {
    * false or `pace` says that the step is full. Afterward, `isDone` tells whether the scan has reached its last key.
    */
   advance(pace: Pace, visit: (place: Place) => boolean): void {
-    const { end } = this
+    const { asOf } = this
     const { log, tree, table } = this.store
 
-    // The last key that was visited, or 0 if the scan ran to the end of the interval.
+    // The key at which this call stops early. It stays 0 if the scan runs to the end of the interval.
     let stoppedAt: KeyId = 0
     const visitKey = (key: KeyId): boolean => {
-      // The place is 0 if the key did not exist before `end`. Such a key is skipped.
-      const place = log.before(key, end)
+      // The place is 0 if the key did not exist at that time. Such a key is skipped.
+      const place = log.before(key, asOf)
       const wantsMore = place === 0 || visit(place)
       if (wantsMore && pace.spend(costs.key)) return true
 
@@ -54,7 +59,7 @@ export class RangeScan {
     }
 
     // For the current state, deleted keys can be skipped. In an earlier state, they may still have existed.
-    if (end === log.end) tree.scanExisting(this.from, this.to, visitKey)
+    if (asOf === log.end) tree.scanExisting(this.from, this.to, visitKey)
     else tree.scan(this.from, this.to, visitKey)
 
     // The next call continues with the smallest key after `stoppedAt`, which is that key followed by a zero byte.
@@ -67,20 +72,23 @@ export class RangeScan {
 const fewChanges = 1024
 
 /**
- * Counts the keys of an interval before the change at `end`. The tree's counts give the current number, which is
- * corrected for the keys created and deleted since. This must be fast: a client that lists a million keys at one
+ * Counts the keys of an interval as of the place `asOf`. This must be fast: a client that lists a million keys at one
  * revision, 500 at a time, calls it 2,000 times.
+ *
+ * The tree knows the current count without visiting the keys, so this normally starts from there, and undoes the
+ * changes since `asOf`. If there are far more such changes than keys, it visits the keys instead.
  */
-export function* countKeys(store: Ranged, keys: Interval, end: Place, pace: Pace): Steps<number> {
+export function* countKeys(store: Ranged, keys: Interval, asOf: Place, pace: Pace): Steps<number> {
   const { log, tree } = store
-  const newest = log.end
+  const logEnd = log.end
   let count = tree.countBetween(keys.start, keys.end)
-  const isScanCheaper = newest - end > 2 * count + fewChanges
-  if (isScanCheaper) return yield* countOneByOne(new RangeScan(store, keys, end), pace)
 
-  // Undo the effect of the changes since `end`, a few at a time.
-  for (let from = end; from < newest; from += fewChanges) {
-    const to = Math.min(newest, from + fewChanges)
+  // Visiting a key costs about twice as much as reading a change.
+  const isScanCheaper = logEnd - asOf > 2 * count + fewChanges
+  if (isScanCheaper) return yield* countOneByOne(new RangeScan(store, keys, asOf), pace)
+
+  for (let from = asOf; from < logEnd; from += fewChanges) {
+    const to = Math.min(logEnd, from + fewChanges)
     count -= netKeysCreated(store, keys, from, to)
     pace.spend((to - from) * costs.change)
     if (pace.endsStep()) yield
@@ -100,11 +108,14 @@ function* countOneByOne(scan: RangeScan, pace: Pace): Steps<number> {
   return count
 }
 
-/** How many more keys the changes from `from` up to `to` created in the interval than they deleted. */
+/**
+ * The number of keys in the interval that the changes from `from` up to `to` created, minus those that they deleted.
+ */
 function netKeysCreated({ log, table }: Ranged, keys: Interval, from: Place, to: Place): number {
   let sum = 0
   for (let place = from; place < to; place++) {
-    // Version 1 creates a key, and version 0 deletes it. Other changes leave the count as it is.
+    // Version 1 creates a key, and version 0 deletes it. Other changes leave the count as it is. `find` returns the
+    // page of the log that has the change, or undefined if the change has been freed.
     const page = log.find(place)
     if (page === undefined || page.version(place) > 1) continue
 

@@ -5,9 +5,11 @@ import { sortOrders, sortTargets } from '../../wire/requests.ts'
 import type { RevisionLog } from '../mvcc/revisions.ts'
 import { costs, type Pace } from './pace.ts'
 
-/** The minimum number of candidates that are sorted at once. */
+/**
+ * At least this many candidates are collected between two sorts, so that a small limit does not cause constant sorting.
+ */
 const batch = 256
-/** The rank of a value consists of this many of its first bytes, which a double holds exactly. */
+/** Values are sorted by a number made of this many of their first bytes, which is as many as a double holds exactly. */
 const rankedBytes = 6
 
 /**
@@ -18,51 +20,57 @@ export function needsSorting(request: RangeRequest): boolean {
   return request.sortTarget !== sortTargets.key || request.sortOrder === sortOrders.descend
 }
 
-/** The progress of one pass of the merge sort, which can pause. All fields count array elements. */
+/** The progress of one pass of the merge sort, saved so that the pass can pause. All fields count array elements. */
 interface MergePass {
   /** The length of the sorted runs that the pass merges in pairs. */
   readonly width: number
-  /** The next position in the output, in the left run and in the right run. */
+  /** The next index in the output. */
   to: number
+  /** The next index in the left run of the current pair. */
   left: number
+  /** The next index in the right run. */
   right: number
 }
 
 /**
- * Sorts the result of a range request, and selects its first `most` entries. It works in steps, and uses memory
- * proportional to `most`.
+ * Sorts the result of a range request, and selects its first `limit` entries. It works in steps, and uses memory
+ * proportional to `limit`.
  *
- * The caller offers each key of the range. Whenever enough candidates have piled up, it calls `cut`, which sorts them
- * and drops all but the first `most`. At the end, `each` visits those that remain.
+ * The caller offers each key of the range as a _candidate_. Whenever enough candidates have piled up, the caller runs
+ * `cut`, which sorts them and drops all but the first `limit`. At the end, `each` visits those that remain.
  *
- * A candidate takes two array elements: its rank and its place (the position of its change in the revision log). The
- * rank is the number to sort by, negated for descending order.
+ * To avoid an object per candidate, each takes two elements of one array of numbers:
+ *
+ * - its _rank_, which is the number to sort by, negated for descending order;
+ * - its _place_, which is the position in the revision log of the change that has the key's value.
  */
 export class Selection {
   private readonly log: RevisionLog
+  /** The field to sort by, one of `sortTargets`. */
   private readonly target: number
   private readonly direction: 1 | -1
-  private readonly most: number
+  private readonly limit: number
   private readonly pace: Pace
   private candidates: Float64Array = new Float64Array(8)
-  /** The number of array elements in use. */
+  /** The number of array elements in use, which is twice the number of candidates. */
   private length = 0
-  /** Whether a cut has left `most` sorted candidates at the front. Nothing that sorts after them can be selected. */
+  /** Whether a cut has left `limit` sorted candidates at the front. Nothing that sorts after them can be selected. */
   private isCut = false
   /** Counts the offered keys, which gives their rank when the sort target is the key. */
   private offered = 0
 
-  constructor(log: RevisionLog, request: RangeRequest, most: number, pace: Pace) {
+  constructor(log: RevisionLog, request: RangeRequest, limit: number, pace: Pace) {
     this.log = log
     this.target = request.sortTarget
     this.direction = request.sortOrder === sortOrders.descend ? -1 : 1
-    this.most = most
+    this.limit = limit
     this.pace = pace
   }
 
-  /** Whether it is time to `cut`. */
+  /** Whether it is time to `cut`, because there are twice as many candidates as needed, and a batch more. */
   get isFull(): boolean {
-    return this.length / 2 >= 2 * this.most + batch
+    const candidateCount = this.length / 2
+    return candidateCount >= 2 * this.limit + batch
   }
 
   /**
@@ -80,8 +88,9 @@ export class Selection {
     this.candidates[at] = this.direction * this.rankOf(place)
     this.candidates[at + 1] = place
 
-    // After a cut, keep the candidate only if it sorts before the last one selected.
-    const lastSelected = 2 * this.most - 2
+    // The candidate is written, but counts only once `length` covers it. After a cut, it is worth keeping only if it
+    // sorts before the last one that is selected so far.
+    const lastSelected = 2 * this.limit - 2
     if (!this.isCut || this.isBefore(this.candidates, at, lastSelected)) this.length += 2
     return !this.isFull
   }
@@ -89,16 +98,20 @@ export class Selection {
   /** Visits the selected entries in order. */
   *each(visit: (place: Place) => void): Steps<void> {
     yield* this.cut()
+    // The places are at the odd indexes.
     for (let at = 1; at < this.length; at += 2) {
       if (this.pace.endsStep()) yield
       visit(this.candidates[at] ?? 0)
     }
   }
 
-  /** Sorts the candidates with a stable merge sort, and keeps the first `most`. */
+  /** Sorts the candidates, and keeps the first `limit`. This is a stable, bottom-up merge sort that can pause. */
   *cut(): Steps<void> {
     const { length } = this
     let spare: Float64Array = new Float64Array(this.candidates.length)
+
+    // Each pass merges pairs of sorted runs into `spare`, and then the two arrays swap roles. The first runs have one
+    // candidate each, which is two elements.
     for (let width = 2; width < length; width *= 2) {
       const pass = { width, to: 0, left: 0, right: width }
       while (!this.merge(pass, spare)) {
@@ -110,8 +123,8 @@ export class Selection {
       this.candidates = merged
     }
 
-    this.length = Math.min(length, 2 * this.most)
-    this.isCut = this.length === 2 * this.most
+    this.length = Math.min(length, 2 * this.limit)
+    this.isCut = this.length === 2 * this.limit
   }
 
   /**
@@ -123,6 +136,8 @@ export class Selection {
     const { width } = pass
     let { to, left, right } = pass
 
+    // Each pair has a left run from `start` to `middle`, and a right run from there to `end`. Resume with the pair that
+    // contains `to`.
     for (let start = to - (to % (2 * width)); start < length; start += 2 * width) {
       const middle = Math.min(start + width, length)
       const end = Math.min(middle + width, length)
@@ -132,6 +147,8 @@ export class Selection {
           return false
         }
 
+        // Take from the right run if the left one is used up, or if its candidate is strictly first. Ties keep their
+        // order.
         const takesRight = left >= middle || (right < end && this.isBefore(candidates, right, left))
         const from = takesRight ? right : left
         if (takesRight) right += 2
@@ -140,6 +157,7 @@ export class Selection {
         merged[to + 1] = candidates[from + 1] ?? 0
       }
 
+      // Move on to the next pair.
       left = end
       right = end + width
     }
@@ -174,12 +192,13 @@ export class Selection {
         this.pace.spend(costs.key)
         return rankOfValue(this.valueAt(place))
       default:
-        // Keys are offered in key order.
+        // The target is the key. Keys are offered in key order, so their sequence number is their rank.
         return this.offered++
     }
   }
 }
 
+/** The first bytes of a value as one big-endian number. A shorter value is padded with zeros. */
 function rankOfValue(value: Uint8Array): number {
   let rank = 0
   for (let i = 0; i < rankedBytes; i++) rank = 256 * rank + (value[i] ?? 0)

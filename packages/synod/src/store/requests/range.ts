@@ -12,20 +12,23 @@ import { costs, Pace } from './pace.ts'
 
 // Evaluates range requests: reads of one key or of an interval, with etcd's limits, filters and sort orders.
 // `evaluateRange` returns the whole result at once. `UnreadRange` produces it in steps, so that a large read does not
-// block the event loop. A `Place` is the position of a change in the revision log, and a pair is a key with its value.
+// block the event loop. In steps, a `Pace` counts the work and says when to yield.
+//
+// A _pair_ is a key with its value. A _place_ is the position of a change (a put or a deletion) in the revision log.
 
 /** The state that a read sees, however long it takes. */
 export interface Moment {
   /** The newest revision, or that of the transaction in progress. */
   readonly revision: number
+  /** The revision of the last compaction. Earlier revisions cannot be read. */
   readonly compacted: number
   /** The first change that the read does not see. */
   readonly end: Place
 }
 
 /**
- * Pairs that are read in steps. From the first pause to the last step, the caller must keep the revision log from
- * reclaiming changes.
+ * The pairs of a result that has not been read yet, and that is read in steps. If the reading pauses, the caller must
+ * keep the revision log from freeing old changes until it has finished.
  */
 export interface UnreadPairs {
   /** How many pairs the result is known to have so far. */
@@ -66,8 +69,11 @@ export class UnreadRange implements UnreadPairs {
   private readonly store: Ranged
   private readonly request: RangeRequest
   private readonly keys: Interval
+  /** The first change that the request must not see. */
   private readonly end: Place
+  /** The client's limit, at which the result is cut off. */
   private readonly limit: number
+  /** The server's limit. A result with more pairs than this is an error. */
   private readonly pairsMax: number
   /** How many keys were visited. */
   private seen = 0
@@ -91,16 +97,18 @@ export class UnreadRange implements UnreadPairs {
     const { store, request, keys, end } = this
     if (request.countOnly) return { more: false, count: yield* countKeys(store, keys, end, pace) }
 
-    const take = (place: Place): void => {
+    const addPair = (place: Place): void => {
       const kv = store.log.pageOf(place).keyValue(place, !request.keysOnly)
       kvs.push(kv)
       pace.spend(costs.pair + kv.key.length * costs.byteCopied)
     }
 
+    // In key order, the scan adds each pair as it finds it. For any other order, it offers the keys to a `Selection`,
+    // which sorts them, and the pairs are added afterward.
     const selection = needsSorting(request) ? new Selection(store.log, request, this.limit, pace) : undefined
-    const isComplete = yield* this.scan(pace, selection, take)
+    const isComplete = yield* this.scan(pace, selection, addPair)
     if (this.found > this.pairsMax) return errors.tooManyPairs
-    if (selection !== undefined) yield* selection.each(take)
+    if (selection !== undefined) yield* selection.each(addPair)
 
     // The count covers the whole interval, regardless of the limit and the filters.
     const more = this.matching > this.limit
@@ -108,32 +116,42 @@ export class UnreadRange implements UnreadPairs {
     return { more, count }
   }
 
-  /** Passes the matching keys to `selection` if there is one, or else to `take`. Returns false if it stopped early. */
-  private *scan(pace: Pace, selection: Selection | undefined, take: (place: Place) => void): Steps<boolean> {
-    const { store, request, limit, pairsMax } = this
-    const bounded = isBounded(request)
+  /**
+   * The scan can stop once it has found more matching keys than this.
+   *
+   * - If the client's limit is above `pairsMax`, one key more than `pairsMax` makes the request fail.
+   * - Otherwise, in key order, one key more than the limit shows that there are `more`.
+   * - In any other order, even the last key may belong to the result.
+   */
+  private matchesNeeded(isSorted: boolean): number {
+    if (this.limit > this.pairsMax) return this.pairsMax
+    return isSorted ? Infinity : this.limit
+  }
 
-    // `most` is the number of matching keys beyond which the scan stops. In key order, that is the limit: one further
-    // key shows that there are more. In any other order, every key is a candidate. If the limit is above `pairsMax`, a
-    // result beyond `pairsMax` is an error, so there is no need to read on.
-    let most = selection === undefined ? limit : Infinity
-    if (limit > pairsMax) most = pairsMax
+  /**
+   * Passes the matching keys to `selection` if there is one, or else to `addPair`. Returns false if it stopped early.
+   */
+  private *scan(pace: Pace, selection: Selection | undefined, addPair: (place: Place) => void): Steps<boolean> {
+    const { store, request } = this
+    const isFiltered = hasRevisionFilters(request)
+    const matchesNeeded = this.matchesNeeded(selection !== undefined)
 
-    // Returns false to interrupt the scan: because there are enough keys, or because the selection must be cut.
+    // Returns false to interrupt the scan: because there are enough keys, or because the selection is full, and must
+    // first drop the keys that cannot be in the result (`cut`).
     const visit = (place: Place): boolean => {
       this.seen++
-      if (bounded && !isWithinBounds(request, store.log, place)) return true
+      if (isFiltered && !passesRevisionFilters(request, store.log, place)) return true
 
       this.matching++
-      if (this.matching > most) return false
+      if (this.matching > matchesNeeded) return false
 
       if (selection !== undefined) return selection.offer(place)
-      take(place)
+      addPair(place)
       return true
     }
 
     const scan = new RangeScan(store, this.keys, this.end)
-    while (!scan.isDone && this.matching <= most) {
+    while (!scan.isDone && this.matching <= matchesNeeded) {
       if (selection?.isFull === true) yield* selection.cut()
       if (pace.endsStep()) yield
       scan.advance(pace, visit)
@@ -153,11 +171,11 @@ function endFor({ log }: Ranged, request: RangeRequest, moment: Moment): Place {
 
 /** Whether the result is simply the range's keys in key order. */
 export function isPlainRange(request: RangeRequest): boolean {
-  return !needsSorting(request) && !isBounded(request)
+  return !needsSorting(request) && !hasRevisionFilters(request)
 }
 
 /** How many keys the request must read: those that it returns, or the whole range if it filters or sorts. */
-export function* keysFor(store: Ranged, request: RangeRequest, moment: Moment, pace: Pace): Steps<number> {
+export function* countKeysToRead(store: Ranged, request: RangeRequest, moment: Moment, pace: Pace): Steps<number> {
   if (request.rangeEnd.length === 0) return 1
   if (request.countOnly) return 0
 
@@ -169,17 +187,18 @@ export function* keysFor(store: Ranged, request: RangeRequest, moment: Moment, p
 function readSingleKey(store: Ranged, request: RangeRequest, moment: Moment): RangeResult {
   const { revision } = moment
   const key = store.find(request.key)
-  // `found` is the place of the key's value at the requested revision, or 0 if it did not exist then.
+  // `key` is the key's ID, or 0 if it is unknown. `found` is the place of its value, or 0 if it did not exist at that
+  // time.
   const found = key === 0 ? 0 : store.log.before(key, endFor(store, request, moment))
   if (found === 0) return { type: 'range', revision, kvs: [], more: false, count: 0 }
 
-  const isReturned = !request.countOnly && isWithinBounds(request, store.log, found)
+  const isReturned = !request.countOnly && passesRevisionFilters(request, store.log, found)
   const kvs = isReturned ? [store.log.pageOf(found).keyValue(found, !request.keysOnly)] : []
   return { type: 'range', revision, kvs, more: false, count: 1 }
 }
 
 /** Whether the request filters keys by their revisions. */
-function isBounded(request: RangeRequest): boolean {
+function hasRevisionFilters(request: RangeRequest): boolean {
   return (
     request.minModRevision !== 0 ||
     request.maxModRevision !== 0 ||
@@ -189,7 +208,7 @@ function isBounded(request: RangeRequest): boolean {
 }
 
 /** Whether the change passes the request's filters on revisions. The bounds are inclusive, and 0 means no bound. */
-function isWithinBounds(request: RangeRequest, log: RevisionLog, place: Place): boolean {
+function passesRevisionFilters(request: RangeRequest, log: RevisionLog, place: Place): boolean {
   const page = log.pageOf(place)
   const modRevision = page.modRevision(place)
   const createRevision = page.createRevision(place)

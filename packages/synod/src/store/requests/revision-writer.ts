@@ -14,7 +14,10 @@ import type { UnreadPairs } from './range.ts'
 export interface ChangeObserver {
   /** Receives all changes of one revision, in order. A deletion has only its key, its revision and version 0. */
   changed?(revision: number, changes: readonly KeyValue[]): void
-  /** While this is true, `changed` may receive an empty list. Building the list takes a third of a put's time. */
+  /**
+   * Set while the observer needs only the revision number. `changed` may then receive an empty list, which saves a
+   * third of the time of a put.
+   */
   readonly ignoresChanges?: boolean
   /** Called instead of `changed` when a revision has so many changes that building the list would take long. */
   changedMuch?(revision: number, changes: () => readonly KeyValue[]): void
@@ -30,12 +33,16 @@ export interface StoreCounters {
 }
 
 /** The parts of the store that writes use. */
-export interface Written extends Ranged {
+export interface WritableStore extends Ranged {
   readonly leases: Leases
   readonly observer: ChangeObserver | undefined
+  /** The counts of operations, for metrics. */
   readonly tally: StoreCounters
+  /** The last committed revision. */
   revision: number
+  /** The total number of keys deleted so far. */
   deletedKeys: number
+  /** Appends a change to the revision log, and returns its place (its position there). */
   add(change: Change): Place
 }
 
@@ -43,32 +50,36 @@ const noBytes = new Uint8Array(0)
 const noChanges: readonly KeyValue[] = []
 
 /**
- * Writes the next revision: the puts and deletions of one operation, which `commit` makes visible together.
+ * Writes the next revision: the _changes_ (puts and deletions of single keys) of one operation.
  *
- * The `Store` and its `Transactions` call `put` and `deleteRange`. Each appends changes to the revision log at once,
- * but readers stop at `committedEnd`, so they see none of them before the commit. A `Place` is a position in that log.
+ * `put` and `deleteRange` append their changes to the revision log at once. Readers stop at `committedEnd`, so they see
+ * none of those changes until `commit` makes them visible together.
+ *
+ * Deleting many keys takes long, so it is done in steps, between which other work can run.
  */
 export class RevisionWriter {
-  private readonly store: Written
-  /** The number of changes in the revision so far, and the place of the first. */
-  private changes = 0
+  private readonly store: WritableStore
+  /** The number of changes in the revision so far. */
+  private changeCount = 0
+  /** The place of the first of them. */
   private firstChange: Place = 0
-  /** How many keys the current step may delete, and the value of `deletedKeys` at which it ends. */
+  /** How many keys one step may delete. */
   private keysPerStep = Infinity
+  /** The current step ends when `store.deletedKeys` reaches this number. */
   private stepEnd = Infinity
 
-  constructor(store: Written) {
+  constructor(store: WritableStore) {
     this.store = store
   }
 
   /** The revision that a response reports, and that a read inside a transaction sees. */
   get revision(): number {
-    return this.changes > 0 ? this.store.revision + 1 : this.store.revision
+    return this.changeCount > 0 ? this.store.revision + 1 : this.store.revision
   }
 
   /** The first place after the completed revisions. */
   get committedEnd(): Place {
-    return this.changes > 0 ? this.firstChange : this.store.log.end
+    return this.changeCount > 0 ? this.firstChange : this.store.log.end
   }
 
   /** Starts a step, after which a long deletion pauses. The step may delete up to `keysPerStep` keys. */
@@ -77,25 +88,28 @@ export class RevisionWriter {
     this.stepEnd = this.store.deletedKeys + keysPerStep
   }
 
-  /** Completes the revision if anything changed, and returns `result`. */
+  /**
+   * Completes the revision if anything changed, and tells the observer. Returns `result` unchanged, for convenience.
+   */
   commit<Result>(result: Result): Result {
-    const { changes, firstChange, store } = this
-    if (changes === 0) return result
+    const { changeCount, firstChange, store } = this
+    if (changeCount === 0) return result
 
-    this.changes = 0
+    this.changeCount = 0
     store.revision++
 
     const { observer, revision } = store
-    if (changes > this.keysPerStep && observer?.changedMuch !== undefined) {
-      this.reportMany(firstChange, changes)
+    // A revision counts as large if it has more changes than one step may make.
+    if (changeCount > this.keysPerStep && observer?.changedMuch !== undefined) {
+      this.reportMany(firstChange, changeCount)
     } else if (observer?.changed !== undefined) {
-      const pairs = observer.ignoresChanges === true ? noChanges : this.changesFrom(firstChange, changes)
+      const pairs = observer.ignoresChanges === true ? noChanges : this.changesFrom(firstChange, changeCount)
       observer.changed(revision, pairs)
     }
     return result
   }
 
-  /** This is a separate method so that `commit` allocates no closure. */
+  /** Reports a large revision. If this closure were written inside `commit`, V8 would allocate for it on every call. */
   private reportMany(first: Place, count: number): void {
     this.store.observer?.changedMuch?.(this.store.revision, () => this.changesFrom(first, count))
   }
@@ -107,6 +121,7 @@ export class RevisionWriter {
   }
 
   private keyValue(place: Place): KeyValue {
+    // `true` includes the value.
     return this.store.log.pageOf(place).keyValue(place, true)
   }
 
@@ -114,6 +129,7 @@ export class RevisionWriter {
   checkPut({ key, lease, ignoreValue, ignoreLease }: PutRequest): StoreError | undefined {
     const { store } = this
     const needsExistingKey = ignoreValue || ignoreLease
+    // `current` is the place of the key's value, or 0 if the key does not exist.
     if (needsExistingKey && store.table.current(store.find(key)) === 0) return errors.keyNotFound
     if (lease !== 0n && store.leases.get(lease) === undefined) return errors.leaseNotFound
     return undefined
@@ -124,7 +140,8 @@ export class RevisionWriter {
     const { store } = this
     store.tally.puts++
 
-    // `before` is the place of the key's current value. If the key does not exist, it is 0 and there is no page.
+    // `before` is the place of the key's current value, and `page` is the part of the log that has it. If the key does
+    // not exist, the place is 0 and there is no page.
     const key = store.find(request.key)
     const before = store.table.current(key)
     const page = before === 0 ? undefined : store.log.pageOf(before)
@@ -135,7 +152,7 @@ export class RevisionWriter {
       bytes: request.key,
       key,
       modRevision,
-      position: this.changes,
+      position: this.changeCount,
       createRevision: page?.createRevision(before) ?? modRevision,
       version: (page?.version(before) ?? 0) + 1,
       lease: request.ignoreLease ? (page?.lease(before) ?? 0n) : request.lease,
@@ -144,13 +161,15 @@ export class RevisionWriter {
     return { type: 'put', revision: modRevision, prevKv }
   }
 
+  /** Deletes the keys in the request's range. `pairBudget` limits how many deleted pairs the result may hold. */
   *deleteRange(request: DeleteRangeRequest, pairBudget: PairBudget): Steps<DeleteRangeResult> {
     const { store } = this
     store.tally.deletes++
-    const changesBefore = this.changes
+    const changesBefore = this.changeCount
     const first = store.log.end
 
-    // If the client wants the deleted pairs, either collect them now, or leave them to a reader that runs afterward.
+    // With `prevKv`, the client wants the deleted key-value pairs. For an interval, the budget may offer a reader that
+    // fetches them later, from the log. Otherwise they are collected now, for as long as they fit into the budget.
     const prevKvs: KeyValue[] = []
     const collect = (key: KeyId): void => {
       if (request.prevKv && pairBudget.take(1)) prevKvs.push(this.keyValue(store.table.newest(key)))
@@ -161,7 +180,7 @@ export class RevisionWriter {
     const result = {
       type: 'deleteRange',
       revision: this.revision,
-      deleted: this.changes - changesBefore,
+      deleted: this.changeCount - changesBefore,
       prevKvs,
     } as const
     reader?.readLater(result, new DeletedPairs(store.log, first, result.deleted))
@@ -171,15 +190,16 @@ export class RevisionWriter {
   /** Calls `beforeDelete` for each key, and deletes it. Yields whenever a step reaches its limit of deleted keys. */
   *deleteAll(toDelete: KeysToDelete, beforeDelete?: (key: KeyId) => void): Steps<void> {
     for (;;) {
-      const most = this.stepEnd - this.store.deletedKeys
+      const keysLeftInStep = this.stepEnd - this.store.deletedKeys
       // Undefined means that `toDelete` has spent this step on preparing its keys.
-      const keys = toDelete.next(most)
+      const keys = toDelete.next(keysLeftInStep)
       for (const key of keys ?? []) {
         beforeDelete?.(key)
         this.delete(key)
       }
 
-      const wasLastBatch = keys !== undefined && keys.length < most
+      // A full batch has used up the step. A smaller one means that no keys are left.
+      const wasLastBatch = keys !== undefined && keys.length < keysLeftInStep
       if (wasLastBatch) return
       yield
     }
@@ -194,7 +214,7 @@ export class RevisionWriter {
       bytes: store.table.view(key),
       key,
       modRevision: store.revision + 1,
-      position: this.changes,
+      position: this.changeCount,
       createRevision: 0,
       version: 0,
       lease: 0n,
@@ -204,16 +224,17 @@ export class RevisionWriter {
 
   private append(change: Change): void {
     const place = this.store.add(change)
-    if (this.changes === 0) this.firstChange = place
-    this.changes++
+    if (this.changeCount === 0) this.firstChange = place
+    this.changeCount++
   }
 }
 
 /**
- * The pairs that one request has deleted. Its deletions are consecutive changes in the log, and the change that
- * precedes each for the same key (`older`) has the deleted value.
+ * The pairs that one request has deleted, to be read later. The request's deletions are consecutive changes in the log.
+ * Each links to the previous change of its key (`older`), which has the deleted value.
  */
 class DeletedPairs implements UnreadPairs {
+  /** The number of pairs. */
   readonly found: number
   private readonly log: RevisionLog
   private readonly first: Place

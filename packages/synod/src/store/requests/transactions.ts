@@ -4,29 +4,33 @@ import type { RangeRequest, RangeResult, ResponseOp, TxnRequest, TxnResult } fro
 import { errors, type StoreError } from '../errors.ts'
 import type { PairBudget } from '../limits/pair-budget.ts'
 import { txnKeysMax } from './checks.ts'
-import { checkRevision, evaluateRange, keysFor, UnreadRange, type Moment } from './range.ts'
+import { checkRevision, evaluateRange, countKeysToRead, UnreadRange, type Moment } from './range.ts'
 import { needsSorting } from './range-selection.ts'
-import type { RevisionWriter, Written } from './revision-writer.ts'
+import type { RevisionWriter, WritableStore } from './revision-writer.ts'
 import type { Pace } from './pace.ts'
 import { choosePath, operationsOf, type TxnPath } from './txn-path.ts'
 
 /** The parts of the store that transactions use. */
-export interface Transacted extends Written {
+export interface TransactionalStore extends WritableStore {
+  /** The revision of the last compaction. */
   readonly compacted: number
 }
 
 /**
- * Runs a transaction in three phases: it evaluates the comparisons at all levels, checks every operation that will run,
- * and then runs the operations. Nothing ever has to be rolled back.
+ * Runs transactions in three phases, so that nothing ever has to be rolled back:
  *
- * The `Store` calls `choose` and then `run` for a write, and `read` for a read-only transaction. A path is the list of
- * operations that the comparisons have selected. A pair budget limits the key-value pairs in the response.
+ * 1. Evaluate the comparisons, including those of nested transactions. The chosen branches form the _path_.
+ * 2. Check every operation on the path.
+ * 3. Run those operations.
+ *
+ * For a write, the `Store` calls `choose` and then `run`. For a read-only transaction, it calls `read`. A `PairBudget`
+ * limits the number of key-value pairs in the response, so that it cannot exhaust the member's memory.
  */
 export class Transactions {
-  private readonly store: Transacted
+  private readonly store: TransactionalStore
   private readonly writer: RevisionWriter
 
-  constructor(store: Transacted, writer: RevisionWriter) {
+  constructor(store: TransactionalStore, writer: RevisionWriter) {
     this.store = store
     this.writer = writer
   }
@@ -40,14 +44,15 @@ export class Transactions {
 
     let keysRead = 0
     for (const op of operationsOf(path)) {
+      // A deletion cannot fail.
       if (op.type === 'deleteRange') continue
       const error =
         op.type === 'put' ? this.writer.checkPut(op) : checkRevision(op.revision, moment.revision, moment.compacted)
       if (error !== undefined) return error
-      if (op.type === 'range') keysRead += yield* keysFor(this.store, op, moment, pace)
+      if (op.type === 'range') keysRead += yield* countKeysToRead(this.store, op, moment, pace)
     }
 
-    // A request of a few hundred bytes must not be able to stop every member that applies it.
+    // Reading too many keys is refused, because a request of a few hundred bytes could otherwise stall every member.
     return keysRead > txnKeysMax ? errors.tooManyKeys : path
   }
 
@@ -59,6 +64,7 @@ export class Transactions {
       if (op.type === 'put') response = this.writer.put(op)
       else if (op.type === 'range') response = this.range(op, this.uncommittedState, pairBudget)
       else if (op.type === 'deleteRange') response = yield* this.writer.deleteRange(op, pairBudget)
+      // What remains is the path of a nested transaction.
       else response = yield* this.run(op, pairBudget)
 
       // After the checks in `choose`, an error means only that this member has no room for the response. The other
@@ -78,8 +84,9 @@ export class Transactions {
   }
 
   /**
-   * Reads a range at a readable revision. If the budget has a reader, an interval's result is returned empty, and that
-   * reader fetches its pairs later.
+   * Reads a range, whose revision the caller has checked. The budget may offer a `reader`, which fetches pairs after
+   * the operation has been applied. A request for an interval then gets an empty result here, which that reader
+   * completes.
    */
   range(request: RangeRequest, moment: Moment, pairBudget: PairBudget): RangeResult | StoreError {
     const { store } = this
@@ -87,7 +94,8 @@ export class Transactions {
 
     if (pairBudget.reader !== undefined && request.rangeEnd.length > 0) {
       const result = { type: 'range', revision: moment.revision, kvs: [], more: false, count: 0 } as const
-      // Only a sort needs memory for all of its pairs at once.
+      // The reader hands out pairs as it finds them, so they need no limit, unless a sort must hold all of them at
+      // once.
       const pairsMax = needsSorting(request) ? pairBudget.left : Infinity
       pairBudget.reader.readLater(result, new UnreadRange(store, request, moment, pairsMax))
       return result
@@ -96,7 +104,8 @@ export class Transactions {
     const result = pairBudget.isExceeded ? errors.tooManyPairs : evaluateRange(store, request, moment, pairBudget.left)
     assert(result.type === 'range' || result === errors.tooManyPairs, 'a range that was checked can be read')
 
-    // A range that was too large marks the budget as exceeded, so that later ranges are not read.
+    // Charge the pairs to the budget. A range that was too large is charged as infinite, so that no later range is
+    // read.
     const pairs = result.type === 'range' ? result.kvs.length : Infinity
     return pairBudget.take(pairs) ? result : errors.tooManyPairs
   }
@@ -106,6 +115,7 @@ export class Transactions {
     return { revision: this.writer.revision, compacted: this.store.compacted, end: this.store.log.end }
   }
 
+  /** The third phase of a read-only transaction. It has no effects, so unlike `run` it can stop at the first error. */
   private readPath({ succeeded, taken }: TxnPath, moment: Moment, pairBudget: PairBudget): TxnResult | StoreError {
     const responses: ResponseOp[] = []
     for (const op of taken) {

@@ -15,7 +15,7 @@ import type { Pace } from './pace.ts'
 /** A transaction operation other than a nested transaction. */
 export type PlainOp = RangeRequest | PutRequest | DeleteRangeRequest
 
-/** The branches that a transaction's comparisons chose at every level, before any of its operations ran. */
+/** The _path_ of a transaction: the branch that its comparisons have chosen, and likewise for nested transactions. */
 export interface TxnPath {
   readonly type: 'path'
   /** Whether all comparisons held, so that the success branch was chosen. */
@@ -25,9 +25,9 @@ export interface TxnPath {
 }
 
 /**
- * Evaluates a transaction's comparisons, and those of the nested transactions that it selects. They all see the state
- * before the change at `end`, a position in the revision log. `Transactions` calls this before it runs any operation.
- * Comparing a large range takes long, so this yields whenever `pace` says that a step is full.
+ * Evaluates a transaction's comparisons, and those of the nested transactions in the chosen branch. As in etcd, this
+ * happens before any operation runs, so all comparisons see the same state: that before the position `end` in the
+ * revision log. Comparing a large range takes long, so this yields whenever `pace` says that a step is full.
  */
 export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pace): Steps<TxnPath> {
   let succeeded = true
@@ -40,6 +40,7 @@ export function* choosePath(store: Ranged, txn: TxnRequest, end: Place, pace: Pa
   const branch = succeeded ? txn.success : txn.failure
   const taken: (PlainOp | TxnPath)[] = []
   for (const op of branch) {
+    // etcd's API allows an empty operation, which is undefined here.
     if (op?.type === 'txn') taken.push(yield* choosePath(store, op, end, pace))
     else if (op !== undefined) taken.push(op)
   }
@@ -56,8 +57,8 @@ export function operationsOf({ taken }: TxnPath, into: PlainOp[] = []): PlainOp[
 }
 
 /**
- * Copies a transaction together with its keys and values. A decoded transaction points into the bytes of its log entry,
- * which are valid only during the tick of the event loop in which the entry is decided.
+ * Copies a transaction together with its keys and values, so that it can be kept. The bytes of a decoded transaction
+ * are views into its log entry, whose memory may be reused after the current tick of the event loop.
  */
 export function copyTxn({ compare, success, failure }: TxnRequest): TxnRequest {
   const copy = (op: RequestOp): RequestOp => {

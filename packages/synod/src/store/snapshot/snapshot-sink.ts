@@ -10,33 +10,38 @@ import { Store } from '../store.ts'
 import { readUsers } from '../auth/users-snapshot.ts'
 
 /**
- * Parses a snapshot, and any incremental snapshots after it, as the bytes arrive. Calls `restored` with the store once
- * everything has arrived and is valid. `snapshot.ts` describes the format: a header, and then parts in the order of
- * their kinds.
+ * Reads a snapshot, and any incremental snapshots after it, as the bytes arrive. Calls `restored` with the store once
+ * everything has arrived and is valid. The sink builds a new store, so an invalid snapshot leaves the current one
+ * untouched. The member passes the bytes to `write`, calls `prepare` until it returns false, and then calls `finish`.
  *
- * The member passes the bytes to `write`, calls `prepare` until it returns false, and then calls `finish`. The sink
- * builds a new store, so an invalid snapshot leaves the current one untouched.
+ * `snapshot.ts` describes the format. In short, a snapshot is a header followed by _parts_, in the order of their
+ * kinds: the users, the alarms, the leases, the "revisions", and an end part with a checksum. Each revision part has
+ * one _change_, which is a put or deletion of one key. `refuse` throws the error for an invalid snapshot.
  */
 export class StoreSink implements SnapshotSink {
   private readonly checksum: Checksum
   private readonly restored: (store: Store) => void
   private readonly store: Store
+  /** How many parts of each kind the current snapshot has had, to compare with its end part. */
   private readonly counts = { alarms: 0, leases: 0, revisions: 0 }
   /** Buffered bytes that do not yet form a complete part. */
   private pending = new Uint8Array(4 * 1024)
   private view = new DataView(this.pending.buffer)
   /** The number of bytes in `pending` that are in use. */
-  private length = 0
+  private pendingLength = 0
   /** The checksum of the current snapshot's bytes so far. */
   private sum = 0
   /** What comes next: the header, or parts. In `end` a snapshot is complete, and an incremental one may follow. */
   private state: 'head' | 'parts' | 'end' = 'head'
   /** The earliest kind that the next part may have. It starts at `alarm`, unless the header allows a users part. */
-  private kind: number = partKinds.alarm
+  private earliestKind: number = partKinds.alarm
   /** The revision and position of the change that was read last. */
-  private last = { modRevision: 0, position: 0 }
-  /** The number of keys whose latest change so far refers to a lease that does not exist. It must be 0 at the end. */
-  private detached = 0
+  private lastChange = { modRevision: 0, position: 0 }
+  /**
+   * The number of keys whose latest change so far names a lease that does not exist. That is normal for an old change,
+   * whose lease has ended since. But by the end, a later change must have replaced it, and this must be 0.
+   */
+  private keysWithoutLease = 0
   /** The leases as they were before the current incremental snapshot. Undefined while the full snapshot is read. */
   private leasesBefore: ReadonlyMap<bigint, Lease> | undefined
   private failure: Malformed | Incompatible | undefined
@@ -49,6 +54,11 @@ export class StoreSink implements SnapshotSink {
     this.store = new Store(checksum)
     this.store.index.deferOrder()
     this.ordering = this.store.index.order()
+  }
+
+  /** Whether the snapshot being read is an incremental one. */
+  private get isIncrement(): boolean {
+    return this.leasesBefore !== undefined
   }
 
   /** After an error, the remaining input is ignored, and `finish` throws the error. */
@@ -71,10 +81,10 @@ export class StoreSink implements SnapshotSink {
   finish(): void {
     if (this.failure !== undefined) throw this.failure
     // Bytes that follow a complete snapshot were taken for an incremental one, but do not even make up a header.
-    if (this.state === 'head' && this.leasesBefore !== undefined)
-      refuse(`there are ${this.length} extra bytes after its end`)
+    if (this.state === 'head' && this.isIncrement) refuse(`there are ${this.pendingLength} extra bytes after its end`)
     if (this.state !== 'end') refuse(`it is truncated after ${this.counts.revisions} revisions`)
 
+    // Finish sorting the keys, in case the caller has not.
     while (this.prepare()) continue
     this.restored(this.store)
   }
@@ -83,6 +93,7 @@ export class StoreSink implements SnapshotSink {
   private read(bytes: Uint8Array): void {
     this.buffer(bytes)
 
+    // `input.at` is the offset of the next part. `summedTo` is the offset up to which `this.sum` covers the bytes.
     const input = new Reader(this.pending)
     let summedTo = 0
     for (let size = this.completePartSize(0); size > 0; size = this.completePartSize(input.at)) {
@@ -95,35 +106,39 @@ export class StoreSink implements SnapshotSink {
         summedTo = input.at
         this.sum = 0
       }
+      // This throws if the part has bytes left over.
       input.done()
     }
 
+    // Add the bytes that were read to the checksum, and drop them from the buffer.
     this.sum = this.checksum(this.pending.subarray(summedTo, input.at), this.sum)
-    this.pending.copyWithin(0, input.at, this.length)
-    this.length -= input.at
+    this.pending.copyWithin(0, input.at, this.pendingLength)
+    this.pendingLength -= input.at
   }
 
   private buffer(bytes: Uint8Array): void {
-    const needed = this.length + bytes.length
+    const needed = this.pendingLength + bytes.length
     if (needed > this.pending.length) {
       const larger = new Uint8Array(Math.max(needed, 2 * this.pending.length))
-      larger.set(this.pending.subarray(0, this.length))
+      larger.set(this.pending.subarray(0, this.pendingLength))
       this.pending = larger
       this.view = new DataView(larger.buffer)
     }
-    this.pending.set(bytes, this.length)
-    this.length = needed
+    this.pending.set(bytes, this.pendingLength)
+    this.pendingLength = needed
   }
 
   /** The size of the part or header at this offset, or 0 if it has not arrived completely. */
   private completePartSize(at: number): number {
-    const available = this.length - at
+    const available = this.pendingLength - at
+    // Any bytes after the end of a snapshot belong to an incremental one.
     if (this.state === 'end' && available > 0) this.beginIncrement()
     if (this.state === 'head') return this.completeHeadSize(at, available)
 
     if (available < partHeadBytes) return 0
     const kind = this.pending[at] ?? 0
-    if (kind < this.kind || kind > partKinds.end) refuse(`unexpected part of kind ${kind} after kind ${this.kind}`)
+    if (kind < this.earliestKind || kind > partKinds.end)
+      refuse(`unexpected part of kind ${kind} after kind ${this.earliestKind}`)
 
     const size = partHeadBytes + this.view.getUint32(at + 1, true)
     return available >= size ? size : 0
@@ -140,16 +155,16 @@ export class StoreSink implements SnapshotSink {
   private beginIncrement(): void {
     const { store } = this
     this.state = 'head'
-    this.kind = partKinds.alarm
+    this.earliestKind = partKinds.alarm
     Object.assign(this.counts, { alarms: 0, leases: 0, revisions: 0 })
     // The next change must belong to a later revision than any in the previous snapshot.
-    this.last = { modRevision: store.revision, position: Infinity }
+    this.lastChange = { modRevision: store.revision, position: Infinity }
 
     store.users.clear()
     for (const alarm of store.alarms.list) store.alarms.clear(alarm)
     this.leasesBefore = store.leases.clear()
-    // All keys with a lease count as detached, until `readLeasePart` finds their lease again.
-    for (const { attached } of this.leasesBefore.values()) this.detached += attached.size
+    // Until `readLeasePart` finds a lease again, the keys that are attached to it lack their lease.
+    for (const { attached } of this.leasesBefore.values()) this.keysWithoutLease += attached.size
   }
 
   /** Reads one part. Returns true for the end part, whose checksum is left unread. */
@@ -160,14 +175,15 @@ export class StoreSink implements SnapshotSink {
       return false
     }
 
-    this.kind = input.u8()
+    const kind = input.u8()
+    this.earliestKind = kind
     // Skip the length, which `completePartSize` has read.
     input.u32()
 
-    if (this.kind === partKinds.users) this.readUsersPart(input)
-    else if (this.kind === partKinds.alarm) this.readAlarmPart(input)
-    else if (this.kind === partKinds.lease) this.readLeasePart(input)
-    else if (this.kind === partKinds.revision) this.readRevisionPart(input)
+    if (kind === partKinds.users) this.readUsersPart(input)
+    else if (kind === partKinds.alarm) this.readAlarmPart(input)
+    else if (kind === partKinds.lease) this.readLeasePart(input)
+    else if (kind === partKinds.revision) this.readRevisionPart(input)
     else this.readEndPart(input)
     return this.state === 'end'
   }
@@ -181,42 +197,55 @@ export class StoreSink implements SnapshotSink {
     const format = input.u32()
     if (format < snapshotFormat || format > formatWithLevel)
       refuse(`it has format ${format}, but this version reads formats ${snapshotFormat} to ${formatWithLevel}`)
-    // Formats 3, 4 and 5 stand for the levels 0, 1 and 2. Format 6 states its level.
+    // The cluster level says which features are in use. Formats 3, 4 and 5 stand for the levels 0, 1 and 2, and format
+    // 6 states its level.
     const level = format === formatWithLevel ? input.u32() : format - snapshotFormat
-    if (format >= formatWithUsers) this.kind = partKinds.users
+    if (format >= formatWithUsers) this.earliestKind = partKinds.users
 
     // Remember the previous revisions, which an incremental snapshot must not take back.
     const { store } = this
-    const { revision, compacted } = store
+    const { revision: previousRevision, compacted: previousCompacted } = store
     store.revision = input.u53()
     store.compacted = input.u53()
     store.leases.clock = input.u53()
     store.leases.term = input.u53()
 
+    // Format 5 added these fields. The first says whether the snapshot has all changes of the compacted revision.
     const hasCheckpoints = format >= upgradedFormat
     store.sharesCompactedRevision = hasCheckpoints && input.flag()
     store.leases.time = hasCheckpoints ? input.u53() : 0
     store.leases.checkpointTerm = hasCheckpoints ? readMaybe(input) : undefined
 
+    // `control` is the reader's byte buffer.
     const headChecksum = this.checksum(input.control.subarray(from, input.at))
     if (headChecksum !== input.u32()) refuse('checksum mismatch in the header')
 
-    // Only an intact header can show that the snapshot needs a later release.
-    if (format === formatWithLevel && level <= lastLegacyLevel) refuse(`level ${level} is not possible in this format`)
-    if (level < store.level) refuse(`an increment at level ${level} does not follow level ${store.level}`)
-    store.raiseLevel(level)
+    // Check the level only now, so that a damaged header is not mistaken for one from a later release.
+    this.adoptLevel(format, level)
 
+    // The revisions after `wholeAfter` are present with all their changes.
     store.log.wholeAfter = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     if (store.revision < 1 || store.compacted > store.revision)
       refuse(`revision ${store.revision} with compacted revision ${store.compacted} is not possible`)
-    if (store.revision < revision || store.compacted < compacted)
-      refuse(`an increment to revision ${store.revision}, compacted at ${store.compacted}, does not follow ${revision}`)
+    if (store.revision < previousRevision || store.compacted < previousCompacted)
+      refuse(
+        `an increment to revision ${store.revision}, compacted at ${store.compacted}, does not follow ${previousRevision}`,
+      )
+  }
+
+  /** Raises the store to the header's cluster level. Throws `Incompatible` if this release lacks that level. */
+  private adoptLevel(format: number, level: number): void {
+    const { store } = this
+    // The levels up to `lastLegacyLevel` have formats of their own.
+    if (format === formatWithLevel && level <= lastLegacyLevel) refuse(`level ${level} is not possible in this format`)
+    if (level < store.level) refuse(`an increment at level ${level} does not follow level ${store.level}`)
+    store.raiseLevel(level)
   }
 
   private readUsersPart(input: Reader): void {
     readUsers(input, this.store.users)
     // There is at most one such part.
-    this.kind = partKinds.alarm
+    this.earliestKind = partKinds.alarm
   }
 
   private readAlarmPart(input: Reader): void {
@@ -237,13 +266,14 @@ export class StoreSink implements SnapshotSink {
     const ttlSeconds = input.u53()
     const grantedAt = input.u53()
     if (id === 0n || leases.get(id) !== undefined) refuse(`lease ID ${id} is zero or a duplicate`)
+    // Leases come in the order of their grants, which are numbered by `leases.clock`.
     if (grantedAt <= leases.lastGrantedAt || grantedAt > leases.clock) refuse(`lease ${id} is out of order`)
 
     // A lease that the previous snapshot had keeps its keys.
     const former = this.leasesBefore?.get(id)
     const lease = leases.restore(id, ttlSeconds, grantedAt, former)
     if (this.store.hasRule('lease-checkpoints')) lease.renewedBy = readMaybe(input)
-    this.detached -= former?.attached.size ?? 0
+    this.keysWithoutLease -= former?.attached.size ?? 0
     this.counts.leases++
   }
 
@@ -254,38 +284,43 @@ export class StoreSink implements SnapshotSink {
     const createRevision = input.u53()
     const version = input.u53()
     const id = readId(input)
-    // Most keys have no lease, and arithmetic on a bigint allocates.
+    // Lease IDs are signed. The conversion allocates memory, so skip it for the usual case of no lease.
     const lease = id === 0n ? id : BigInt.asIntN(64, id)
     const bytes = input.bytes()
     const value = input.bytes()
 
-    const { last } = this
-    const isInOrder = modRevision > last.modRevision || (modRevision === last.modRevision && position > last.position)
+    const { lastChange } = this
+    const isInOrder =
+      modRevision > lastChange.modRevision || (modRevision === lastChange.modRevision && position > lastChange.position)
     if (!isInOrder || modRevision > store.revision) refuse(`revision ${modRevision}.${position} is out of order`)
 
-    // `key` is 0 if the store does not know the key. `before` is the key's current change, or 0 if it does not exist.
+    // `key` is the key's ID, or 0 if the store does not know it. `before` is the position in the revision log of the
+    // key's current value, or 0 if the key does not exist.
     const key = store.find(bytes)
     const before = store.table.current(key)
-    last.modRevision = modRevision
-    last.position = position
+    lastChange.modRevision = modRevision
+    lastChange.position = position
     this.counts.revisions++
 
-    // A change with version 0 is a deletion. An incremental snapshot may have the obsolete deletion of a key that was
-    // both created and deleted after the previous snapshot. Skip it.
+    // A key may have been created, deleted and compacted between two snapshots. The incremental one then has only the
+    // deletion (version 0), of a key that this store has never seen. Skip that.
     const deletesAbsentKey = version === 0 && before === 0
-    if (this.leasesBefore !== undefined && deletesAbsentKey && modRevision <= store.log.wholeAfter) return
+    if (this.isIncrement && deletesAbsentKey && modRevision <= store.log.wholeAfter) return
 
     const change = { bytes, key, modRevision, position, createRevision, version, lease, value }
     if (bytes.length === 0 || !this.follows(change, before))
       refuse(`revision ${modRevision}.${position} does not follow from its key's previous revision`)
 
+    // The change replaces the key's lease, which may alter the count of keys whose lease does not exist.
     const leaseBefore = before === 0 ? 0n : store.log.pageOf(before).lease(before)
-    if (this.isDetached(leaseBefore)) this.detached--
-    if (this.isDetached(lease)) this.detached++
+    if (this.isMissingLease(leaseBefore)) this.keysWithoutLease--
+    if (this.isMissingLease(lease)) this.keysWithoutLease++
     store.add(change)
   }
 
-  /** Whether the change is a valid successor of `before`. Up to the compacted revision, changes may be missing. */
+  /**
+   * Whether the change is a valid successor of its key's current value, which is at `before`, or absent if that is 0.
+   */
   private follows({ key, modRevision, createRevision, version, lease }: Change, before: Place): boolean {
     // A deletion needs an existing key, unless it is in the compacted revision, whose predecessors are gone.
     if (version === 0) {
@@ -293,8 +328,9 @@ export class StoreSink implements SnapshotSink {
       return (before !== 0 || isFirstKept) && lease === 0n && createRevision === 0
     }
 
-    // Compaction may have removed earlier puts: before a key's first change, or between two snapshots.
-    const mayLackPredecessor = modRevision <= this.store.compacted && (key === 0 || this.leasesBefore !== undefined)
+    // Up to the compacted revision, the puts that led to this one may be missing. That is so for the first change that
+    // is seen of a key, and in an incremental snapshot, whose compaction may have removed puts since the previous one.
+    const mayLackPredecessor = modRevision <= this.store.compacted && (key === 0 || this.isIncrement)
     if (mayLackPredecessor) return createRevision <= modRevision
 
     if (before !== 0) {
@@ -306,17 +342,18 @@ export class StoreSink implements SnapshotSink {
     return version === 1 && createRevision === modRevision
   }
 
-  private isDetached(lease: bigint): boolean {
+  private isMissingLease(lease: bigint): boolean {
     return lease !== 0n && this.store.leases.get(lease) === undefined
   }
 
   private readEndPart(input: Reader): void {
     const { alarms, leases, revisions } = this.counts
     if (input.u53() !== alarms || input.u53() !== leases || input.u53() !== revisions) refuse('parts are missing')
-    if (this.detached > 0) refuse(`${this.detached} keys refer to a lease that does not exist`)
+    if (this.keysWithoutLease > 0) refuse(`${this.keysWithoutLease} keys refer to a lease that does not exist`)
 
     this.state = 'end'
-    if (this.leasesBefore !== undefined) this.store.startReclaiming()
+    // The increment's compaction may have made changes of the earlier snapshots obsolete, so start to free those.
+    if (this.isIncrement) this.store.startReclaiming()
   }
 }
 

@@ -11,29 +11,35 @@ import { writeUsers } from '../auth/users-snapshot.ts'
 /*
  * This file writes the store's snapshots, and `snapshot-sink.ts` reads them.
  *
- * A snapshot is one sequence of bytes: a header, then parts. Each part has a kind (u8), the length of its body (u32) and
- * the body. Numbers are little-endian. Equal states give equal bytes, regardless of their history and of how much has
- * been reclaimed.
+ * A snapshot is one sequence of bytes: a header, and then _parts_. Equal states give equal bytes, regardless of how a
+ * member reached its state, or how much obsolete history it has freed.
  *
- *     header       "SYNODKV\n", format (u32), in format 6: cluster level (u32),
- *                  revision, compacted, leases' clock, leases' term (u53 each),
- *                  from format 5: has the compacted revision (flag), lease time (u53), term of the last checkpoint (maybe),
- *                  checksum (u32)
- *     users        once in format 4, at most once from format 5: see users-snapshot.ts
- *     alarm        type (u8), member (u64), quota (u53); by type and member
- *     lease        id (u64), seconds (u53), granted at (u53), from format 5: renewed by (maybe); in the order of grants
- *     revision     mod (u53), position (u32), create, version (u53 each), lease (u64), key, value; in their order
- *     end          how many alarms, leases and revisions (u53 each), checksum (u32) of all bytes before this one
+ * The format depends on the _cluster level_, which says what all members support. Formats 3, 4 and 5 stand for the
+ * levels 0, 1 and 2. Every later level has format 6, and must put any new state in parts. The header must not change
+ * again, because a release that lacks a level has to read the header to find that out.
  *
- * "Maybe" is a flag and a u53, which is 0 if the flag is not set. A "revision" part holds one change to one key.
+ * Numbers are little-endian. A u53 takes eight bytes. A "maybe" is a flag and a u53, which is 0 if the flag is not set.
+ * The header has:
  *
- * The bytes are handed out in pieces of a fixed size, whose boundaries are unrelated to those of the parts.
+ *     "SYNODKV\n", and the format (u32)
+ *     in format 6:      the cluster level (u32)
+ *     the revision, the compacted revision, the count of lease grants and ends, the term of the leader that may expire
+ *       leases (u53 each)
+ *     from format 5:    whether all changes of the compacted revision are included (flag), the clock by which leases
+ *                       expire (u53), the term in which that clock was last recorded (maybe)
+ *     the header's checksum (u32)
  *
- * Formats 3, 4 and 5 stand for the cluster levels 0, 1 and 2. Every later level has format 6, and puts any new state in
- * parts. The header must not change, because a release that lacks the level has to read it.
+ * Each part has a kind (u8), the length of its body (u32) and the body. The kinds come in this order:
  *
- * An incremental snapshot has the same parts, but only the revisions since the previous snapshot. It also includes
- * deletions that compaction has made obsolete, because the previous snapshot still has their keys.
+ *     users       all users and roles (users-snapshot.ts). Once in format 4, and at most once from format 5.
+ *     alarm       type (u8), member (u64), quota (u53). Sorted by type and member.
+ *     lease       ID (u64), TTL (u53), number of its grant (u53), and from format 5 the latest time at which it may
+ *                 have been renewed (maybe). In the order of their grants.
+ *     revision    one _change_ (put or deletion) of one key: revision (u53), position in the revision (u32), create
+ *                 revision, version (u53 each), lease (u64), key, value. In the order in which they were made.
+ *     end         the numbers of alarm, lease and revision parts (u53 each), and a checksum of all before (u32).
+ *
+ * An incremental snapshot has the same parts, but only the changes since the previous snapshot.
  */
 export const snapshotMagic = 'SYNODKV\n'
 /** The format of level 0. */
@@ -51,20 +57,20 @@ export const partHeadBytes = 5
 /** The kinds of parts, in the order in which they appear. */
 export const partKinds = { users: 0, alarm: 1, lease: 2, revision: 3, end: 4 } as const
 
-/** The size of the pieces that `next` returns. A piece may end in the middle of a part. */
+/** The size of the _pieces_ in which `next` returns the bytes. A piece may end in the middle of a part. */
 const pieceBytes = 256 * 1024
-/** The maximum number of parts per call of `next`, including skipped changes. */
+/** To keep each call of `next` short, it handles at most this many parts, including changes that it skips. */
 const partsPerCall = 32_768
 
 /**
- * Streams the state of one instant while writes continue. Nothing is copied up front, because revisions are immutable
- * and the log is append-only. Changes that become obsolete in the meantime are kept until the source is closed.
+ * Streams the state of one instant while writes continue. The history need not be copied for that, because changes are
+ * immutable and are only appended. The revision log frees none of them until this snapshot is closed.
  */
 export class StoreSnapshot implements SnapshotSource {
   private readonly checksum: Checksum
   /** The revision of the store's last compaction. */
   private readonly compacted: number
-  /** Revisions after this one are written with all their changes. */
+  /** Revisions after this one are written with all their changes, even those that the compaction has made obsolete. */
   private readonly wholeAfter: number
   private readonly isIncrement: boolean
   /** The body of the users part, or undefined if it has been written or there is none. */
@@ -72,31 +78,38 @@ export class StoreSnapshot implements SnapshotSource {
   /** The alarms that have not been written yet. */
   private readonly alarms: Alarm[]
   private readonly leases: LeaseReader
-  /** Each lease's `renewedBy`, in grant order. It is a copy, because checkpoints change it. Undefined below level 2. */
+  /**
+   * The latest time at which each lease may have been renewed, in grant order. Those times keep changing, so they are
+   * copied. Undefined below format 5.
+   */
   private readonly renewedBy: readonly (number | undefined)[] | undefined
   private readonly revisions: LogReader
   /** The encoded header. */
   private readonly head: Uint8Array
   private readonly counts = { alarms: 0, leases: 0, revisions: 0 }
   /**
-   * The encoded parts, whose bytes are in `out.control`. It grows on demand to a little more than one piece, because
-   * most stores in simulations are far smaller.
+   * A buffer for the encoded parts, whose bytes are in `out.control`. It starts small, because many stores are tiny,
+   * and grows to a little more than one piece.
    */
   private readonly out = new Writer()
   /** The offset in `out` up to which `next` has returned the bytes. */
-  private yielded = 0
-  /** The checksum of the snapshot so far, up to the offset `summed` in `out`. */
+  private returnedUpTo = 0
+  /** The checksum of the snapshot so far. */
   private sum = 0
-  private summed = 0
-  /** In the state `rest`, all parts are in `out`, and only remain to be returned. */
-  private state: 'head' | 'parts' | 'rest' | 'done' = 'head'
+  /** The offset in `out` up to which `sum` covers the bytes. */
+  private summedUpTo = 0
+  /** `next` first returns the header, then encodes parts, and finally drains what is left in `out`. */
+  private state: 'head' | 'parts' | 'draining' | 'done' = 'head'
 
+  /** This function is created once, so that writing a change allocates no closure. */
   private readonly writeCurrentChange = (out: Writer): void => writeChange(out, this.revisions)
 
   /** For an incremental snapshot, `after` is the newest revision in the previous snapshot. */
   constructor(store: Store, after = 0) {
     this.checksum = store.checksum
     this.compacted = store.compacted
+    // If every member has all changes of the compacted revision, the snapshot includes them, so a watch can start
+    // there.
     this.wholeAfter = store.sharesCompactedRevision ? store.compacted - 1 : store.compacted
     this.isIncrement = after > 0
     this.users = store.users.isUntouched ? undefined : bodyOfUsers(store)
@@ -110,7 +123,8 @@ export class StoreSnapshot implements SnapshotSource {
 
   /**
    * Returns the next piece, or undefined after the last. An empty piece means that the caller must call again. With
-   * `isBorrowed`, the piece is a view into the buffer, and is valid only until the next call.
+   * `isBorrowed`, the piece is a view into the buffer, and is valid only until the next call. That avoids a new array
+   * for each piece, which would trigger one full garbage collection after another.
    */
   next(isBorrowed = false): Uint8Array | undefined {
     if (this.state === 'head') {
@@ -122,7 +136,6 @@ export class StoreSnapshot implements SnapshotSource {
     if (this.state === 'parts' && !this.fill()) return new Uint8Array(0)
     if (this.state === 'done') return undefined
 
-    // Allocating new memory for each piece would trigger full garbage collections again and again.
     return isBorrowed ? this.takePiece() : this.takePiece()?.slice()
   }
 
@@ -131,44 +144,48 @@ export class StoreSnapshot implements SnapshotSource {
     this.revisions.close()
   }
 
-  /** Writes until a piece is complete or nothing is left. Returns false if it must yield to other work first. */
+  /**
+   * Encodes parts until `out` has a whole piece, or the snapshot has ended. Returns false if it has reached
+   * `partsPerCall` before either.
+   */
   private fill(): boolean {
     const { out } = this
-    const left = out.length - this.yielded
-    if (left >= pieceBytes) return true
+    const unreturned = out.length - this.returnedUpTo
+    if (unreturned >= pieceBytes) return true
 
-    // Move the unsent rest to the front. Otherwise the buffer would grow to the size of the store.
-    out.control.copyWithin(0, this.yielded, out.length)
-    out.reset(left)
-    this.yielded = 0
-    this.summed = left
+    // Move the bytes that have not been returned to the front, or the buffer would grow to the size of the store. The
+    // checksum already covers them.
+    out.control.copyWithin(0, this.returnedUpTo, out.length)
+    out.reset(unreturned)
+    this.returnedUpTo = 0
+    this.summedUpTo = unreturned
 
-    for (let parts = 0; out.length - this.yielded < pieceBytes && parts < partsPerCall; parts++) {
+    for (let parts = 0; out.length - this.returnedUpTo < pieceBytes && parts < partsPerCall; parts++) {
       if (!this.writeNextPart()) {
         this.writeEndPart()
-        this.state = 'rest'
+        this.state = 'draining'
         return true
       }
     }
 
     this.updateChecksum()
-    return out.length - this.yielded >= pieceBytes
+    return out.length - this.returnedUpTo >= pieceBytes
   }
 
   private updateChecksum(): void {
-    this.sum = this.checksum(this.out.control.subarray(this.summed, this.out.length), this.sum)
-    this.summed = this.out.length
+    this.sum = this.checksum(this.out.control.subarray(this.summedUpTo, this.out.length), this.sum)
+    this.summedUpTo = this.out.length
   }
 
   private takePiece(): Uint8Array | undefined {
-    const end = Math.min(this.out.length, this.yielded + pieceBytes)
-    if (end === this.yielded) {
+    const end = Math.min(this.out.length, this.returnedUpTo + pieceBytes)
+    if (end === this.returnedUpTo) {
       this.state = 'done'
       return undefined
     }
 
-    const piece = this.out.control.subarray(this.yielded, end)
-    this.yielded = end
+    const piece = this.out.control.subarray(this.returnedUpTo, end)
+    this.returnedUpTo = end
     return piece
   }
 
@@ -212,8 +229,8 @@ export class StoreSnapshot implements SnapshotSource {
     const { revisions } = this
     if (!revisions.next()) return false
 
-    // Skip changes that are obsolete but not yet reclaimed here, because another member may have reclaimed them.
-    if (this.isNeedless(revisions)) return true
+    // This member may still have obsolete changes that others have freed. Skip them, so that all write the same bytes.
+    if (this.isLeftOut(revisions)) return true
 
     this.counts.revisions++
     this.writePart(partKinds.revision, this.writeCurrentChange)
@@ -221,12 +238,13 @@ export class StoreSnapshot implements SnapshotSource {
   }
 
   /** Whether the reader's current change is left out of the snapshot, because compaction has made it obsolete. */
-  private isNeedless({ page, place }: LogReader): boolean {
+  private isLeftOut({ page, place }: LogReader): boolean {
     const isReclaimable = page.obsolete(place, this.compacted) && page.modRevision(place) <= this.wholeAfter
     if (!isReclaimable) return false
 
     // An incremental snapshot needs even an obsolete deletion, because the previous snapshot still has the key.
-    return !(this.isIncrement && page.version(place) === 0)
+    const isDeletion = page.version(place) === 0
+    return !(this.isIncrement && isDeletion)
   }
 
   private writeEndPart(): void {
@@ -256,7 +274,10 @@ export class StoreSnapshot implements SnapshotSource {
 /** The bytes that a change takes in a snapshot, apart from its key and value. */
 const snapshotBytesPerChange = 58
 
-/** The approximate size of a full snapshot. `log.size` counts a different overhead for each change. */
+/**
+ * The approximate size of a full snapshot. `log.size` counts each change's key and value plus its overhead in memory,
+ * so this replaces that overhead by the one in a snapshot.
+ */
 export function wholeBytes({ log }: Store): number {
   return log.size - (changeOverhead - snapshotBytesPerChange) * log.count
 }
@@ -308,7 +329,7 @@ function snapshotHead(store: Store): Uint8Array {
   return out.control.slice(0, out.length)
 }
 
-/** Throws `Malformed` with the reason why a store snapshot cannot be read. */
+/** Throws `Malformed` with the reason why a snapshot cannot be read. For use by the code that reads snapshots. */
 export function refuse(reason: string): never {
   throw new Malformed(`invalid store snapshot: ${reason}`)
 }

@@ -5,25 +5,29 @@ import type { Store } from '../store.ts'
 import { WatchEvent } from './watch-event.ts'
 import type { Watch } from './watch.ts'
 
-// A scan stops at the end of the revision in which it reaches one of these four limits.
+// A scan is kept short by four limits. Once it has reached one of them, it stops at the end of the current revision.
 
 /** The number of changes read from the log. */
-const changesPerStep = 2048
-/** The number of events for all watches together. */
+const changesPerScan = 2048
+/** The number of events, summed over all watches. */
 const eventsPerScan = 50_000
-/** The number of revisions, and the bytes of keys and values, that one watch may receive. */
+/** The number of revisions that had events. This limits what one watch receives at once. */
 const revisionsPerScan = 1000
+/** The bytes of keys and values in those events, for the same purpose. */
 const bytesPerScan = 1024 * 1024
 
 /**
- * Collects past events from the revision log, for watches that are behind. `Watches` runs one scan at a time, and
- * delivers the events that it has added to each watch's `pending` list.
+ * Collects past events from the store's history (the revision log), for watches that are behind. It adds them to each
+ * watch's `pending` list, and `Watches` delivers them when the scan has finished.
  *
- * A scan reads complete revisions, from `from` up to at most `through`. Most scans take one step, but a revision that
- * deletes a million keys takes many. Nothing is reclaimed until the scan is closed.
+ * A scan reads only complete revisions, from `from` up to at most `through`. Most scans take one step, but a revision
+ * that deletes a million keys takes many. The log frees no old changes until the scan is closed.
  */
 export class HistoryScan {
-  /** The watches that have been in the scan since its first step. A watch that is rewound must be removed. */
+  /**
+   * The watches that get events from this scan. None may be added later, because it would miss the first events. If a
+   * watch discards its pending events, the caller must remove it from this set.
+   */
   readonly watches: Set<Watch>
   private readonly store: Store
   private readonly reader: LogReader
@@ -34,6 +38,7 @@ export class HistoryScan {
 
   constructor(store: Store, from: number, through: number, watches: Set<Watch>) {
     this.store = store
+    // This reads the changes after revision `from - 1`.
     this.reader = store.log.read(through, from - 1)
     this.through = through
     this.revision = from
@@ -45,9 +50,10 @@ export class HistoryScan {
    * if it stopped in the middle of a revision, and must be called again. `index` finds the watches for a key.
    */
   step(index: IntervalIndex<Watch>): number | undefined {
-    // A step may read twice a scan's limits, which usually lets it finish the revision in which it reaches them.
+    // A step is limited too, because one revision can be of any size. It may read twice as much as a scan should, so it
+    // usually gets to the end of the revision in which the scan reaches its limit.
     const eventsMax = this.totals.events + 2 * eventsPerScan
-    for (let left = 2 * changesPerStep; left > 0 && this.totals.events < eventsMax; left--) {
+    for (let left = 2 * changesPerScan; left > 0 && this.totals.events < eventsMax; left--) {
       if (!this.reader.next()) return this.through
 
       const revision = this.reader.page.modRevision(this.reader.place)
@@ -67,16 +73,18 @@ export class HistoryScan {
   private get hasReachedLimit(): boolean {
     const { changes, events, revisions, bytes } = this.totals
     return (
-      changes >= changesPerStep || events >= eventsPerScan || revisions >= revisionsPerScan || bytes >= bytesPerScan
+      changes >= changesPerScan || events >= eventsPerScan || revisions >= revisionsPerScan || bytes >= bytesPerScan
     )
   }
 
   /** Adds the reader's current change to the pending events of the watches that want it. */
   private collectChange(index: IntervalIndex<Watch>, revision: number): void {
+    // The change is at the position `place` in the log, and `page` is the part of the log that has it.
     const { page, place } = this.reader
     const { totals } = this
     const isDeletion = page.version(place) === 0
 
+    // All watches share one event, which is created when the first of them wants it.
     let event: WatchEvent | undefined
     index.find(keyText(page.keyView(place)), (watch) => {
       // The index has all watches. Skip those that are not in this scan, or whose next revision is a later one.
@@ -90,7 +98,7 @@ export class HistoryScan {
     })
 
     totals.changes++
-    // No watch wanted the change, so it counts toward no other limit.
+    // A change that no watch wanted counts toward no other limit.
     if (event === undefined) return
     totals.bytes += event.kv.key.length + event.kv.value.length
     if (revision !== this.revision) totals.revisions++

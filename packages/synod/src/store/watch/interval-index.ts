@@ -1,7 +1,7 @@
 import { isInstance } from '../../core/index.ts'
 import type { Interval, KeyText } from '../mvcc/key-text.ts'
 
-/** A treap node with the items that share one interval. Nodes are ordered by start, then by end. */
+/** A node of the tree, with all items that have the same interval. Nodes are ordered by start, and then by end. */
 class Node<Item> {
   readonly interval: Interval
   readonly items: Set<Item> = new Set()
@@ -27,10 +27,12 @@ class Node<Item> {
  * in its subtree, so that a search can skip the subtrees that end before the key.
  */
 export class IntervalIndex<Item> {
-  /** Most keys have one item, which needs no set. */
-  private readonly keys = new Map<KeyText, Item | Set<Item>>()
+  /** The items for single keys. Most keys have one item, which is stored without a set. */
+  private readonly singleKeys = new Map<KeyText, Item | Set<Item>>()
   private root: Node<Item> | undefined = undefined
+  /** The state of the generator of priorities. */
   private seed = 1
+  /** The number of items. */
   size = 0
 
   add(interval: Interval, item: Item): void {
@@ -41,10 +43,10 @@ export class IntervalIndex<Item> {
       return
     }
 
-    const items = this.keys.get(start)
-    if (items === undefined) this.keys.set(start, item)
+    const items = this.singleKeys.get(start)
+    if (items === undefined) this.singleKeys.set(start, item)
     else if (isInstance(items, Set)) items.add(item)
-    else this.keys.set(start, new Set([items, item]))
+    else this.singleKeys.set(start, new Set([items, item]))
   }
 
   /** The interval must be the one with which the item was added. */
@@ -55,20 +57,23 @@ export class IntervalIndex<Item> {
       return
     }
 
-    const items = this.keys.get(interval.start)
+    const items = this.singleKeys.get(interval.start)
     if (isInstance(items, Set)) items.delete(item)
-    if (items === item || (isInstance(items, Set) && items.size === 0)) this.keys.delete(interval.start)
+
+    const wasLastItem = items === item || (isInstance(items, Set) && items.size === 0)
+    if (wasLastItem) this.singleKeys.delete(interval.start)
   }
 
-  /** `visit` must not change the index. */
+  /** Calls `visit` for each item whose interval contains the key. `visit` must not change the index. */
   find(key: KeyText, visit: (item: Item) => void): void {
-    const items = this.keys.get(key)
+    const items = this.singleKeys.get(key)
     if (isInstance(items, Set)) for (const item of items) visit(item)
     else if (items !== undefined) visit(items)
 
     findIn(this.root, key, visit)
   }
 
+  /** Inserts the item into the subtree at `node`, and returns the new root of that subtree. */
   private insert(node: Node<Item> | undefined, interval: Interval, item: Item): Node<Item> {
     if (node === undefined) {
       const created = new Node<Item>(interval, this.nextPriority())
@@ -121,7 +126,9 @@ function updateGreatestEnd<Item>(node: Node<Item>): void {
   node.greatestEnd = end
 }
 
-/** The child takes its parent's place. */
+/**
+ * Makes `child`, which is on this `side` of `node`, the parent of `node`. The order stays the same. Returns `child`.
+ */
 function rotate<Item>(node: Node<Item>, child: Node<Item>, side: 'left' | 'right'): Node<Item> {
   const other = side === 'left' ? 'right' : 'left'
   node[side] = child[other]
@@ -131,6 +138,7 @@ function rotate<Item>(node: Node<Item>, child: Node<Item>, side: 'left' | 'right
   return child
 }
 
+/** Removes the item from the subtree at `node`, and returns the new root of that subtree. */
 function removeFrom<Item>(node: Node<Item> | undefined, interval: Interval, item: Item): Node<Item> | undefined {
   if (node === undefined) return undefined
 
@@ -146,7 +154,9 @@ function removeFrom<Item>(node: Node<Item> | undefined, interval: Interval, item
   return node
 }
 
-/** All of `left` comes before all of `right`. */
+/**
+ * Joins two subtrees, and returns the root, which has the highest priority. All of `left` sorts before all of `right`.
+ */
 function merge<Item>(left: Node<Item> | undefined, right: Node<Item> | undefined): Node<Item> | undefined {
   if (left === undefined || right === undefined) return left ?? right
 
@@ -163,12 +173,14 @@ function merge<Item>(left: Node<Item> | undefined, right: Node<Item> | undefined
 
 function findIn<Item>(node: Node<Item> | undefined, key: KeyText, visit: (item: Item) => void): void {
   if (node === undefined) return
+
+  // Skip a subtree in which every interval ends at or before the key.
   const endsAfterKey = node.greatestEnd === undefined || node.greatestEnd > key
   if (!endsAfterKey) return
 
   findIn(node.left, key, visit)
 
-  // The intervals on the right start no earlier than this one.
+  // If this interval starts after the key, then so do all those to its right.
   const { start, end } = node.interval
   if (start > key) return
 

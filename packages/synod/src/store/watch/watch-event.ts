@@ -3,11 +3,12 @@ import type { Store } from '../store.ts'
 
 /** One change to a key, shared by all watches that receive it. */
 export class WatchEvent {
-  /** For a deletion, this has only the key, the revision and version 0. */
+  /** The key and its new value. For a deletion, this has only the key, the revision and version 0. */
   readonly kv: KeyValue
   private readonly store: Store
-  /** The transport caches the encoded event here, without and with the previous value, for all watches to share. */
+  /** The server caches the encoded event here, so that it is encoded only once for all watches. */
   encoded: Uint8Array | undefined = undefined
+  /** Likewise, for the watches that also want the previous value. */
   encodedWithPrevious: Uint8Array | undefined = undefined
 
   constructor(kv: KeyValue, store: Store) {
@@ -25,8 +26,15 @@ export class WatchEvent {
     const previousRevision = kv.modRevision - 1
     if (previousRevision < store.compacted) return undefined
 
+    // The key's ID is 0 if the store does not know the key.
     const key = store.find(kv.key)
-    const place = key === 0 ? 0 : store.log.at(key, previousRevision)
-    return place === 0 ? undefined : store.log.pageOf(place).keyValue(place, true)
+    if (key === 0) return undefined
+
+    // `place` is the position in the revision log of the value at that revision, or 0 if the key did not exist then.
+    const place = store.log.at(key, previousRevision)
+    if (place === 0) return undefined
+
+    const withValue = true
+    return store.log.pageOf(place).keyValue(place, withValue)
   }
 }

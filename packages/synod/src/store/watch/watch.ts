@@ -9,23 +9,28 @@ export interface WatchRequest {
   readonly rangeEnd: Uint8Array
   /** The first revision to report, or 0 for the next revision. */
   readonly from: number
-  /** Whether to report puts, and whether to report deletions. */
+  /** Whether to report puts. */
   readonly puts: boolean
+  /** Whether to report deletions. */
   readonly deletions: boolean
 }
 
 /** Receives a watch's events. Its methods may call `Watches.remove`, but no other method of `Watches`. */
 export interface WatchReader {
-  /** Whether it can take events now. If not, the watch waits for `resume` and then catches up from the history. */
+  /**
+   * Whether the reader can take events now. If not, the watch waits until `Watches.resume` is called, and then catches
+   * up from the history.
+   */
   readonly isReady: boolean
   /**
    * Receives events in order, without duplicates, and never only part of a revision. The watch is then complete up to
-   * revision `through`. `packed` holds the output of `pack` for the events that precede these.
+   * revision `through`. If `pack` (below) has encoded some events, they are in `packed`, and come before `events`.
    */
   take(events: readonly WatchEvent[], through: number, packed: readonly Uint8Array[]): void
   /**
-   * Encodes some events of a large revision, because a million event objects do not fit in V8's heap. The result is
-   * appended to `packed`. This does not deliver the events, and the bytes may be discarded.
+   * Encodes some events of a very large revision ahead of time, because a million event objects do not fit in V8's
+   * heap. `packed` has the results of the earlier calls, and the new result is appended to it. This does not deliver
+   * the events: the bytes are later passed to `take`, or discarded.
    */
   pack?(events: readonly WatchEvent[], packed: readonly Uint8Array[]): readonly Uint8Array[]
   /** The watch has ended because its next revision is compacted. `oldest` is the first revision that can be watched. */
@@ -33,8 +38,10 @@ export interface WatchReader {
 }
 
 /**
- * A `live` watch receives changes as they happen. A watch that is `behind` reads the history from `next` on. A
- * `waiting` watch will do so once its reader is ready again. A watch that is `over` has ended.
+ * - `live`: the watch receives changes as they happen.
+ * - `behind`: the watch is catching up, by reading the store's history.
+ * - `waiting`: the watch will catch up once its reader is ready again.
+ * - `over`: the watch has ended.
  */
 export type WatchState = 'live' | 'behind' | 'waiting' | 'over'
 
@@ -42,6 +49,7 @@ export type WatchState = 'live' | 'behind' | 'waiting' | 'over'
 interface Packed {
   /** The revision of the first event. */
   readonly from: number
+  /** The number of events. */
   readonly count: number
   readonly parts: readonly Uint8Array[]
 }
@@ -53,7 +61,7 @@ export class Watch {
   readonly deletions: boolean
   readonly reader: WatchReader
   state: WatchState = 'live'
-  /** The first revision that is neither pending nor delivered. */
+  /** The revision at which reading the history continues. A watch gets no events from earlier revisions. */
   next: number
   /** Events that wait to be delivered to the reader. */
   pending: WatchEvent[] = []
@@ -77,17 +85,23 @@ export class Watch {
     const [first] = pending
     if (reader.pack === undefined || first === undefined || pending.length === 1) return
 
-    const { from, count, parts } = packed ?? { from: first.kv.modRevision, count: 0, parts: [] }
-    const added = reader.pack(pending.slice(0, -1), parts)
+    const earlier = packed ?? { from: first.kv.modRevision, count: 0, parts: [] }
+    const events = pending.slice(0, -1)
+    const newParts = reader.pack(events, earlier.parts)
     // The reader may have removed the watch during that call.
     if (this.state === 'over') return
 
-    this.packed = { from, count: count + pending.length - 1, parts: [...parts, ...added] }
+    this.packed = {
+      from: earlier.from,
+      count: earlier.count + pending.length - 1,
+      parts: [...earlier.parts, ...newParts],
+    }
     this.pending = pending.slice(-1)
   }
 
   /** Discards the undelivered events, and moves `next` back to the first of them, so that they are read again. */
   rewind(): void {
+    // The packed events come before the pending ones. If there are neither, `next` stays as it is.
     this.next = this.packed?.from ?? this.pending[0]?.kv.modRevision ?? this.next
     this.pending = []
     this.packed = undefined

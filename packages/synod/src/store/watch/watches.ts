@@ -28,7 +28,7 @@ export type { Watch, WatchReader, WatchRequest } from './watch.ts'
 
 /** The limit on pending events, summed over all watches. Above it, watches read from the history instead. */
 const pendingMax = 100_000
-/** If a watch's pending events exceed this size and span several revisions, it rereads them in smaller batches. */
+/** A live watch with more pending bytes than this discards its events, and reads them again in smaller batches. */
 const pendingBytesMax = 1024 * 1024
 /** How many readers receive events in one step. */
 const readersPerStep = 1000
@@ -38,9 +38,12 @@ const noParts: readonly Uint8Array[] = []
 /**
  * All watches of one member.
  *
- * The store reports each revision to `changed`, which queues its events for the `live` watches. `work` later delivers
- * them to the readers. A watch that starts in the past, or has too many events queued, is `behind`: `work` reads its
- * events from the store's history until it has caught up. A watch whose reader is not ready is `waiting`.
+ * The store reports each revision to `changed`, which adds its events to the `pending` list of each `live` watch that
+ * wants them. `work` later delivers those events to the watch's reader.
+ *
+ * A watch that starts in the past, or has too many events pending, is `behind`. For such watches, `work` runs _scans_
+ * of the store's history, each of which collects the events of a few revisions, until the watches have caught up. A
+ * watch whose reader is not ready is `waiting`, and holds no events.
  */
 export class Watches implements StoreObserver {
   private store: Store
@@ -53,11 +56,11 @@ export class Watches implements StoreObserver {
   private readonly due = new Set<Watch>()
   /** How many of the due watches are behind. No further scan starts until their events are delivered. */
   private dueBehind = 0
-  /** The scan that is in the middle of a large revision. */
+  /** The scan in progress. It outlasts a call of `work` only if it is in the middle of a large revision. */
   private scan: HistoryScan | undefined
   /** The newest revision seen. */
   private revision: number
-  /** The size of all events since `due` was last empty, which is an upper bound for any one watch. */
+  /** The size of all live events since `due` was last empty. While this is small, no watch can have too many bytes. */
   private dueBytes = 0
   /** The number of pending events, summed over all watches. */
   pendingEvents = 0
@@ -85,16 +88,16 @@ export class Watches implements StoreObserver {
 
     this.all.add(watch)
     this.index.add(watch.interval, watch)
-    // A new watch starts out live, and `move` corrects the count if it is behind.
+    // A new watch is constructed as live. If it starts in the past, `setState` takes it out of this count again.
     this.liveCount++
-    if (watch.next <= this.revision) this.move(watch, 'behind')
+    if (watch.next <= this.revision) this.setState(watch, 'behind')
     return watch
   }
 
   remove(watch: Watch): void {
     if (watch.state === 'over') return
 
-    this.move(watch, 'over')
+    this.setState(watch, 'over')
     this.all.delete(watch)
     this.index.remove(watch.interval, watch)
   }
@@ -106,13 +109,14 @@ export class Watches implements StoreObserver {
 
   /** Call this when the watch's reader is ready again. */
   resume(watch: Watch): void {
-    if (watch.state === 'waiting') this.move(watch, 'behind')
+    if (watch.state === 'waiting') this.setState(watch, 'behind')
   }
 
   /** Changes a watch's state. Unless it becomes live, its undelivered events are discarded and read again later. */
-  private move(watch: Watch, state: WatchState): void {
+  private setState(watch: Watch, state: WatchState): void {
     if (watch.state === 'live') this.liveCount--
     else if (watch.state === 'behind') this.behind.delete(watch)
+    // A watch that changes its state is no longer part of the scan in progress.
     this.scan?.watches.delete(watch)
 
     if (state !== 'live') {
@@ -135,8 +139,9 @@ export class Watches implements StoreObserver {
     if (watch.state === 'behind') this.dueBehind--
   }
 
-  // Called by the store
+  // The store calls the following methods, as part of `StoreObserver`.
 
+  /** Without live watches, the store need not build the list of changes for `changed`. */
   get ignoresChanges(): boolean {
     return this.liveCount === 0
   }
@@ -149,19 +154,20 @@ export class Watches implements StoreObserver {
 
     // If too many events are queued, discard them. Their watches read them from the history instead.
     if (this.pendingEvents <= pendingMax) return
-    for (const watch of this.due) if (watch.state === 'live') this.move(watch, 'behind')
+    for (const watch of this.due) if (watch.state === 'live') this.setState(watch, 'behind')
   }
 
   /** Called instead of `changed` for a revision with very many changes. The watches read it from the history. */
   changedMuch(revision: number): void {
-    const seen = this.revision
+    const lastReported = this.revision
     this.revision = revision
-    this.reread(seen)
+    this.catchUpLiveWatches(lastReported)
   }
 
   /** Queues an event for each live watch that wants this change. */
   private queueEvent(kv: KeyValue): void {
     const isDeletion = kv.version === 0
+    // All watches share one event, which is created when the first of them wants it.
     let event: WatchEvent | undefined
     this.index.find(keyText(kv.key), (watch) => {
       if (watch.state !== 'live' || kv.modRevision < watch.next) return
@@ -186,18 +192,21 @@ export class Watches implements StoreObserver {
    * either in the new store's history or compacted.
    */
   restored(store: Store): void {
-    const seen = this.revision
+    const lastReported = this.revision
+
+    // The scan in progress reads the old store, so abandon it, and discard what it has collected.
     for (const watch of this.scan?.watches ?? []) watch.rewind()
     this.endScan()
 
     this.store = store
     this.revision = store.revision
-    this.reread(seen)
+    this.catchUpLiveWatches(lastReported)
   }
 
   /**
-   * Called when the store has skipped revisions after a recovery. Ends the watches as compacted, even those that were
-   * up to date, because their readers may have seen changes that are lost.
+   * Called when the store's revision has jumped ahead, after a recovery in which changes may have been lost. The
+   * skipped revisions count as compacted, so the watches end as if a snapshot had passed them by. That includes watches
+   * that were up to date, because their readers may have seen the lost changes.
    *
    * @internal
    */
@@ -205,16 +214,19 @@ export class Watches implements StoreObserver {
     this.restored(this.store)
   }
 
-  /** Makes live watches catch up from the history. They have seen the changes up to revision `seen`. */
-  private reread(seen: number): void {
+  /** Makes the live watches read from the history the revisions after `lastReported`, which `changed` has not seen. */
+  private catchUpLiveWatches(lastReported: number): void {
     for (const watch of this.all) {
       if (watch.state !== 'live') continue
-      if (watch.pending.length === 0) watch.next = Math.max(watch.next, seen + 1)
-      if (watch.pending.length > 0 || watch.next <= this.revision) this.move(watch, 'behind')
+
+      // A live watch does not advance `next` as events arrive. Without pending events, it has had all that were
+      // reported. With pending events, `setState` moves `next` back to the first of them.
+      if (watch.pending.length === 0) watch.next = Math.max(watch.next, lastReported + 1)
+      if (watch.pending.length > 0 || watch.next <= this.revision) this.setState(watch, 'behind')
     }
   }
 
-  // Steps
+  // Delivering events, and catching up
 
   /** Delivers some pending events. Returns true if it should be called again, after yielding to other work. */
   work(): boolean {
@@ -229,41 +241,50 @@ export class Watches implements StoreObserver {
 
   /** Hands the pending events of up to `readersPerStep` watches to their readers. */
   private deliverEvents(): void {
-    let left = readersPerStep
+    let readersLeft = readersPerStep
     for (const watch of this.due) {
-      if (left-- === 0) return
-      if (!watch.reader.isReady) {
-        this.move(watch, 'waiting')
-        continue
-      }
-      if (this.dueBytes > pendingBytesMax && watch.state === 'live' && isTooLong(watch.pending, this.store)) {
-        this.move(watch, 'behind')
-        continue
-      }
+      if (readersLeft === 0) return
+      readersLeft--
 
-      this.removeFromDue(watch)
-      const { pending, packed } = watch
-      watch.pending = []
-      watch.packed = undefined
-      this.eventsTotal += pending.length + (packed?.count ?? 0)
-
-      // The reader now has every event up to this revision.
-      const through = watch.state === 'live' ? this.revision : watch.next - 1
-      watch.reader.take(pending, through, packed?.parts ?? noParts)
+      if (!watch.reader.isReady) this.setState(watch, 'waiting')
+      else if (this.hasTooManyBytes(watch)) this.setState(watch, 'behind')
+      else this.deliverTo(watch)
     }
 
+    // No watch is due any more.
     this.dueBytes = 0
   }
 
-  /** Starts a scan at this watch's position, for all watches that are at or beyond it. */
+  private hasTooManyBytes(watch: Watch): boolean {
+    return this.dueBytes > pendingBytesMax && watch.state === 'live' && isTooLong(watch.pending, this.store)
+  }
+
+  private deliverTo(watch: Watch): void {
+    this.removeFromDue(watch)
+
+    // `packed` has the earlier events of a very large revision, which the reader has already encoded.
+    const { pending, packed } = watch
+    watch.pending = []
+    watch.packed = undefined
+    this.eventsTotal += pending.length + (packed?.count ?? 0)
+
+    // The reader now has every event up to this revision.
+    const through = watch.state === 'live' ? this.revision : watch.next - 1
+    watch.reader.take(pending, through, packed?.parts ?? noParts)
+  }
+
+  /**
+   * Starts a scan at the revision that `first` needs next. The other watches that are behind share the scan, unless
+   * they need earlier revisions. No scan starts if `first` has to wait, or must end because its revision is compacted.
+   */
   private beginScan(first: Watch): void {
     const from = first.next
     if (!first.reader.isReady) {
-      this.move(first, 'waiting')
+      this.setState(first, 'waiting')
       return
     }
 
-    const oldest = this.oldest(from)
+    const oldest = this.oldestWatchable(from)
     if (from < oldest) {
       this.remove(first)
       first.reader.compacted(oldest)
@@ -272,7 +293,7 @@ export class Watches implements StoreObserver {
 
     const watches = new Set<Watch>()
     for (const watch of this.behind) {
-      if (!watch.reader.isReady) this.move(watch, 'waiting')
+      if (!watch.reader.isReady) this.setState(watch, 'waiting')
       else if (watch.next >= from) watches.add(watch)
     }
     this.scan = new HistoryScan(this.store, from, this.revision, watches)
@@ -283,46 +304,51 @@ export class Watches implements StoreObserver {
     this.scan = undefined
   }
 
-  /** Runs one step of the scan. When it ends, its watches move on, and those with events become due. */
+  /** Runs one step of the scan. If that finishes the scan, its watches move on. */
   private readHistory(scan: HistoryScan): void {
     const through = scan.step(this.index)
     if (through === undefined) {
-      // The scan is in the middle of a large revision.
+      // The scan is in the middle of a large revision. Encode the events so far, so that they take less memory.
       for (const watch of scan.watches) watch.pack()
       return
     }
 
     this.endScan()
     for (const watch of scan.watches) {
+      // The scan has not come as far as this watch, which stays where it is in the queue.
       const startsAfterScan = watch.next > through && through < this.revision
       if (startsAfterScan) continue
-      if (!watch.reader.isReady) {
-        this.move(watch, 'waiting')
-        continue
-      }
 
-      // A watch that is still behind goes to the back of the queue.
-      watch.next = Math.max(watch.next, through + 1)
-      this.behind.delete(watch)
-      if (through === this.revision) {
-        watch.state = 'live'
-        this.liveCount++
-      } else {
-        this.behind.add(watch)
-      }
-
-      if (watch.pending.length === 0) continue
-      this.due.add(watch)
-      this.pendingEvents += watch.pending.length
-      if (watch.state === 'behind') this.dueBehind++
+      if (watch.reader.isReady) this.advance(watch, through)
+      else this.setState(watch, 'waiting')
     }
   }
 
+  /** Called for a watch for which a scan has collected all events up to revision `through`. */
+  private advance(watch: Watch, through: number): void {
+    watch.next = Math.max(watch.next, through + 1)
+
+    // The watch has either caught up, or goes to the back of the queue.
+    this.behind.delete(watch)
+    if (through === this.revision) {
+      watch.state = 'live'
+      this.liveCount++
+    } else {
+      this.behind.add(watch)
+    }
+
+    if (watch.pending.length === 0) return
+    this.due.add(watch)
+    this.pendingEvents += watch.pending.length
+    if (watch.state === 'behind') this.dueBehind++
+  }
+
   /**
-   * The oldest revision that can be watched from, for a watch at `from`. This is the compacted revision, unless its
-   * deletions may be missing here: the watch would then get only a part of it.
+   * The oldest revision at which a watch can start, as reported to a watch that asks for `from`. This is normally the
+   * compacted revision. But a member that has loaded an older kind of snapshot may lack the deletions of that revision,
+   * and must not deliver only a part of it. Revision 1 is the empty store, and has no changes that could be missing.
    */
-  private oldest(from: number): number {
+  private oldestWatchable(from: number): number {
     const { compacted, hasCompactedRevision } = this.store
     const mayLackDeletions = from === compacted && compacted > 1 && !hasCompactedRevision
     return mayLackDeletions ? compacted + 1 : compacted
