@@ -4,11 +4,11 @@ export class AssertionFailed extends Error {
 }
 
 /**
- * Throws `AssertionFailed` with the message `claim` if the condition is false. Use it for invariants, not for errors
- * that a caller can cause.
+ * Throws `AssertionFailed` if the condition is false. `claim` states what should have been true, and becomes the
+ * error's message. Use this for invariants, not for errors that a caller can cause.
  *
- * On a hot path, test the condition first and then assert `false`, because formatting the claim costs more than the
- * test.
+ * An argument is evaluated even if the assertion holds. So on a hot path, write `if (isBroken) assert(false, claim)`
+ * when the claim is a formatted string: formatting it costs more than the test.
  */
 export function assert(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new AssertionFailed(claim)

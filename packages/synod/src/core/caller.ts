@@ -2,11 +2,11 @@
 export interface Caller {
   /** Whether the caller has stopped waiting. Once it is true, it stays true. */
   readonly cancelled: boolean
-  /** The milliseconds until the caller's deadline, if it has announced one. They are negative after the deadline. */
+  /** The time until the caller's deadline, in milliseconds. Negative after the deadline, and undefined without one. */
   readonly timeLeft?: number | undefined
 }
 
-/** Whether nobody would receive a response. */
+/** Whether the caller has cancelled or its deadline has passed, so that nobody would receive a response. */
 export function hasGivenUp(caller: Caller): boolean {
   return caller.cancelled || (caller.timeLeft ?? Infinity) <= 0
 }

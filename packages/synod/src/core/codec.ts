@@ -2,8 +2,26 @@ import { assert } from './assert.ts'
 import type { Command, NodeId, SnapshotId } from './contract.ts'
 import type { Checksum } from './ports.ts'
 
-// The binary encoding of journal records and peer messages. Each protocol implements `Codec` with `Writer` and
-// `Reader`.
+// The binary encoding of journal records and peer messages. `Writer` encodes numbers, text and commands, and `Reader`
+// decodes them. Each protocol uses the two to implement a `Codec` for its own records and messages.
+
+// Every platform has these two classes, but this module is compiled without the types of Node.js and of browsers.
+declare class TextEncoder {
+  encode(text: string): Uint8Array
+  encodeInto(text: string, bytes: Uint8Array): { read: number }
+}
+declare class TextDecoder {
+  constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean })
+  decode(bytes: Uint8Array): string
+}
+const encoder = new TextEncoder()
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+
+/**
+ * Node IDs and keys are almost always short and ASCII. Up to this length, a loop over the characters is faster than a
+ * call of `encoder` or `decoder`.
+ */
+const shortTextLength = 32
 
 export interface VersionRange {
   readonly lowest: number
@@ -16,8 +34,9 @@ export interface VersionRange {
  * connection uses the highest one that both peers support.
  */
 export const formatVersions: VersionRange = /* @__PURE__ */ new (class {
-  // A literal would share its V8 hidden class with other literals that begin with `lowest`. Once one of those held a
-  // large number, every function that reads a version would be optimized and deoptimized in an endless loop.
+  // This is a class instance for the sake of speed. In V8, all object literals that begin with `lowest` share a hidden
+  // class. If another such literal held a large number, every function that reads a version would be optimized and
+  // deoptimized in an endless loop.
   lowest = 3
   highest = 3
 })()
@@ -32,9 +51,11 @@ export type Urgency = 'urgent' | 'bulk'
 export interface Codec<Message, Durable> {
   /** The protocol's name, at most 64 bytes. A data directory can be opened only by the protocol that wrote it. */
   readonly protocol: string
+  /** Encodes a message. */
   message(message: Message, out: Writer): void
   /** Decodes a message. It must throw `Malformed` for invalid bytes, and never read beyond the input. */
   readMessage(input: Reader): Message
+  /** Encodes a journal record. */
   record(record: Durable, out: Writer): void
   readRecord(input: Reader): Durable
   urgency(message: Message): Urgency
@@ -58,16 +79,19 @@ export class Incompatible extends Error {
 }
 
 /**
- * A growable buffer for encoding journal records and peer messages. It has two parts. `control` holds the encoded
- * fields, and is covered by the checksum of the frame or record. `payload` holds the bytes of commands, which carry
- * their own checksums.
+ * A growable buffer for encoding journal records and peer messages. It has two parts:
+ *
+ * - `control` holds the encoded fields. The checksum of the message or record covers it.
+ * - `payload` refers to the bytes of commands, which are not copied. Each command has a checksum of its own.
  */
 export class Writer {
   control: Uint8Array
   /** How many bytes of `control` are in use. */
   length = 0
   readonly payload: Uint8Array[] = []
+  /** The total number of bytes in `payload`. */
   payloadLength = 0
+  /** A view of `control`, for writing numbers. */
   view: DataView
   /** The format version to write. It is lower than this release's own for a message to a peer of an earlier release. */
   version: number = formatVersions.highest
@@ -112,11 +136,13 @@ export class Writer {
   u53(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'u53: a non-negative integer below 2^53')
     const at = this.reserve(8)
+    // Most values fit into the low four bytes, and need no division.
     const high = value < 0x1_0000_0000 ? 0 : Math.floor(value / 0x1_0000_0000)
     this.view.setUint32(at, high === 0 ? value : value % 0x1_0000_0000, true)
     this.view.setUint32(at + 4, high, true)
   }
 
+  /** Writes bytes, prefixed with their length. */
   bytes(value: Uint8Array): void {
     this.u32(value.length)
     this.raw(value)
@@ -130,25 +156,26 @@ export class Writer {
 
   /** Writes a string as UTF-8, prefixed with its length in bytes. */
   text(value: string): void {
+    // IDs and digests are mostly ASCII, with one byte per character. Such text needs no temporary buffer.
     const at = this.reserve(4 + value.length)
-    if (this.ascii(value, at + 4)) {
+    if (this.tryWriteAscii(value, at + 4)) {
       this.view.setUint32(at, value.length, true)
       return
     }
 
-    // Give back what was reserved, because the encoded text is longer.
+    // The text is not ASCII, so it needs more room than was reserved. Undo the reservation, and start again.
     this.length = at
     this.bytes(encoder.encode(value))
   }
 
-  /**
-   * Writes the text in place if it is ASCII, as IDs, digests and commands mostly are. That saves a temporary buffer.
-   * Returns false for other text.
-   */
-  private ascii(value: string, at: number): boolean {
+  /** Writes the text at the offset `at`, one byte per character. Returns false if the text is not ASCII. */
+  private tryWriteAscii(value: string, at: number): boolean {
     const { length } = value
-    // The text fits into one byte per character only if it is ASCII.
-    if (length > 2 * shortText) return encoder.encodeInto(value, this.control.subarray(at, at + length)).read === length
+    if (length > 2 * shortTextLength) {
+      // The encoder stops when the target is full. It gets through all characters only if each takes one byte.
+      const target = this.control.subarray(at, at + length)
+      return encoder.encodeInto(value, target).read === length
+    }
 
     for (let i = 0; i < length; i++) {
       const code = value.charCodeAt(i)
@@ -178,17 +205,21 @@ export class Writer {
   }
 }
 
-const nothing = new Uint8Array(0)
+const noPayload = new Uint8Array(0)
 
 /**
  * Decodes what a `Writer` wrote. It checks each length against the input, and throws `Malformed` if data is missing.
  */
 export class Reader {
+  /** The encoded fields. */
   readonly control: Uint8Array
-  /** The offset of the next byte of `control` to read, and the offset at which the input ends. */
+  /** The offset in `control` of the next byte to read. */
   at: number
+  /** The offset in `control` at which the input ends. */
   end: number
+  /** The bytes of all commands, one after the other. */
   readonly payload: Uint8Array
+  /** The offset in `payload` of the next command. */
   payloadAt = 0
   readonly checksum: Checksum | undefined
   /** The format version in which the record or message was written. */
@@ -197,7 +228,7 @@ export class Reader {
   /** If `checksum` is given, each command's bytes are verified against the command's checksum. */
   constructor(
     control: Uint8Array,
-    payload: Uint8Array = nothing,
+    payload: Uint8Array = noPayload,
     checksum?: Checksum,
     version: number = formatVersions.highest,
   ) {
@@ -229,11 +260,12 @@ export class Reader {
     const at = this.take(8)
     const high = this.u32At(at + 4)
     if (high > 0x1f_ffff) throw new Malformed(`a number of more than 53 bits at ${at}`)
-    // V8 would box the product even if it is zero, and then every field that holds a term or an index.
+    // V8 stores the result of this multiplication as a heap-allocated number, even if it is small. Every field that
+    // holds a term or an index would then become slower, so skip the multiplication where possible.
     return high === 0 ? this.u32At(at) : high * 0x1_0000_0000 + this.u32At(at)
   }
 
-  /** Little-endian. A DataView for each of many small messages would cost more than reading them. */
+  /** Reads a little-endian number byte by byte. Creating a `DataView` for each small message would cost more. */
   private u32At(at: number): number {
     const { control } = this
     const low = (control[at] ?? 0) | ((control[at + 1] ?? 0) << 8) | ((control[at + 2] ?? 0) << 16)
@@ -261,7 +293,7 @@ export class Reader {
   text(): string {
     const length = this.u32()
     const at = this.take(length)
-    return decodedAt(this.control, at, at + length)
+    return decodeUtf8Range(this.control, at, at + length)
   }
 
   flag(): boolean {
@@ -316,26 +348,9 @@ export class Reader {
   }
 }
 
-// Every platform has these, but this module is compiled without the types of Node.js and of browsers.
-declare class TextEncoder {
-  encode(text: string): Uint8Array
-  encodeInto(text: string, bytes: Uint8Array): { read: number }
-}
-declare class TextDecoder {
-  constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean })
-  decode(bytes: Uint8Array): string
-}
-const encoder = new TextEncoder()
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-
-/**
- * Node ids and keys are almost always short and ASCII. Up to this length a loop is faster than the platform's encoder.
- */
-const shortText = 32
-
 /** Encodes a string as UTF-8. */
 export function encodeUtf8(text: string): Uint8Array {
-  if (text.length > shortText) return encoder.encode(text)
+  if (text.length > shortTextLength) return encoder.encode(text)
 
   const bytes = new Uint8Array(text.length)
   for (let i = 0; i < text.length; i++) {
@@ -348,16 +363,18 @@ export function encodeUtf8(text: string): Uint8Array {
 
 /** Decodes UTF-8 bytes into a string. */
 export function decodeUtf8(bytes: Uint8Array): string {
-  return decodedAt(bytes, 0, bytes.length)
+  return decodeUtf8Range(bytes, 0, bytes.length)
 }
 
 /**
- * One reusable array of character codes for each short length. Appending to a string would allocate for each character.
+ * For each short length, a reusable array in which `decodeUtf8Range` collects character codes. Appending the characters
+ * to a string instead would allocate once for each of them.
  */
 const codesByLength: number[][] = []
 
-function decodedAt(bytes: Uint8Array, from: number, to: number): string {
-  if (to - from > shortText) return decoder.decode(bytes.subarray(from, to))
+/** Decodes the bytes in [from, to). Short ASCII text is decoded here, and all other text by the platform. */
+function decodeUtf8Range(bytes: Uint8Array, from: number, to: number): string {
+  if (to - from > shortTextLength) return decoder.decode(bytes.subarray(from, to))
 
   const length = to - from
   codesByLength[length] ??= Array.from({ length }, () => 0)

@@ -1,9 +1,17 @@
 /**
  * The interfaces that a protocol implements, and those that its environment provides.
  *
- * A protocol is written as in the textbooks: *upon event, do*. It never awaits, imports no platform API, and keeps all
- * mutable data in one plain object. The same class runs in the server, the simulator, the model checker and the
- * browser.
+ * A protocol is a class of event handlers: a message arrives or a timer fires, and a handler updates the state and asks
+ * the environment for effects. A protocol never awaits, imports no platform API, and keeps all mutable data in one
+ * plain object. The same class can therefore run in the server, the simulator, the model checker and the browser.
+ *
+ * These terms are used below:
+ *
+ * - An _engine_ is a protocol that decides a log of commands. "Decided" and "committed" mean the same.
+ * - The _member_ is the code that hosts an engine on one node, and connects it to the disk, the network and the
+ *   clients.
+ * - The _journal_ is a node's write-ahead log on disk. The type parameter `Durable` is the type of its records.
+ * - "Ongaro" is Diego Ongaro's dissertation on Raft.
  */
 
 import type { Digest } from './sha256.ts'
@@ -154,18 +162,25 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   bootstrap(membership: Membership): Durable
   /** Returns a record that restores everything except the log. Each journal segment begins with one. */
   checkpoint(): Durable
-  /** Returns a small record that changes nothing. Define it if the checkpoint is too large to write often. */
+  /**
+   * Returns a small record that changes nothing when it is restored. The journal needs such a record to mark that the
+   * earlier ones were synced. Without this method it writes a checkpoint, so define it if checkpoints are large.
+   */
   mark?(): Durable
   /**
-   * Reports data loss during recovery. With `records`, the journal is unreadable between the previous call of `restore`
-   * and the next. With `snapshot`, the latest snapshot is unreadable. Until its peers have repaired the log, the engine
-   * must not campaign, vote, acknowledge entries after the hole, or serve reads from its own data.
+   * Reports data loss during recovery:
+   *
+   * - `records`: the journal is unreadable between the previous call of `restore` and the next.
+   * - `snapshot`: the latest snapshot is unreadable.
+   *
+   * Until its peers have repaired the log, the engine must not campaign, vote, acknowledge entries after the hole, or
+   * serve reads from its own data.
    */
   lost(what: 'records' | 'snapshot'): void
   /**
-   * Persists how far the log is decided, unless the journal already says so. `start` then reports these decisions again
-   * without a quorum. Safety never depends on it, so the member calls it when it is cheap: with another write, or when
-   * idle.
+   * Records in the journal how far the log is decided, unless the journal already says so. After a restart, `start` can
+   * then report these decisions again without waiting for a quorum. Safety never depends on this record, so the member
+   * asks for it only when that is cheap: together with another write, or when idle.
    */
   persistDecided?(): void
   /**
@@ -176,7 +191,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
   /** Proposes a command. Returns false if it was rejected, in which case it will never be decided. */
   propose(command: Command): boolean
   /**
-   * Requests a read index, which arrives through `AnswersReads`. Returns false if this member cannot serve reads now.
+   * Starts a linearizable read. The engine later reports, through `AnswersReads`, up to which index the log must be
+   * applied before the read is served. Returns false if this member cannot serve reads now.
    */
   read(id: ReadId): boolean
   /** Returns the ID for a snapshot at `index`, which must be decided and not yet compacted. */
@@ -196,11 +212,14 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    */
   suspectLeader?(): void
   /**
-   * Whether this member leads, has decided everything that earlier leaders did, and forms a quorum with `peer` alone. A
-   * message that the peer sends in this term then confirms the leadership, as a read does.
+   * Whether a message that `peer` sends in the current term confirms this member's leadership, as a read would. That is
+   * so if this member leads, has decided everything that earlier leaders decided, and forms a quorum with `peer` alone.
    */
   isConfirmedBy?(peer: NodeId): boolean
-  /** Handles a follower's `SlowSyncs.sendSignOfLife`. It acknowledges no entry. */
+  /**
+   * Handles a follower's report that it has received the heartbeat numbered `round` (`SlowSyncs.sendSignOfLife`). The
+   * report acknowledges no entry.
+   */
   receiveSignOfLife?(from: NodeId, term: Term, round: number): void
   /**
    * While a member is not eligible, it starts no elections and ignores leadership transfers, but still votes. An engine
@@ -208,8 +227,8 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
    */
   setEligible?(isEligible: boolean): void
   /**
-   * Sets this member's part in a recovery from a reverted majority. With `undefined`, the default, it refuses one. An
-   * engine that cannot recover in this way does not have this method.
+   * Sets this member's part in a recovery election (see `RecoveryStage`). With `undefined`, the default, the member
+   * refuses such an election. An engine that cannot recover in this way does not have this method.
    */
   setRecovery?(stage: RecoveryStage | undefined): void
   /**
@@ -228,8 +247,10 @@ export interface LogEngine<State, Message, Durable> extends Protocol<State, Mess
 }
 
 /**
- * A member's part in a recovery election, which needs every voter, including those under repair. It votes in such an
- * election in each of these stages.
+ * A member's part in a recovery election. Such an election lets a cluster continue after a majority of its members were
+ * reverted to older copies of their disks. It needs the vote of every voter, including those under repair.
+ *
+ * In all three stages, the member votes in a recovery election. They differ in which elections it starts:
  *
  * - `allowed`: it starts ordinary elections.
  * - `waiting`: it starts no election, because it does not know yet which kind is needed.
@@ -246,10 +267,14 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
   readonly witnesses: number
   /** Whether enough peers have reported this snapshot. Only then does the member fetch it and verify its digest. */
   expectsSnapshot(snapshot: SnapshotId): boolean
-  /** Returns the membership with which a decided entry was executed, even in a replay, until it is compacted. */
+  /**
+   * Returns the membership that was in force when a decided entry was executed. This also works while the entry is
+   * replayed after a restart, but not once it is compacted.
+   */
   membershipAt(index: Index): Membership | undefined
   /**
-   * Called when the member deletes a snapshot that it passed to `compact`, and that the engine does not rely on yet.
+   * Called when the member deletes a snapshot that it had passed to `compact`. The member does so only while the engine
+   * does not rely on that snapshot yet (`EngineStatus.snapshot`).
    */
   abandonSnapshot(index: Index): void
   /**
@@ -258,8 +283,9 @@ export interface ByzantineEngine<State, Message, Durable> extends LogEngine<Stat
    */
   publishContact(contact: string, sequence: number): boolean
   /**
-   * Whether this member has a command in flight, and `propose` would accept another of this size. Once a command is
-   * decided, the member's earlier undecided commands never will be. Without this method, one is in flight at a time.
+   * Whether `propose` would accept a command of this size although one of this member's commands is still in flight.
+   * Without this method, only one is in flight at a time. Note that once a command is decided, any earlier command of
+   * the same member that is still undecided will never be decided.
    */
   canPipeline?(bytes: number): boolean
 }
@@ -308,8 +334,9 @@ export interface EngineStatus {
    */
   readonly removedPeers: readonly NodeId[]
   /**
-   * True while the old voters may still be needed after a power failure, although `committedMembership` no longer lists
-   * them: a quorum of the new voters is not yet known to have the change on disk. It may change without an event.
+   * True while a change of voters is committed, but a quorum of the new voters is not yet known to have it on disk.
+   * After a power failure, the old voters might then still be needed, although `committedMembership` no longer lists
+   * them. The value may change without an event.
    */
   readonly handingOver?: boolean
   /**
@@ -329,8 +356,8 @@ export interface EngineStatus {
   /** What the repair is waiting for, as text for an operator. */
   readonly repairWaitsFor?: string | undefined
   /**
-   * True if the repair can never finish: only the peers know this member's latest promise, and its disk no longer says
-   * who they are. The member checks this at startup.
+   * True if the repair can never finish. That happens if the member has lost both its latest vote or promise, which it
+   * could only learn from its peers, and the membership that says who those peers are. It is checked at startup.
    */
   readonly unrepairable: boolean
 }
@@ -350,8 +377,10 @@ export interface Environment<Message, Durable> extends LinkDelays, SlowSyncs {
   send(to: NodeId, message: Message): void
   /**
    * Sends a message without waiting for the disk. Use it only for messages that promise nothing, or for a leader's
-   * entries and heartbeats once its term is durable. Set `deferrable` if the next entries carry the same information:
-   * the message is then delayed for a few milliseconds, and dropped if entries are sent first.
+   * entries and heartbeats once its term is durable.
+   *
+   * Set `deferrable` if the next message with log entries would carry the same information, such as a commit index. The
+   * message is then delayed for a few milliseconds, and dropped if entries are sent first.
    */
   sendAhead(to: NodeId, message: Message, deferrable?: boolean): void
   /** Sets or resets a timer. It fires once, after a random delay in [min, max) that the protocol cannot observe. */
@@ -408,8 +437,8 @@ export interface AnswersReads {
 export interface ChangesMembership {
   reconfigured(membership: Membership, index: Index): void
   /**
-   * Whether a leader may now promote this learner of `Membership.joining`, which has caught up. If not, it asks again
-   * at a later heartbeat. If the method is missing, it may.
+   * Whether the leader may now promote a learner of `Membership.joining` that has caught up. After a false result, the
+   * leader asks again at a later heartbeat. If this method is missing, promotion is always allowed.
    */
   mayPromote?(learner: NodeId): boolean
 }
@@ -464,8 +493,8 @@ export interface LinkDelays {
   /** The round trip to a peer without queuing. It is 0 if it is unknown, or too short to matter, as in one region. */
   roundTrip?(to: NodeId): Milliseconds
   /**
-   * For how long the oldest bulk message to a peer has been in transit, or 0 if none is. Urgent messages overtake bulk
-   * messages, so a response to a later heartbeat does not prove that these are lost.
+   * For how long the oldest bulk message (log entries) to a peer has been in transit, or 0 if there is none. Heartbeats
+   * overtake bulk messages. So a response to a later heartbeat does not prove that earlier entries were lost.
    */
   backlog?(to: NodeId): Milliseconds
 }
@@ -480,8 +509,8 @@ export interface SlowSyncs {
   /** How long the disks of a quorum need for one sync. It is 0 if that is too short to matter. */
   quorumSyncTime?(): Milliseconds
   /**
-   * Postpones a running timer by `syncs` times the `quorumSyncTime`, as measured when it is due. This has an effect
-   * only once, until the timer is set again.
+   * Gives a running timer extra time for `syncs` disk syncs. When the timer is due, it is postponed by `syncs` times
+   * the `quorumSyncTime` of that moment. It is postponed only once, until it is set again.
    */
   allowForSyncs?(timer: TimerName, syncs: number): void
   /**

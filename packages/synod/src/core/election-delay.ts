@@ -1,6 +1,12 @@
 import type { Milliseconds } from './contract.ts'
 
-/** The options that determine how long a follower waits before an election. */
+// How long a follower waits before it starts an election, in Raft and Multi-Paxos.
+//
+// Normally it waits for a whole election timeout. But a follower may have reason to suspect that the leader is gone,
+// for example because the leader's connections have closed. It then makes a first attempt almost at once
+// (`firstElectionDelay`), and a few early retries (`electionDelay`), before it returns to the normal timeout.
+
+/** The range of the normal election timeout. The maximum defaults to twice the minimum. */
 export interface ElectionTimeouts {
   readonly electionTimeoutMin: Milliseconds
   readonly electionTimeoutMax?: Milliseconds
@@ -10,41 +16,45 @@ export interface ElectionTimeouts {
 type Delay = readonly [min: Milliseconds, max: Milliseconds]
 
 /**
- * How often a member that suspects its leader retries an election early. The first attempt fails if the other voters
- * have not noticed the failure yet. The delay doubles each time, so that slow disks and networks get their time too.
+ * The number of early retries. They are needed because the first attempt fails if the other voters have not noticed the
+ * failure yet. Each retry waits twice as long as the previous one, so that slow disks and networks get enough time too.
  */
 export const earlyRetries = 4
 
-/**
- * The delay of the election timer. `earlyRetriesLeft` halves the usual timeout that many times. One and a half round
- * trips are then added, so that the votes have time to return.
- */
+/** Returns the delay of an early retry, or the normal election timeout if no early retries are left. */
 export function electionDelay(timeouts: ElectionTimeouts, earlyRetriesLeft = 0, roundTrip: Milliseconds = 0): Delay {
   const { electionTimeoutMin: min, electionTimeoutMax: max = 2 * min } = timeouts
   if (earlyRetriesLeft === 0) return [min, max]
 
-  const early = Math.min(min, min / 2 ** earlyRetriesLeft + 1.5 * roundTrip)
+  // With four retries left, wait a sixteenth of the timeout, with three an eighth, and so on.
+  const shortened = min / 2 ** earlyRetriesLeft
+  const timeForVotesToReturn = 1.5 * roundTrip
+  const early = Math.min(min, shortened + timeForVotesToReturn)
   return [early, 2 * early]
 }
 
 /**
- * The delay before the first attempt to replace a suspected leader. All voters notice a closed connection at the same
- * moment, so they take turns in the order of `rank`, from 0. Random delays this short would often split the vote.
- * With a head start of a round trip, a candidate's request arrives before the next voter has won its pre-vote.
+ * Returns the delay before the first attempt to replace a suspected leader.
+ *
+ * All voters notice a closed connection at the same moment. With random delays this short, they would often split the
+ * vote. So they take turns: the voter with `rank` 0 goes first, then the one with rank 1, and so on.
  */
 export function firstElectionDelay(
   { electionTimeoutMin }: ElectionTimeouts,
   rank: number,
   roundTrip: Milliseconds,
 ): Delay {
-  // A small unit of time that scales with the timeout: 5 ms for a timeout of one second.
+  // Each voter lets the one before it start a round trip earlier. The earlier voter's request for votes then arrives
+  // before the later voter can become a candidate too.
+  const headStart = Math.min(rank * roundTrip, electionTimeoutMin)
+
+  // On a fast network, the round trip counts as 0. So the turns are also five steps apart, and each is one step long.
+  // A step is 5 ms for a timeout of one second: rank 0 then waits 5 to 10 ms, and rank 1 waits 30 to 35 ms.
   const step = electionTimeoutMin / 200
-  const wait = Math.min(rank * roundTrip, electionTimeoutMin)
-  // Each voter draws from a range of one step, and the ranges of successive ranks are five steps apart.
-  return [wait + (1 + 5 * rank) * step, wait + (2 + 5 * rank) * step]
+  return [headStart + (1 + 5 * rank) * step, headStart + (2 + 5 * rank) * step]
 }
 
-/** Throws a `RangeError` unless the timeouts leave a range to draw from. */
+/** Throws a `RangeError` unless the maximum timeout is finite and greater than the minimum. */
 export function checkElectionTimeouts(protocol: string, timeouts: ElectionTimeouts): void {
   const [min, max] = electionDelay(timeouts)
   if (!(Number.isFinite(max) && max > min))
@@ -52,10 +62,10 @@ export function checkElectionTimeouts(protocol: string, timeouts: ElectionTimeou
 }
 
 /**
- * The syncs in a row that an election may take: the candidate's, the voters', and one to spare. With slow disks, an
- * election timeout alone would end every election before its votes arrive.
+ * With slow disks, the election timeout would expire before the votes arrive. So an election gets extra time for this
+ * many consecutive disk syncs: one on the candidate, one on the voters, and one to spare.
  */
 export const electionSyncs = 3
 
-/** The syncs in a row that a leadership transfer may take: two for the last entries, and the successor's election. */
+/** Likewise for a leadership transfer: two syncs for the last log entries, and two for the successor's election. */
 export const transferSyncs = 4

@@ -1,8 +1,12 @@
 import type { ChangeRefused } from './contract.ts'
 
 /**
- * The base class of `Rejected` and `Unknown`. After `Rejected` the operation was not applied and never will be. After
- * `Unknown` it may have been applied, or may still be. `synod` and `synod/client` export the same two classes.
+ * The base class of the two errors with which an operation can fail:
+ *
+ * - `Rejected`: the operation was not applied, and never will be.
+ * - `Unknown`: the operation may have been applied, or may still be.
+ *
+ * `synod` and `synod/client` export the same two classes.
  */
 export class SynodError<Detail extends { readonly code: string }> extends Error {
   /** The machine-readable reason. Check `detail.code` instead of parsing the message. */
@@ -25,26 +29,28 @@ export type RejectedDetail =
   /** The operation is too large for a peer message. */
   | { readonly code: 'too-large' }
   | { readonly code: 'no-space' }
+  /** The member has lost data, and its peers have not repaired it yet. */
   | { readonly code: 'repairing' }
+  /** The member is shutting down. */
   | { readonly code: 'stopping' }
   /** The engine refused a membership change. The error message gives the details. */
   | { readonly code: Exclude<ChangeRefused['code'], 'not-leader'> }
   /** The maximum number of learners are already waiting for promotion. */
   | { readonly code: 'too-many-learners' }
-  /** The change would replace a member's disk ID. */
+  /** The change would replace the ID that identifies a member's data directory. */
   | { readonly code: 'lost-disk' }
   /** The member's address or metadata is invalid, or a member's release cannot read the command. */
   | { readonly code: 'malformed' }
   /**
-   * A command or a query of `replicate` threw an error. `errorCode` and `data` are that error's `code` and `data`, and
-   * `cause` also has its name and message.
+   * The application's command or query threw an error. `errorCode` is that error's `code`, and `data` is its `data`.
+   * The `cause` of the `Rejected` also has the error's name and message.
    */
   | { readonly code: 'thrown'; readonly errorCode?: string | number; readonly data?: unknown }
-  /** The machine has no command or query with this name that the caller may use. */
+  /** The application's state machine has no command or query with this name that the caller may use. */
   | { readonly code: 'undeclared' }
   /**
-   * The command needs a version of the machine to which the cluster has not switched yet, or code that the leader
-   * lacks.
+   * An upgrade is not complete. Either the command needs a version of the state machine to which the cluster has not
+   * switched yet, or the leader does not have the command's code.
    */
   | { readonly code: 'version-pending' }
   /** The input does not match its schema. `issues` lists up to 100 problems, each with its place in the input. */
@@ -71,6 +77,7 @@ export type RejectedDetail =
   /** An RPC of `synod/client` failed. The error's own `code` is the gRPC status code. */
   | { readonly code: 'rpc' }
 
+/** The gRPC status code `FAILED_PRECONDITION`. */
 const failedPrecondition = 9
 
 /** The operation was not applied and never will be, so it is safe to repeat. */
@@ -82,11 +89,19 @@ export class Rejected extends SynodError<RejectedDetail> {
    */
   readonly code: number
 
-  /** Takes either a detail and a cause, or a gRPC status code and `ErrorOptions`. */
+  /**
+   * There are two forms: `new Rejected(message, detail, cause)`, and for a failed RPC
+   * `new Rejected(message, statusCode, { cause })`.
+   */
   constructor(message: string, why: RejectedDetail | number, cause?: unknown) {
-    const isRpc = typeof why === 'number'
-    super(message, isRpc ? { code: 'rpc' } : why, isRpc ? (cause as ErrorOptions | undefined)?.cause : cause)
-    this.code = isRpc ? why : failedPrecondition
+    if (typeof why === 'number') {
+      const options = cause as ErrorOptions | undefined
+      super(message, { code: 'rpc' }, options?.cause)
+      this.code = why
+    } else {
+      super(message, why, cause)
+      this.code = failedPrecondition
+    }
   }
 }
 
@@ -98,7 +113,10 @@ export type UnknownDetail =
   | { readonly code: 'aborted' }
   /** A client of `connect` lost its connection, and could not learn the outcome through another one. */
   | { readonly code: 'disconnected' }
-  /** Two leaders were lost while they had the command. It may have blocked or crashed them, so it is not sent again. */
+  /**
+   * Two leaders in turn failed while they had the command. The command itself may have blocked or crashed them, so it
+   * is not sent to a third.
+   */
   | { readonly code: 'abandoned' }
   /** The cluster no longer remembers the operation's result. */
   | { readonly code: 'forgotten' }
@@ -109,7 +127,9 @@ export type UnknownDetail =
 export class Unknown extends SynodError<UnknownDetail> {
   override readonly name = 'Unknown'
 
-  /** Takes either a detail and a cause, or `ErrorOptions` for a failed RPC. */
+  /**
+   * There are two forms: `new Unknown(message, detail, cause)`, and for a failed RPC `new Unknown(message, { cause })`.
+   */
   constructor(message = '', why: UnknownDetail | ErrorOptions = {}, cause?: unknown) {
     const isDetail = 'code' in why
     super(message, isDetail ? why : { code: 'rpc' }, isDetail ? cause : why.cause)

@@ -1,6 +1,13 @@
 import type { FaultModel } from './contract.ts'
 import { majority } from './quorum.ts'
 
+// A fault model says how members may fail, and which numbers follow from that:
+//
+// - `quorum`: how many voters must agree to commit a command.
+// - `witnesses`: how many peers must report the same thing, so that at least one of them is honest.
+// - `initialMembers`: how many members a new cluster may have.
+// - `terms`: the words that messages to operators use.
+
 /** The fault model of Raft and Multi-Paxos: fewer than half of the voters may crash. */
 export const crashFaults: FaultModel = {
   isByzantine: false,
@@ -13,8 +20,10 @@ export const crashFaults: FaultModel = {
 /** The fault model of PBFT: fewer than a third of the voters may behave arbitrarily. */
 export const byzantineFaults: FaultModel = {
   isByzantine: true,
-  // Any two quorums must share an honest voter.
+  // Any two quorums must share an honest voter. Two quorums of size q overlap in at least 2q − voters members, and this
+  // is the smallest q for which that overlap is as large as `witnesses`.
   quorum: (voters) => Math.ceil((voters + byzantineFaults.witnesses(voters)) / 2),
+  // One more than the number of peers that may be faulty.
   witnesses: (peers) => Math.floor((peers - 1) / 3) + 1,
   initialMembers: { min: 4, max: 13 },
   terms: { leader: 'primary', follower: 'backup', term: 'view', quorum: 'quorum' },

@@ -2,40 +2,42 @@ import { formatVersions, Malformed, Reader } from './codec.ts'
 import type { Writer } from './codec.ts'
 import type { Checksum } from './ports.ts'
 
-/**
- * The layout of a frame, in which a peer message travels. It has the two parts of a `Writer`: `control` holds the
- * message's encoded fields, and `payload` the bytes of its commands.
- *
- * | offset | bytes | what |
- * |---|---|---|
- * | 0 | 4 | CRC-32 of bytes 4 to the end of `control` |
- * | 4 | 4 | length of `control` |
- * | 8 | 4 | length of `payload` |
- * | 12 | | `control`, then `payload`: commands, each guarded by its own checksum |
- *
- * All numbers are little-endian.
- */
-const headerLength = 12
+// A frame is the envelope in which one message travels to a peer:
+//
+// | offset | bytes | content |
+// |---|---|---|
+// | 0 | 4 | CRC-32 of everything from offset 4 to the end of the control part |
+// | 4 | 4 | length of the control part |
+// | 8 | 4 | length of the payload |
+// | 12 | varies | control part: the message's encoded fields |
+// | | varies | payload: the bytes of the message's commands, which have their own checksums |
+//
+// All numbers are little-endian. To make a frame, call `beginFrame`, encode the message, and call `sealFrame`.
+
 const checksumAt = 0
 const controlLengthAt = 4
 const payloadLengthAt = 8
+const headerLength = 12
 
-/** Begins a frame: what is written from now on follows its header. */
+/** The checksum covers neither itself nor anything before the frame. */
+const checksumCoversFrom = controlLengthAt
+const checksumSeed = 0
+
+/** Empties the writer, and leaves room for the header. */
 export function beginFrame(writer: Writer, version: number = formatVersions.highest): void {
   writer.reset(headerLength)
   writer.version = version
 }
 
 /**
- * Fills in the header, and returns the parts of the frame, to be sent in order. They are valid until the writer is used
- * again. All parts but the first are the commands' own bytes.
+ * Fills in the header, and returns the parts of the frame, to be sent in order. The first part holds the header and the
+ * control part, and each further one a command's own bytes. The parts are valid until the writer is used again.
  */
 export function sealFrame(writer: Writer, checksum: Checksum): Uint8Array[] {
   const { control, length, payload } = writer
   setU32(control, controlLengthAt, length - headerLength)
   setU32(control, payloadLengthAt, writer.payloadLength)
-  // The arguments are the bytes, the seed, and the range to cover.
-  setU32(control, checksumAt, checksum(control, 0, controlLengthAt, length))
+  setU32(control, checksumAt, checksum(control, checksumSeed, checksumCoversFrom, length))
 
   const head = control.subarray(0, length)
   return payload.length === 0 ? [head] : [head, ...payload]
@@ -54,10 +56,11 @@ export function openFrame(frame: Uint8Array, checksum: Checksum, version?: numbe
   }
 
   const controlEnd = headerLength + controlLength
-  if (checksum(frame, 0, controlLengthAt, controlEnd) !== getU32(frame, checksumAt)) {
+  if (checksum(frame, checksumSeed, checksumCoversFrom, controlEnd) !== getU32(frame, checksumAt)) {
     throw new Malformed('checksum mismatch in a frame')
   }
 
+  // The reader gets the whole frame both as its control part and as its payload, with offsets that delimit each.
   const input = new Reader(frame, frame, checksum, version)
   input.at = headerLength
   input.end = controlEnd
@@ -65,7 +68,8 @@ export function openFrame(frame: Uint8Array, checksum: Checksum, version?: numbe
   return input
 }
 
-// Byte by byte: on frames as small as heartbeats a DataView or a subarray costs more than everything else.
+// These two work byte by byte. For a frame as small as a heartbeat, creating a `DataView` or a subarray would cost more
+// than all the other work.
 
 function setU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value

@@ -1,5 +1,5 @@
 /**
- * The contract that every protocol of Synod is written in, and what all modules share.
+ * The interfaces that every protocol of Synod implements, and the helpers that all modules share.
  *
  * @module
  */

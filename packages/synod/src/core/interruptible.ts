@@ -1,21 +1,24 @@
 /**
- * Makes `return()` and `throw()` of `stream` call `interrupt` first, which must end a `next()` that waits for an item.
- * A plain async generator queues them behind that `next()`, so a reader that has left would stay until the next item.
+ * Lets a reader stop an async generator that is waiting for its next item.
+ *
+ * An async generator handles calls one at a time. While a `next()` is waiting, `return()` and `throw()` are queued
+ * behind it, so the generator could not clean up until another item arrives. This function changes `stream` so that
+ * both methods first call `interrupt`, which must end that wait.
  */
 export function interruptible<Item>(
   stream: AsyncGenerator<Item, void, void>,
   interrupt: () => void,
 ): AsyncGenerator<Item, void, void> {
-  const queueReturn = stream.return.bind(stream)
-  const queueThrow = stream.throw.bind(stream)
+  const originalReturn = stream.return.bind(stream)
+  const originalThrow = stream.throw.bind(stream)
 
   stream.return = (value) => {
     interrupt()
-    return queueReturn(value)
+    return originalReturn(value)
   }
   stream.throw = (error) => {
     interrupt()
-    return queueThrow(error)
+    return originalThrow(error)
   }
   return stream
 }

@@ -6,13 +6,16 @@ export interface Rule {
   readonly accepts: (value: unknown) => boolean
 }
 
-/** A rule for every option. An option that is undefined is not checked. */
+/** A rule for each option of the type `Options`, including the optional ones. An undefined value is never checked. */
 export type Rules<Options> = { readonly [Name in keyof Options]-?: Rule }
 
-/** What to do instead, for names that users are known to try. */
+/** The rules of any options type, by option name. */
+type RulesByName = Readonly<Record<string, Rule>>
+
+/** For option names that do not exist, but that users are known to try: a hint at what to do instead. */
 export type Advice = Readonly<Record<string, string>>
 
-/** For an option that is checked where it is used, or that released programs may set to values of other types. */
+/** Accepts everything. It is for an option that is checked elsewhere, or that existing programs set to other types. */
 export const anyValue: Rule = { expected: 'any value', accepts: () => true }
 export const aBoolean: Rule = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' }
 export const aString: Rule = { expected: 'a string', accepts: (value) => typeof value === 'string' }
@@ -46,33 +49,34 @@ export function oneOf(...allowed: readonly string[]): Rule {
   }
 }
 
-/** Throws `TypeError` unless the rule accepts the value. */
+/** Throws `TypeError` unless the rule accepts the value. `what` names the value in the message. */
 export function checkValue(what: string, value: unknown, { expected, accepts }: Rule): void {
   if (!accepts(value)) throw new TypeError(`${what} must be ${expected}, but got ${describeValue(value)}`)
 }
 
 /** Throws `TypeError` for an unknown option or an invalid value. `where` names the function in the message. */
-export function checkOptions(where: string, options: object, rules: Rules<Advice>, advice?: Advice): void {
+export function checkOptions(where: string, options: object, rules: RulesByName, advice?: Advice): void {
   check(where, options, rules, advice, (problem) => {
     throw new TypeError(problem)
   })
 }
 
 /**
- * Like `checkOptions`, for a function that ignored unknown options in an earlier release. Programs that pass them must
- * keep working, so each gets one warning instead.
+ * Like `checkOptions`, but an unknown option causes a warning instead of an error. Use it for a function that ignored
+ * unknown options in an earlier release, because programs that pass them must keep working.
  */
-export function checkReleasedOptions(where: string, options: object, rules: Rules<Advice>, advice?: Advice): void {
+export function checkReleasedOptions(where: string, options: object, rules: RulesByName, advice?: Advice): void {
   check(where, options, rules, advice, warnOnce)
 }
 
 /**
- * Passes each unknown option to `report`, which may throw or warn. An invalid value of a known option always throws.
+ * Calls `report` for each unknown option, or if `options` is not an object. `report` may throw or warn. An invalid
+ * value of a known option always throws.
  */
 function check(
   where: string,
   options: object,
-  rules: Rules<Advice>,
+  rules: RulesByName,
   advice: Advice | undefined,
   report: (problem: string) => void,
 ): void {
@@ -84,8 +88,13 @@ function check(
     if (value === undefined) continue
 
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
-    if (rule === undefined) report(`${where} has no option \`${name}\`: ${advice?.[name] ?? suggestName(name, rules)}`)
-    else if (!rule.accepts(value)) checkValue(`${where}: \`${name}\``, value, rule)
+    if (rule === undefined) {
+      const hint = advice?.[name] ?? suggestName(name, rules)
+      report(`${where} has no option \`${name}\`: ${hint}`)
+    } else if (!rule.accepts(value)) {
+      // This throws, with the usual message for an invalid value.
+      checkValue(`${where}: \`${name}\``, value, rule)
+    }
   }
 }
 
@@ -98,16 +107,17 @@ function suggestName(unknown: string, rules: object): string {
 
 const warned = new Set<string>()
 
-/** A warning changes no result, so deterministic modules may cause one. A browser has no `process`, and gets none. */
+/** Emits a Node.js process warning, once for each text. In a browser, which has no `process`, it does nothing. */
 function warnOnce(problem: string): void {
   if (warned.has(problem)) return
   warned.add(problem)
 
+  // Deterministic modules avoid `process`. This use is harmless, because a warning changes no result.
   const { process: host } = globalThis as { process?: { emitWarning?(warning: string, type: string): void } }
   host?.emitWarning?.(problem, 'IgnoredOptionWarning')
 }
 
-/** Strings are quoted, so that "2" does not look like 2. */
+/** Formats a value for an error message. Strings are quoted, so that "2" does not look like 2. */
 function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value)
   if (typeof value === 'bigint') return `${value}n`
@@ -117,8 +127,9 @@ function describeValue(value: unknown): string {
 }
 
 /**
- * Throws `TypeError` for an unknown key that resembles one of `names` that is not set. Use it for options that add
- * checks to a test: a program that misspells one of them has never worked, so a warning is not enough.
+ * Throws `TypeError` if one of the options in `names` is not set, and `options` has a key that looks like a misspelling
+ * of it. Use it for options that add checks to a test. A test that misspells such an option passes without checking
+ * anything, so a warning is not enough.
  */
 export function checkSpelling<Options extends object>(
   where: string,
@@ -134,7 +145,10 @@ export function checkSpelling<Options extends object>(
   }
 }
 
-/** Drops what people often vary in a name: its case, a leading "max", and its plural ending. */
+/**
+ * Drops what people often vary in a name: its case, a leading "max", and a singular or plural ending. For example,
+ * `maxRetries` and `retry` both become "retr".
+ */
 function stem(name: string): string {
   return name
     .toLowerCase()
@@ -150,6 +164,7 @@ function resembles(a: string, b: string): boolean {
   if (a === b) return true
   if (Math.max(a.length, b.length) < 5) return false
 
+  // Compare what follows the common prefix. The loop ends because the words differ.
   let prefix = 0
   while (a[prefix] === b[prefix]) prefix++
   const restA = a.slice(prefix)

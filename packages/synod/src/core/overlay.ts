@@ -1,11 +1,11 @@
 import { isPrototypeOf } from './realms.ts'
 
 /**
- * Returns a view of `target` with some members added or replaced, and leaves `target` unchanged. Every other method is
- * forwarded with all its arguments, and every other field stays current.
+ * Returns a view of `target` in which the properties of `added` are added or replaced. `target` itself is not changed.
+ * For example, `overlay(env, { send })` behaves like `env`, except for its `send` method.
  *
- * Use it to wrap an environment, an engine or a state machine. A wrapper that forwards by hand still compiles when it
- * omits an optional method or a trailing argument.
+ * Use this instead of writing a wrapper by hand. Such a wrapper still compiles if it forgets an optional method or a
+ * trailing argument, whereas the view forwards every method with all its arguments, and every field.
  */
 export function overlay<Target extends object, Added extends object>(
   target: Target,
@@ -18,26 +18,32 @@ export function overlay<Target extends object, Added extends object>(
   return view
 }
 
-/** Defines on `view` each member of `owner` that it lacks. `source` walks up the prototype chain of `owner`. */
-function forward(view: object, owner: object, source: object | null = owner): void {
-  // Stop at `Object.prototype`, whose members the view inherits anyway.
-  if (source === null || isPrototypeOf(source, Object)) return
+/** Makes `view` forward to each property of `owner` that it does not have yet, including inherited ones. */
+function forward(view: object, owner: object): void {
+  for (const level of prototypeChainOf(owner)) {
+    for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(level))) {
+      if (name === 'constructor' || Object.hasOwn(view, name)) continue
 
-  const fields = owner as Record<string, unknown>
-  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(source))) {
-    if (name === 'constructor' || Object.hasOwn(view, name)) continue
-
-    const member: PropertyDescriptor =
-      typeof value === 'function'
-        ? { value: value.bind(owner), writable: true }
-        : {
-            get: () => fields[name],
-            set: (given) => {
-              fields[name] = given
-            },
-          }
-    Object.defineProperty(view, name, { ...member, enumerable: true, configurable: true })
+      const property =
+        typeof value === 'function' ? { value: value.bind(owner), writable: true } : liveField(owner, name)
+      Object.defineProperty(view, name, { ...property, enumerable: true, configurable: true })
+    }
   }
+}
 
-  forward(view, owner, Reflect.getPrototypeOf(source))
+/** Returns the object and its prototypes, but not `Object.prototype`, which the view inherits from anyway. */
+function prototypeChainOf(object: object | null): object[] {
+  if (object === null || isPrototypeOf(object, Object)) return []
+  return [object, ...prototypeChainOf(Reflect.getPrototypeOf(object))]
+}
+
+/** Describes a property that reads and writes a field of `owner`, so that it always has the current value. */
+function liveField(owner: object, name: string): PropertyDescriptor {
+  const fields = owner as Record<string, unknown>
+  return {
+    get: () => fields[name],
+    set: (value) => {
+      fields[name] = value
+    },
+  }
 }

@@ -1,6 +1,9 @@
 import type { Index, Membership, LinkDelays, Milliseconds, NodeId } from './contract.ts'
 import type { Failure } from './errors.ts'
 
+// The interfaces around a _member_, which is one node of a cluster. The member calls `Ports` for time, disk and
+// network, and the ports call the member back through `Host`. The application is the member's `StateMachine`.
+
 /**
  * A member's only access to the outside world. The ports use Node.js in production, and are virtual in the simulator.
  * Completion callbacks always run in a later tick, never inside the call that started the operation.
@@ -9,7 +12,7 @@ export interface Ports {
   readonly clock: Clock
   readonly disk: Disk
   readonly links: Links
-  /** Schedules one call of `Host.flush` for the end of the current tick. */
+  /** Schedules one call of `Host.flush` for the end of the current tick of the event loop. */
   endOfTurn(): void
   /** Returns a random number in [0, 1). */
   random(): number
@@ -47,9 +50,12 @@ export interface Logger {
 /** Why a member stopped by itself. The server logs it and exits, with an error status unless the member was removed. */
 export interface Halt {
   readonly code:
+    /** A disk operation failed. */
     | 'disk'
     | 'corrupt'
+    /** The peers know this member with another data directory. */
     | 'lost-disk'
+    /** Another process is running as this member. */
     | 'running-elsewhere'
     | 'removed'
     | 'incompatible'
@@ -125,14 +131,16 @@ export type Channel = 'urgent' | 'bulk' | 'snapshot'
  */
 export interface Links extends LinkDelays {
   /**
-   * Sends one frame, given in parts. Returns false if it was dropped because there is no connection or the queue is
-   * full. The caller may reuse `parts` after the call returns. With `isPayloadConstant`, it reuses only the first part, so
-   * the others need not be copied.
+   * Sends one frame, which is the concatenation of `parts`. Returns false if the frame was dropped because there is no
+   * connection or the queue is full.
+   *
+   * The caller may reuse `parts` after the call returns, so the links must copy them. With `isPayloadConstant`, the
+   * caller promises not to change any part but the first, so only that one has to be copied.
    */
   send(to: NodeId, channel: Channel, parts: readonly Uint8Array[], isPayloadConstant?: boolean): boolean
   /**
-   * The format version in which `send` expects the next frame, as agreed in the handshake. Links that leave it out
-   * carry this release's highest version, so they cannot connect releases whose versions differ.
+   * The format version in which the next frame for this peer must be encoded, as agreed in the handshake. Without this
+   * method, frames use this release's highest version, so the links cannot connect releases whose versions differ.
    */
   version?(to: NodeId, channel: Channel): number | undefined
   /**
@@ -142,7 +150,7 @@ export interface Links extends LinkDelays {
   reconfigure(contacts: Readonly<Record<NodeId, string>>): void
   /**
    * Stops accepting frames on the connections that this peer has opened, so that it must reconnect and repeat the
-   * handshake. Only links that implement `estrange` may omit this method.
+   * handshake. Implement either this method or `estrange`, its former name.
    */
   requireHandshake?(peer: NodeId): void
   /** @deprecated Use `requireHandshake`. */
@@ -155,9 +163,10 @@ export interface Links extends LinkDelays {
  */
 export interface StateMachine<Context> {
   /**
-   * Applies a committed command. `contexts[i]` belongs to its i-th operation, and `contexts` is undefined if another
-   * process accepted the operations. It must not throw on client input, which is validated before it is proposed. It
-   * must copy any bytes that it keeps.
+   * Applies a committed command, which is a batch of operations. If this process accepted the operations from its
+   * clients, `contexts[i]` is the request for the i-th one. Otherwise `contexts` is undefined.
+   *
+   * It must not throw on client input, which is validated before it is proposed. It must copy any bytes that it keeps.
    */
   apply(index: Index, operations: Uint8Array, contexts: readonly Context[] | undefined): void
   /**
@@ -190,8 +199,9 @@ export interface StateMachine<Context> {
    */
   readonly obsoleteThrough?: Index
   /**
-   * Called before the entry at `index` if the cluster continued there from reverted disks, so that clients may have
-   * seen states that are lost. Every member calls it at the same index, and again if it replays that entry.
+   * Called before the entry at `index` if the cluster recovered at that point from older copies of its members' disks.
+   * Writes that clients had already seen may then be lost. Every member calls it at the same index, and again if it
+   * replays that entry.
    */
   recovered?(index: Index): void
   /** Set this if the machine supports incremental snapshots. */
@@ -200,7 +210,10 @@ export interface StateMachine<Context> {
   readonly stored?: StoredState | undefined
 }
 
-/** What a state machine can wait for: its peers' verdict on a command, its storage, or reclaimed memory. */
+/**
+ * What a state machine can wait for in the middle of a command: its peers' verdict on the command, its own storage, or
+ * memory to be reclaimed.
+ */
 export type Blocker = 'verdict' | 'storage' | 'memory'
 
 /** Tells a state machine when to pause in the middle of a command, and lets it wait without being polled. */
@@ -208,16 +221,17 @@ export interface ApplyControl {
   /** Whether the machine has blocked the event loop for long enough, and should continue in the next step. */
   readonly isSliceOver: boolean
   /**
-   * Call this before returning true if the machine cannot continue yet. The member calls `proceed` only after the
-   * returned function was called, and never inside that call. A late or repeated call does nothing.
+   * If the machine cannot continue yet, it calls this before it returns true from `applyInSteps` or `proceed`. The
+   * result is a wake-up function, which the machine calls once it can continue. The member then calls `proceed`, but
+   * never from inside the wake-up function. A late or repeated wake-up does nothing.
    */
   block(on: Blocker): () => void
 }
 
 /**
  * A state that survives a restart in the state machine's own files. These take the place of the member's snapshots,
- * which are then written only for a peer that needs one. The files may be ahead of the member, so the machine must
- * ignore the entries up to `index`.
+ * which are then written only for a peer that needs one. After a restart, the member may replay entries whose results
+ * are already in the files, so the machine must ignore the entries up to `index`.
  */
 export interface StoredState {
   /** The files contain the result of all entries up to this index. It is 0 if they are empty. */
@@ -236,7 +250,7 @@ export interface Increments {
   readonly wholeBytes: number
   /** The oldest version that `since` accepts, or `Infinity` if there is none. */
   readonly oldest: number
-  /** Tracks changes so that `since` accepts this version or a later one, until the machine needs the memory. */
+  /** Asks the machine to track changes from this version on, for `since`. It may stop if it needs the memory. */
   keepFrom(version: number): void
   /** Returns the changes from that version to the current state. */
   since(version: number): SnapshotSource
@@ -273,11 +287,13 @@ export interface SnapshotSink {
  * can tell when it was started on an older copy of its data directory.
  */
 export interface Watermark {
+  /** The random ID of the member's data directory. */
   readonly diskId: string
-  /** The number of the startup. An older copy of the directory repeats these numbers. */
+  /** Counts the member's startups. After a return to an older copy of the directory, the same numbers occur again. */
   readonly epoch: number
   /** A random 32-bit number that distinguishes two runs with the same epoch. */
   readonly run: number
+  /** How far the journal was synced. */
   readonly position: number
 }
 
@@ -296,7 +312,7 @@ export interface Hello {
    * address to respond.
    */
   readonly contact: string
-  /** The result of the sender's `Host.lastSeen` for the receiver. Earlier releases do not send it. */
+  /** The latest watermark of the receiver that the sender remembers. Earlier releases do not send it. */
   readonly lastSeen?: Watermark | undefined
 }
 

@@ -8,34 +8,38 @@ export function majority(members: number): number {
 export type VoteResult = 'won' | 'lost' | 'pending'
 
 /**
- * The voters whose majorities are needed: a majority of `voters` and, while `outgoing` is not empty, one of `outgoing`
- * as well. During a membership change, `voters` are the new voters and `outgoing` the old ones (C_old,new of Ongaro
- * §4.3). Each of the two lists is called a _half_ below.
+ * The members whose votes count. Normally these are just `voters`, and `outgoing` is empty.
+ *
+ * While the voters are changing, the electorate has two _halves_: the new `voters`, and the old ones in `outgoing`.
+ * Every decision then needs a majority of each half (joint consensus, §4.3 of Ongaro's dissertation).
  */
 export type Electorate = Pick<Membership, 'voters' | 'outgoing'>
 
 /**
- * The outcome of an election. `votes` has the voters that have responded. A win needs both majorities, and one lost
- * majority loses the election.
+ * The outcome of an election. `votes` says for each voter that has responded whether it granted its vote. The election
+ * is won once both halves are won, and lost as soon as either half is lost.
  */
 export function voteResult({ voters, outgoing }: Electorate, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
-  const incoming = voteResultOf(voters, votes)
-  const old = voteResultOf(outgoing, votes)
-  if (incoming === 'lost' || old === 'lost') return 'lost'
-  return incoming === 'won' ? old : incoming
+  const amongNew = voteResultInHalf(voters, votes)
+  const amongOld = voteResultInHalf(outgoing, votes)
+  if (amongNew === 'lost' || amongOld === 'lost') return 'lost'
+  return amongNew === 'won' && amongOld === 'won' ? 'won' : 'pending'
 }
 
-/** The highest index that both majorities have acknowledged; a voter without an acknowledgement counts as 0. */
+/**
+ * The highest index that a majority of each half has acknowledged. `acknowledged` returns the last index that a voter
+ * has acknowledged, or undefined if there is none.
+ */
 export function committedIndex(
   { voters, outgoing }: Electorate,
   acknowledged: (voter: NodeId) => Index | undefined,
 ): Index {
-  const incoming = committedBy(voters, acknowledged)
-  return outgoing.length === 0 ? incoming : Math.min(incoming, committedBy(outgoing, acknowledged))
+  const amongNew = committedInHalf(voters, acknowledged)
+  return outgoing.length === 0 ? amongNew : Math.min(amongNew, committedInHalf(outgoing, acknowledged))
 }
 
-/** The outcome in one half. An empty half has won, by etcd's convention, so that it does not count. */
-function voteResultOf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, boolean>>): VoteResult {
+/** The outcome in one half. As in etcd, an empty half counts as won, so that the other half decides alone. */
+function voteResultInHalf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, boolean>>): VoteResult {
   if (voters.length === 0) return 'won'
 
   let granted = 0
@@ -52,23 +56,29 @@ function voteResultOf(voters: readonly NodeId[], votes: Readonly<Record<NodeId, 
 }
 
 /**
- * The highest index that a majority of one half has acknowledged. An empty half gives infinity, so it does not count.
+ * The highest index that a majority of one half has acknowledged. An empty half gives infinity, so that the other half
+ * decides alone.
  */
-function committedBy(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined): Index {
+function committedInHalf(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined): Index {
   if (voters.length === 0) return Infinity
 
   const quorum = majority(voters.length)
   let committed = 0
-  // Called at every acknowledgement, for a handful of voters: counting is cheaper than a sorted copy.
+  // Try each voter's index. This runs at every acknowledgement, and with a handful of voters it is cheaper than
+  // sorting.
   for (const voter of voters) {
     const index = acknowledged(voter) ?? 0
-    if (index > committed && countOf(voters, acknowledged, index) >= quorum) committed = index
+    if (index > committed && countAcknowledgements(voters, acknowledged, index) >= quorum) committed = index
   }
   return committed
 }
 
-/** How many voters have acknowledged `index`. */
-function countOf(voters: readonly NodeId[], acknowledged: (voter: NodeId) => Index | undefined, index: Index): number {
+/** How many voters have acknowledged `index` or a later one. */
+function countAcknowledgements(
+  voters: readonly NodeId[],
+  acknowledged: (voter: NodeId) => Index | undefined,
+  index: Index,
+): number {
   let count = 0
   for (const voter of voters) if ((acknowledged(voter) ?? 0) >= index) count++
   return count

@@ -9,29 +9,29 @@ export interface RandomState {
   w: number
 }
 
-/** Creates the state of a deterministic random number generator, for `choose`. */
+/** Creates the state for `random` and `choose`. The same seed always gives the same numbers. */
 export function seeded(seed: number): RandomState {
-  // SplitMix32 spreads a small seed over the whole state.
-  let s = seed | 0
+  // The seed is usually a small number. The SplitMix32 algorithm turns it into four well-mixed words.
+  let counter = seed | 0
   const next = (): number => {
-    s = (s + 0x9e3779b9) | 0
-    let t = s ^ (s >>> 16)
-    t = Math.imul(t, 0x21f0aaad)
-    t ^= t >>> 15
-    t = Math.imul(t, 0x735a2d97)
-    return (t ^ (t >>> 15)) >>> 0
+    counter = (counter + 0x9e3779b9) | 0
+    let mixed = counter ^ (counter >>> 16)
+    mixed = Math.imul(mixed, 0x21f0aaad)
+    mixed ^= mixed >>> 15
+    mixed = Math.imul(mixed, 0x735a2d97)
+    return (mixed ^ (mixed >>> 15)) >>> 0
   }
-  // The set bit keeps the state from being all zeros, which the generator would never leave.
+  // `| 1` ensures that the state is not all zeros, from which the generator would only ever produce zeros.
   return { x: next(), y: next(), z: next(), w: next() | 1 }
 }
 
 /** Returns a uniform random number in [0, 1), and advances `state`. */
 export function random(state: RandomState): number {
-  const t = state.x ^ (state.x << 11)
+  const mixed = state.x ^ (state.x << 11)
   state.x = state.y
   state.y = state.z
   state.z = state.w
-  state.w = (state.w ^ (state.w >>> 19) ^ t ^ (t >>> 8)) >>> 0
+  state.w = (state.w ^ (state.w >>> 19) ^ mixed ^ (mixed >>> 8)) >>> 0
   return state.w / 0x1_0000_0000
 }
 

@@ -1,8 +1,9 @@
 /**
- * Type checks that give the same result for values of every realm.
+ * Type checks that also work for values from another JavaScript realm.
  *
- * Each context of `node:vm` has its own `Object`, `Error`, `Map` and so on. Jest runs tests in such a context, while
- * Node.js creates its errors, parsed bodies and clones in the main one. `instanceof` fails for those values.
+ * A realm is a global scope with its own `Object`, `Error`, `Map` and so on. Each context of `node:vm` is one. Jest
+ * runs tests in such a context, while Node.js creates its errors, parsed bodies and clones in the main realm. For those
+ * values, `instanceof Error` and the like are false. The checks here recognize a built-in class by its name instead.
  *
  * @module
  */
@@ -39,7 +40,7 @@ export function isInstance<Instance>(value: unknown, builtin: Builtin<Instance>)
 
   // `instanceof` is conclusive for a value of this realm. For any other, compare the names of its built-in prototypes.
   const isOfThisRealm: boolean = value instanceof Object
-  return !isOfThisRealm && inheritsFrom(value, builtin.name)
+  return !isOfThisRealm && inheritsFromBuiltin(value, builtin.name)
 }
 
 /** Whether the value is an instance of the built-in class itself, and not of a subclass. */
@@ -55,14 +56,17 @@ export function isPrototypeOf(prototype: object, builtin: Builtin<unknown>): boo
   return prototype === builtin.prototype || builtinNameOf(prototype) === builtin.name
 }
 
-function inheritsFrom(value: object, name: string): boolean {
+/** Whether the value's prototype chain includes the built-in class with this name, from any realm. */
+function inheritsFromBuiltin(value: object, name: string): boolean {
   const prototype = Reflect.getPrototypeOf(value)
   if (prototype === null) return false
 
-  return builtinNameOf(prototype) === name || inheritsFrom(prototype, name)
+  return builtinNameOf(prototype) === name || inheritsFromBuiltin(prototype, name)
 }
 
-/** Reading a function's source is slow, so each prototype is examined once. */
+/**
+ * The results of `builtinNameOf`. They are cached because `builtinClassOf` reads a function's source, which is slow.
+ */
 const builtinNames = new WeakMap<object, string | undefined>()
 
 /** Returns the name of the built-in class that has this prototype, or undefined if there is none. */
@@ -71,15 +75,16 @@ function builtinNameOf(prototype: object): string | undefined {
   return builtinNames.get(prototype)
 }
 
-/** What `toString` shows as the body of a function that has no source text. No program can have this body. */
+/** How the source of a built-in function ends. This is not valid JavaScript, so no program's function can match it. */
 const nativeBody = /\{\s*\[native code\]\s*\}\s*$/
 
+/** Returns the built-in class that has this prototype, or undefined if there is none. */
 function builtinClassOf(prototype: object): { readonly name: string } | undefined {
   // Any object can have a field named `constructor`, so the class must point back to it.
   const owner: unknown = Reflect.getOwnPropertyDescriptor(prototype, 'constructor')?.value
   if (typeof owner !== 'function' || owner.prototype !== prototype) return undefined
 
-  // A program may call its own class `Map`.
+  // The name alone proves nothing, because a program may call its own class `Map`. So check that the class is built in.
   const source = Function.prototype.toString.call(owner)
   return nativeBody.test(source) ? owner : undefined
 }

@@ -1,20 +1,23 @@
 /**
- * The checks of a membership change that are the same for every engine with a leader. When a change may be proposed,
- * and when it takes effect, is up to each protocol.
+ * The checks of a membership change that all engines with a leader share. Each protocol decides for itself when a
+ * change may be proposed, and when it takes effect.
  */
 import type { ChangeRefused, Membership, MembershipChange, NodeId } from './contract.ts'
 import { applyMembershipSteps, type MembershipStep } from './membership-steps.ts'
 import { membersOf } from './membership.ts'
 import { majority, voteResult, type Electorate } from './quorum.ts'
 
-/** Describes how far a learner lags. Returns undefined if it has caught up. */
+/** Returns a message that says how far a learner (a member without a vote) lags, or undefined if it has caught up. */
 type LagOf = (learner: NodeId) => string | undefined
 
 export function refused(code: ChangeRefused['code'], message: string): ChangeRefused {
   return { code, message }
 }
 
-/** Checks the changes one after the other. Returns their steps, and the membership after all of them. */
+/**
+ * Checks each change against the membership that the changes before it produce. Returns the first refusal, if there is
+ * one. Otherwise returns one step for each change, which says what its member becomes, and the final membership.
+ */
 export function planChanges(
   membership: Membership,
   changes: readonly MembershipChange[],
@@ -52,13 +55,16 @@ function reasonToRefuse(
   return lag === undefined ? undefined : refused('not-caught-up', lag)
 }
 
-/** A new voter is a learner until it has caught up, so that it cannot delay decisions meanwhile (Ongaro §4.2.1). */
+/** Translates a requested change into what its member becomes right now. */
 function stepOf({ voters }: Membership, change: MembershipChange): MembershipStep {
   const { id } = change
   switch (change.type) {
     case 'addVoter':
-      // Without any voter, there is no log to catch up with.
+      // The first voter of an empty cluster has no log to catch up with.
       if (voters.length === 0) return { id, become: 'voter', contact: change.contact }
+
+      // Any other new voter would delay decisions while it catches up. So it starts as a learner, and `joining` marks
+      // it for automatic promotion (Ongaro's dissertation, §4.2.1).
       return { id, become: 'learner', joining: true, contact: change.contact }
     case 'addLearner':
       return { id, become: 'learner', contact: change.contact }
@@ -73,16 +79,20 @@ function stepOf({ voters }: Membership, change: MembershipChange): MembershipSte
   }
 }
 
-/** Refuses a change if the leader hears from fewer members than the new quorum needs: nothing more could be decided. */
+/**
+ * Refuses a change if the leader does not hear from a quorum of the `next` voters. After such a change, the cluster
+ * could not decide anything more.
+ */
 export function refuseWithoutQuorum(next: Electorate, isHeard: (id: NodeId) => boolean): ChangeRefused | undefined {
+  // Count as in an election, in which each reachable voter votes yes and every other votes no.
   const heard = Object.fromEntries([...next.voters, ...next.outgoing].map((id) => [id, isHeard(id)]))
   if (voteResult(next, heard) === 'won') return undefined
 
-  // A joint membership needs a majority of both its new and its outgoing voters, so the message describes each.
-  const halves = [next.voters, next.outgoing].filter((half) => half.length > 0)
-  const counts = halves.map((half) => {
-    const active = half.filter(isHeard)
-    return `of ${half.length} voters (${half.join(', ')}) ${majority(half.length)} are needed for a quorum, but only ${active.length} can be reached`
+  // While the voters change, a majority of both the new and the old (`outgoing`) ones is needed. Describe each group.
+  const groups = [next.voters, next.outgoing].filter((group) => group.length > 0)
+  const counts = groups.map((group) => {
+    const reachable = group.filter(isHeard)
+    return `of ${group.length} voters (${group.join(', ')}) ${majority(group.length)} are needed for a quorum, but only ${reachable.length} can be reached`
   })
   return refused('loses-quorum', counts.join('; '))
 }

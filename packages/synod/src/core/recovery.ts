@@ -1,9 +1,12 @@
 import type { NodeId, Term } from './contract.ts'
 import type { Electorate, VoteResult } from './quorum.ts'
 
-// A cluster that has lost a majority's records can continue through a recovery election, which needs every voter. That
-// election skips to the next generation of terms, so the log itself shows where writes may have been lost. "A reverted
-// majority" in Raft's README has the argument.
+// If a majority of the members lose records, for example because their disks are reverted to older copies, an ordinary
+// election is no longer safe. The cluster can then continue through a _recovery election_, which needs every voter.
+//
+// Writes may be lost at that point, and the log should show where. So terms are divided into _generations_ of a billion
+// each. Ordinary elections stay within a generation, and a recovery election jumps to the start of the next one.
+// "A reverted majority" in Raft's README explains why this is safe.
 
 /** Ordinary elections never use up this many terms. */
 const termsPerGeneration = 1_000_000_000
@@ -13,7 +16,7 @@ export function generationOf(term: Term): number {
   return Math.floor(term / termsPerGeneration)
 }
 
-/** Whether only a recovery election can use this term. It is the first one of its generation. */
+/** Whether this is the term of a recovery election: the first term of any generation but generation 0. */
 export function isRecoveryTerm(term: Term): boolean {
   return term > 0 && term % termsPerGeneration === 0
 }
@@ -23,7 +26,10 @@ export function recoveryTermAfter(term: Term): Term {
   return (generationOf(term) + 1) * termsPerGeneration
 }
 
-/** The outcome of a recovery election. `votes` has those voters that have responded. */
+/**
+ * The outcome of a recovery election, which must be won unanimously. `electorates` has the voters of each membership
+ * that takes part, including the old (`outgoing`) voters of a change in progress. `votes` has the responses so far.
+ */
 export function unanimousResult(
   electorates: readonly Electorate[],
   votes: Readonly<Record<NodeId, boolean>>,

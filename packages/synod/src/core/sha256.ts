@@ -9,41 +9,47 @@ export interface Digests {
   digest(bytes: Uint8Array): Digest
 }
 
+// Section numbers refer to FIPS 180-4, the specification of SHA-256. A word has 32 bits, and a hash has eight words.
+
 const blockBytes = 64
+const blockWords = 16
 
 /** SHA-256 (FIPS 180-4) for platforms without a native one. */
 export function sha256(bytes: Uint8Array): Digest {
   return digestFrom(sha256Words(bytes))
 }
 
-/** The character codes of a digest, which `digestFrom` reuses. */
-const digits = Array.from({ length: 64 }, () => 0)
+/** A reusable array, in which `digestFrom` collects the character codes of a digest. */
+const digitCodes = Array.from({ length: 64 }, () => 0)
 
-/** A cache of recent digests and their words, by the low bits of the first word. Every PBFT vote repeats a digest. */
-const recentMax = 256
-const recent = Array.from({ length: recentMax }, () => '0'.repeat(64))
-const recentWords = new Int32Array(8 * recentMax)
+// The same digest is often formatted many times, for example once for each PBFT vote. So recent results are cached. The
+// low bits of a hash select a slot, which holds the hash's eight words and their text. Initially, all hold
+// the all-zero hash.
+const cacheSlots = 256
+const cachedWords = new Int32Array(8 * cacheSlots)
+const cachedDigests = Array.from({ length: cacheSlots }, () => '0'.repeat(64))
 
-/** Formats eight words as a digest. The text is made in one piece, because a concatenated one is slow to compare. */
+/** Formats the eight words of a hash as hexadecimal digits. */
 export function digestFrom(words: Int32Array): Digest {
-  const slot = (words[0] ?? 0) & (recentMax - 1)
-  const known = recent[slot]
-  let same = 0
-  while (same < 8 && recentWords[8 * slot + same] === words[same]) same++
-  if (same === 8 && known !== undefined) return known
+  const slot = (words[0] ?? 0) & (cacheSlots - 1)
+  const cached = cachedDigests[slot]
+  let equalWords = 0
+  while (equalWords < 8 && cachedWords[8 * slot + equalWords] === words[equalWords]) equalWords++
+  if (equalWords === 8 && cached !== undefined) return cached
 
   for (let i = 0; i < 8; i++) {
     const word = words[i] ?? 0
-    recentWords[8 * slot + i] = word
+    cachedWords[8 * slot + i] = word
     for (let at = 0; at < 8; at++) {
       const digit = (word >>> (28 - 4 * at)) & 15
       // 0x30 is '0', and 0x57 + 10 is 'a'.
-      digits[8 * i + at] = digit + (digit < 10 ? 0x30 : 0x57)
+      digitCodes[8 * i + at] = digit + (digit < 10 ? 0x30 : 0x57)
     }
   }
 
-  const digest = String.fromCharCode(...digits)
-  recent[slot] = digest
+  // Create the string in one piece, because a concatenated string is slow to compare.
+  const digest = String.fromCharCode(...digitCodes)
+  cachedDigests[slot] = digest
   return digest
 }
 
@@ -51,16 +57,16 @@ export function digestFrom(words: Int32Array): Digest {
 export function sha256Words(bytes: Uint8Array): Int32Array {
   const hash = sha256Start.slice()
   const schedule = new Int32Array(64)
-  const whole = bytes.length - (bytes.length % blockBytes)
+  const wholeBlocksEnd = bytes.length - (bytes.length % blockBytes)
 
-  for (let at = 0; at < whole; at += blockBytes) {
-    readWords(schedule, bytes, at, 16)
+  for (let at = 0; at < wholeBlocksEnd; at += blockBytes) {
+    readWords(schedule, bytes, at, blockWords)
     sha256Compress(hash, hash, schedule)
   }
 
-  const tail = paddedTail(bytes, whole)
+  const tail = paddedTail(bytes, wholeBlocksEnd)
   for (let at = 0; at < tail.length; at += blockBytes) {
-    readWords(schedule, tail, at, 16)
+    readWords(schedule, tail, at, blockWords)
     sha256Compress(hash, hash, schedule)
   }
   return hash
@@ -74,13 +80,18 @@ export function readWords(words: Int32Array, bytes: Uint8Array, from: number, co
   }
 }
 
-/** The padding of §5.1.1: the last bytes, a one bit, zeros, and the length in bits as eight bytes. */
+/**
+ * Returns the last one or two blocks (§5.1.1). They hold the bytes from `from` on, the byte 0x80, zeros, and finally
+ * the length of the whole message in bits, as eight bytes.
+ */
 function paddedTail(bytes: Uint8Array, from: number): Uint8Array {
   const rest = bytes.length - from
-  const tail = new Uint8Array(rest + 9 > blockBytes ? 2 * blockBytes : blockBytes)
+  const paddingBytesMin = 9
+  const tail = new Uint8Array(rest + paddingBytesMin > blockBytes ? 2 * blockBytes : blockBytes)
   tail.set(bytes.subarray(from))
   tail[rest] = 0x80
 
+  // The high word of the length in bits, and then the low word. 0x2000_0000 bytes are 2^32 bits.
   const view = new DataView(tail.buffer)
   view.setUint32(tail.length - 8, Math.floor(bytes.length / 0x2000_0000))
   view.setUint32(tail.length - 4, (bytes.length * 8) % 0x1_0000_0000)
@@ -88,12 +99,15 @@ function paddedTail(bytes: Uint8Array, from: number): Uint8Array {
 }
 
 /**
- * The compression function (§6.2.2), for one block of 64 bytes. It is exported for callers that hash many messages with
- * a common prefix. The first 16 words of `w` are the block, and the other 48 are overwritten. `before` is the hash so
- * far, and the result goes into `hash`, which may be the same array.
+ * The compression function (§6.2.2), which adds one block of 64 bytes to a hash. It is exported for callers that hash
+ * many messages with a common prefix. The one-letter names are those of the specification.
  *
- * It is written for speed. Each iteration does four rounds and then swaps a–d with e–h, instead of shifting all eight
- * variables after each round. Rotations are written out, because the compiler would not inline so many calls.
+ * - `hash` receives the result.
+ * - `before` is the hash so far. It may be the same array as `hash`.
+ * - `w` has 64 words. The first 16 are the block, and the other 48 are overwritten.
+ *
+ * An expression like `(x >>> 7) | (x << 25)` rotates x right by 7 bits. A helper function would be slower, because the
+ * compiler would not inline so many calls.
  */
 export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Array): void {
   // The message schedule.
@@ -114,27 +128,29 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   let g = before[6] ?? 0
   let h = before[7] ?? 0
 
+  // The specification shifts all eight variables by one place after each round. For speed, each paragraph below is one
+  // round that shifts the variables' roles instead. After four rounds, swapping a–d with e–h restores the roles.
   for (let t = 0; t < 64; t += 4) {
     let sum = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7))
-    h = (h + sum + (g ^ (e & (f ^ g))) + (constants[t] ?? 0) + (w[t] ?? 0)) | 0
+    h = (h + sum + (g ^ (e & (f ^ g))) + (roundConstants[t] ?? 0) + (w[t] ?? 0)) | 0
     d = (d + h) | 0
     sum = ((a >>> 2) | (a << 30)) ^ ((a >>> 13) | (a << 19)) ^ ((a >>> 22) | (a << 10))
     h = (h + sum + ((a & b) | (c & (a | b)))) | 0
 
     sum = ((d >>> 6) | (d << 26)) ^ ((d >>> 11) | (d << 21)) ^ ((d >>> 25) | (d << 7))
-    g = (g + sum + (f ^ (d & (e ^ f))) + (constants[t + 1] ?? 0) + (w[t + 1] ?? 0)) | 0
+    g = (g + sum + (f ^ (d & (e ^ f))) + (roundConstants[t + 1] ?? 0) + (w[t + 1] ?? 0)) | 0
     c = (c + g) | 0
     sum = ((h >>> 2) | (h << 30)) ^ ((h >>> 13) | (h << 19)) ^ ((h >>> 22) | (h << 10))
     g = (g + sum + ((h & a) | (b & (h | a)))) | 0
 
     sum = ((c >>> 6) | (c << 26)) ^ ((c >>> 11) | (c << 21)) ^ ((c >>> 25) | (c << 7))
-    f = (f + sum + (e ^ (c & (d ^ e))) + (constants[t + 2] ?? 0) + (w[t + 2] ?? 0)) | 0
+    f = (f + sum + (e ^ (c & (d ^ e))) + (roundConstants[t + 2] ?? 0) + (w[t + 2] ?? 0)) | 0
     b = (b + f) | 0
     sum = ((g >>> 2) | (g << 30)) ^ ((g >>> 13) | (g << 19)) ^ ((g >>> 22) | (g << 10))
     f = (f + sum + ((g & h) | (a & (g | h)))) | 0
 
     sum = ((b >>> 6) | (b << 26)) ^ ((b >>> 11) | (b << 21)) ^ ((b >>> 25) | (b << 7))
-    e = (e + sum + (d ^ (b & (c ^ d))) + (constants[t + 3] ?? 0) + (w[t + 3] ?? 0)) | 0
+    e = (e + sum + (d ^ (b & (c ^ d))) + (roundConstants[t + 3] ?? 0) + (w[t + 3] ?? 0)) | 0
     a = (a + e) | 0
     sum = ((f >>> 2) | (f << 30)) ^ ((f >>> 13) | (f << 19)) ^ ((f >>> 22) | (f << 10))
     e = (e + sum + ((f & g) | (h & (f | g)))) | 0
@@ -163,8 +179,9 @@ export function sha256Compress(hash: Int32Array, before: Int32Array, w: Int32Arr
   hash[7] = (before[7] ?? 0) + h
 }
 
-/** The first 32 bits of the fractional part of a prime's square or cube root, by an exact binary search in integers. */
-function fraction(prime: number, root: 2 | 3): number {
+/** The first 32 bits of the fractional part of a prime's square or cube root. */
+function rootFractionBits(prime: number, root: 2 | 3): number {
+  // Search for the largest integer whose square or cube is at most `scaled`. It is the root times 2^32, rounded down.
   const power = BigInt(root)
   const scaled = BigInt(prime) << (32n * power)
   let low = 0n
@@ -182,6 +199,6 @@ for (let candidate = 2; primes.length < 64; candidate++)
   if (primes.every((prime) => candidate % prime !== 0)) primes.push(candidate)
 
 /** The initial hash (§5.3.3), from the square roots of the first 8 primes. */
-export const sha256Start: Int32Array = Int32Array.from(primes.slice(0, 8), (prime) => fraction(prime, 2))
+export const sha256Start: Int32Array = Int32Array.from(primes.slice(0, 8), (prime) => rootFractionBits(prime, 2))
 /** The round constants (§4.2.2), from the cube roots of the first 64 primes. */
-const constants = Int32Array.from(primes, (prime) => fraction(prime, 3))
+const roundConstants = Int32Array.from(primes, (prime) => rootFractionBits(prime, 3))

@@ -13,12 +13,13 @@ export type Signature = Uint8Array
  * Begin each statement with the names of the protocol and its instance, so that the signature cannot be replayed
  * elsewhere.
  *
- * Both calls are synchronous. A host that verifies in advance on other threads returns the cached result.
+ * Both calls are synchronous. The host may verify signatures in advance on other threads, in which case `verify`
+ * returns the cached result.
  */
 export interface Signs {
   /**
-   * Signs as this node. A signature leaves the node only in a message, and `send` delays messages until all earlier
-   * records are durable.
+   * Signs as this node. The protocol need not wait for the disk first: a signature leaves the node only in a message,
+   * and `Environment.send` delays messages until all earlier records are durable.
    */
   sign(statement: Uint8Array): Signature
   /**

@@ -1,7 +1,7 @@
 /** The size of one shared allocation. */
 const pageBytes = 64 * 1024
-/** Larger arrays get their own buffer. */
-const smallBytes = pageBytes / 16
+/** The largest array that is put into a page. A larger one gets its own buffer. */
+const sharedBytesMax = pageBytes / 16
 
 /**
  * Copies small byte arrays side by side into shared pages. A separate buffer for each would cost far more in allocation
@@ -15,7 +15,7 @@ export class Slab {
 
   /** Returns a copy of the first `length` bytes. */
   copy(bytes: Uint8Array, length: number): Uint8Array {
-    if (length > smallBytes) return bytes.slice(0, length)
+    if (length > sharedBytesMax) return bytes.slice(0, length)
 
     const copy = this.allocate(length)
     copy.set(length === bytes.length ? bytes : bytes.subarray(0, length))
@@ -28,7 +28,7 @@ export class Slab {
     if (first !== undefined && parts.length === 1) return this.copy(first, first.length)
 
     const length = parts.reduce((sum, part) => sum + part.length, 0)
-    const joined = length > smallBytes ? new Uint8Array(length) : this.allocate(length)
+    const joined = length > sharedBytesMax ? new Uint8Array(length) : this.allocate(length)
     let offset = 0
     for (const part of parts) {
       joined.set(part, offset)

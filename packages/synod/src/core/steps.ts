@@ -1,6 +1,6 @@
 import { present } from './assert.ts'
 
-/** Work that yields between its steps, so that other work can run. */
+/** A long computation, written as a generator that yields between its steps so that other work can run. */
 export type Steps<Result> = Generator<void, Result>
 
 /** Runs the steps, perhaps with pauses, and then calls `done`. */

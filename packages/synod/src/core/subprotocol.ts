@@ -1,15 +1,16 @@
 import type { Environment, TimerName } from './contract.ts'
 
 /**
- * The environment that a protocol gives a subprotocol. It wraps messages, and prefixes timers with the subprotocol's
- * name.
+ * The environment that a protocol gives to a subprotocol that runs inside it. A subprotocol can send messages and set
+ * timers, but cannot write to the journal.
  */
 export type SubprotocolEnvironment<Message> = Omit<Environment<Message, never>, 'persist'>
 
 /**
- * The base class for a protocol that runs inside another, such as a failure detector or a broadcast. Its state is part
- * of the outer protocol's state, which may be replaced between events. It therefore fetches the current state on each
- * access, and must not keep state of its own.
+ * The base class for a protocol that runs inside another, such as a failure detector or a broadcast.
+ *
+ * A subprotocol's state is a part of the outer protocol's state object. The model checker or a test may replace that
+ * object between two events. So a subprotocol fetches its state anew on each access, and must keep none in its fields.
  */
 export class Subprotocol<State> {
   private readonly currentState: () => State
@@ -29,8 +30,9 @@ export class Subprotocol<State> {
 }
 
 /**
- * Creates the environment for the subprotocol `name`. Its timers reach the outer protocol as `name:timer`; see
- * `subprotocolTimer`.
+ * Creates the environment for the subprotocol `name` from the outer protocol's `env`. `wrap` turns each message of the
+ * subprotocol into a message of the outer protocol. The subprotocol's timers reach the outer protocol as `name:timer`,
+ * and `subprotocolTimer` removes that prefix again.
  */
 export function subprotocolEnvironment<Inner, Outer>(
   env: Omit<Environment<Outer, never>, 'persist'>,

@@ -1,4 +1,7 @@
-/** For each error code of OpenSSL and Node.js: what is wrong, and what to do about it. "It" is the other side. */
+/**
+ * For each TLS error code of OpenSSL and Node.js: what is wrong, and what to do about it. The texts follow a mention of
+ * the other side of the connection, so "it" means that side.
+ */
 const reasons: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: 'it sent plaintext to a port that requires TLS: it must use an https:// URL',
   ERR_SSL_WRONG_VERSION_NUMBER:
@@ -39,29 +42,35 @@ const reasons: Readonly<Record<string, string>> = {
  */
 export function tlsFailure(error: Error): string | undefined {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : ''
+
+  // For these two codes, the error's own message says more than the table does: which host, or which rule.
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `its certificate was issued for a different host: ${error.message}`
-  // On the side that connects, the message has OpenSSL's reason. A server gets only the code, which `reasons` explains.
   if (code === 'UNSPECIFIED') return `its certificate is invalid: ${error.message}`
-  return tlsReason(code === 'EPROTO' ? codeIn(error.message) : code)
+
+  // A side that was writing when the handshake failed gets the generic code `EPROTO`. The real one is in the message.
+  return tlsReason(code === 'EPROTO' ? codeInMessage(error.message) : code)
 }
 
-/** Explains why a server's handshake failed. `verdict` is the socket's `authorizationError`, which is only a code. */
+/**
+ * Explains why a handshake failed on the server's side. `verdict` is the socket's `authorizationError`. If the client's
+ * certificate was rejected, that is an error code without a message.
+ */
 export function handshakeFailure(error: Error, verdict: unknown): string {
   if (typeof verdict === 'string') return tlsReason(verdict) ?? `its certificate is invalid (${verdict})`
   return tlsFailure(error) ?? error.message
 }
 
 /**
- * Extracts the code from the raw OpenSSL message that a side gets if it was writing when the handshake failed: "write
- * EPROTO …:SSL routines:…:wrong version number:…".
+ * Derives the error code from a raw OpenSSL message. For example, "write EPROTO …:SSL routines:…:wrong version
+ * number:…" gives `ERR_SSL_WRONG_VERSION_NUMBER`. Returns '' for a message of another form.
  */
-function codeIn(message: string): string {
+function codeInMessage(message: string): string {
   const words = /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]
   return words === undefined ? '' : `ERR_SSL_${words.toUpperCase().replaceAll(/[^A-Z0-9]/g, '_')}`
 }
 
-/** Explains a TLS error by its code. Returns undefined for a code that is not one of TLS. */
+/** Explains a TLS error by its code. Returns undefined if the code has nothing to do with TLS. */
 export function tlsReason(code: string): string | undefined {
   if (Object.hasOwn(reasons, code)) return `${reasons[code]} (${code})`
   return code.startsWith('ERR_SSL_') ? `TLS failed: ${code}` : undefined

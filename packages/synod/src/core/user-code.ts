@@ -1,5 +1,5 @@
-// Node.js runs TypeScript without checking its types. These checks catch the mistakes that would otherwise let a
-// simulation or a search pass without testing anything.
+// Checks of what a user's functions return to the simulator or the model checker. Node.js runs TypeScript without
+// checking its types. So a mistake, such as an `async` invariant, could let a run pass without testing anything.
 
 /**
  * Returns the result of a user's function, and throws `TypeError` if it is a promise. `kind` and `name` identify the
@@ -8,7 +8,7 @@
 export function notPromise<Result>(result: Result, kind: string, name: string): Result {
   if (!isPromise(result)) return result
 
-  // The error below reports the mistake. An unhandled rejection would end the process before it is printed.
+  // Ignore a rejection of the promise. Unhandled, it would end the process before the error below is printed.
   result.then(undefined, () => undefined)
   throw new TypeError(`${kind} "${name}" returned a promise: it must be synchronous, so remove \`async\` and \`await\``)
 }
@@ -17,10 +17,14 @@ function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof value === 'object' && value !== null && typeof Reflect.get(value, 'then') === 'function'
 }
 
-/** Returns an invariant's result. Throws `TypeError` unless it is a string or undefined. */
+/**
+ * Returns what a user's invariant returned: the description of a violation, or undefined if there is none. Throws
+ * `TypeError` for any other result.
+ */
 export function violationOf(result: unknown, kind: string, name: string): string | undefined {
   if (result === undefined || typeof result === 'string') return result
 
+  // The result is invalid. If it is a promise, this throws a more helpful error than the general one below.
   notPromise(result, kind, name)
   const found = typeof result === 'boolean' || result === null ? String(result) : `a value of type ${typeof result}`
   throw new TypeError(

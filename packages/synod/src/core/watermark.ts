@@ -1,10 +1,13 @@
 import type { Reader, Writer } from './codec.ts'
 import type { Watermark } from './ports.ts'
 
-// The encoding of a `Watermark`, which says how far a member had synced its journal. Its peers remember the latest one,
-// so that the member can tell when it was started on an older copy of its data directory.
+// The encoding of a `Watermark`, which says how far a member had synced its journal (`position`), in which data
+// directory (`diskId`), and during which startup (a counter, `epoch`, and a random number, `run`).
+//
+// A member's peers remember its latest watermark. From that, the member can tell if it was started on an older copy of
+// its data directory.
 
-/** Stands for a member from which nothing was heard. It matches no disk. */
+/** The placeholder for a member that has not sent a watermark yet. No data directory has its empty ID. */
 export const noWatermark: Watermark = { diskId: '', epoch: 0, run: 0, position: 0 }
 
 export function writeWatermark({ diskId, epoch, run, position }: Watermark, out: Writer): void {

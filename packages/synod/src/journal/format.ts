@@ -5,23 +5,27 @@ import { formatVersions, Malformed, Reader, type Checksum, type Codec, type Writ
 //
 //   | head | record | record | ... | unused | copy of the head |
 //
-// - The head holds the engine's checkpoint.
-// - Each record holds one _flush_: everything that was appended for one write. It has a header, a _control_ part with
-//   the encoded fields, and a _payload_ with the commands, which carry their own checksums.
-// - The unused part holds what it held before: zeros, or records of an earlier segment, whose checksums have another
-//   seed.
+// - The _head_ holds a _checkpoint_: the state of the consensus engine, apart from its log. The copy protects it
+//   against a bad sector.
+// - Each record holds one _flush_: everything that the engine appended for one write. It has a header, a _control_ part
+//   with the encoded fields, and a _payload_ with the clients' commands, which carry their own checksums.
+// - Files are reused without being erased, so the unused part may hold records of an earlier segment. Those are never
+//   mistaken for current ones, because each segment starts its checksums from a different _seed_.
 //
 // An _offset_ counts the bytes of one file. A _position_ counts the record bytes of the whole journal. All numbers are
 // little-endian.
 
-/** A head and the records of its segment have one format version: this one, unless an earlier release wrote them. */
+/** The version that this release writes. A head and the records of its segment always have the same version. */
 export const formatVersion: number = formatVersions.highest
-/** A record stores its version minus this one. The same difference is the seed of a head's checksum. */
+/**
+ * Versions are counted from this one in two places: a record's header stores the difference, and a head's checksum uses
+ * the difference as its seed.
+ */
 const baseVersion = 3
 
 const segmentMagic = [0x53, 0x59, 0x4e, 0x4f, 0x44, 0x4a, 0x4e, 0x4c] // "SYNODJNL"
 /** The offsets of a head's fields, after the magic. The checksum covers everything from `length` on. */
-const headField = {
+const headOffsets = {
   version: 8,
   checksum: 12,
   length: 16,
@@ -32,6 +36,7 @@ const headField = {
   seed: 48,
   epoch: 52,
 } as const
+/** The checkpoint begins at this offset. */
 const headHeaderLength = 56
 /** A head's length is a multiple of this, so that no sector holds parts of both a head and a record. */
 export const headAlignment = 4096
@@ -42,7 +47,15 @@ export const recordFirstByte: number = recordMagic & 0xff
 /**
  * The offsets of a record's fields, after the magic. The checksum covers the rest of the header and the control part.
  */
-const recordField = { checksum: 4, control: 8, payload: 12, position: 16, synced: 24, epoch: 32, version: 36 } as const
+const recordOffsets = {
+  checksum: 4,
+  control: 8,
+  payload: 12,
+  position: 16,
+  synced: 24,
+  epoch: 32,
+  version: 36,
+} as const
 export const recordHeaderLength = 40
 /** Records begin at a multiple of this. */
 export const recordAlignment = 8
@@ -54,13 +67,13 @@ export interface SegmentHead {
   /** Position of its first record in the whole journal. Everything before it was synced when this head was written. */
   readonly start: number
   /**
-   * The last index of the log when the segment began. Once the log is compacted up to it, the segments before this one
-   * can go. `checkpointLost` in a head that was reconstructed.
+   * The last index of the engine's log when the segment began. Once the log is compacted up to this index, all earlier
+   * segments can be released. It is `checkpointLost` if the head was unreadable and had to be reconstructed.
    */
   readonly index: number
   /** The checksum seed. It differs for each use of a file, so a stale record is never accepted. See `seedOf`. */
   readonly seed: number
-  /** The epoch in which the segment began. See `RecordHeader`. */
+  /** The number of the startup during which the segment began. */
   readonly epoch: number
   /** Bytes until the first record, a multiple of `headAlignment`. */
   readonly length: number
@@ -83,16 +96,18 @@ export interface SegmentFile {
 }
 
 /**
- * The index of a segment whose checkpoint is lost. A journal cannot begin with such a segment: there would be no state
- * to begin with.
+ * The `index` of a head that was reconstructed without its checkpoint. Such a segment cannot become the first one,
+ * because there would be no state to start from. No log is ever compacted up to this value, which ensures that.
  */
 export const checkpointLost: number = Number.MAX_SAFE_INTEGER
 
 export interface RecordHeader {
   readonly version: number
-  /** The lengths of the control part and of the payload. */
+  /** The length of the control part. */
   readonly control: number
+  /** The length of the payload. */
   readonly payload: number
+  /** The position at which the record begins. */
   readonly position: number
   /** When the record was written, the journal was known to be synced up to this position. */
   readonly synced: number
@@ -116,8 +131,8 @@ function unknownFormat(version: number): UnknownFormat {
 }
 
 /**
- * The first segment's seed is random, and each next one is greater by one. So any head gives the seeds of all segments.
- * The records of a segment can then be found even if both of its heads are lost.
+ * Derives the seed of segment `id` from any other segment's head. The first segment's seed is random, and each next one
+ * is greater by one. So the records of a segment can be verified even if both copies of its own head are lost.
  */
 export function seedOf(id: number, known: Pick<SegmentHead, 'id' | 'seed'>): number {
   return (known.seed + id - known.id) >>> 0
@@ -132,122 +147,136 @@ export function recordLength(control: number, payload: number): number {
   return aligned(recordHeaderLength + control + payload)
 }
 
-/** Pass `length` to replace a head that records already follow. By default the head is as long as it needs to be. */
+/**
+ * Encodes a head, which by default is as long as it needs to be. Pass `length` to rewrite a head in place, where it
+ * must fill the space up to the first record.
+ */
 export function encodeHead(head: Omit<SegmentHead, 'length'> & { length?: number }, checksum: Checksum): Uint8Array {
   const length = head.length ?? Math.ceil((headHeaderLength + head.checkpoint.length) / headAlignment) * headAlignment
   const bytes = new Uint8Array(length)
   const view = new DataView(bytes.buffer)
 
   bytes.set(segmentMagic, 0)
-  view.setUint32(headField.version, head.version, true)
-  view.setUint32(headField.length, length, true)
-  view.setUint32(headField.checkpointLength, head.checkpoint.length, true)
-  setU53(view, headField.id, head.id)
-  setU53(view, headField.start, head.start)
-  setU53(view, headField.index, head.index)
-  view.setUint32(headField.seed, head.seed, true)
-  view.setUint32(headField.epoch, head.epoch, true)
+  view.setUint32(headOffsets.version, head.version, true)
+  view.setUint32(headOffsets.length, length, true)
+  view.setUint32(headOffsets.checkpointLength, head.checkpoint.length, true)
+  setU53(view, headOffsets.id, head.id)
+  setU53(view, headOffsets.start, head.start)
+  setU53(view, headOffsets.index, head.index)
+  view.setUint32(headOffsets.seed, head.seed, true)
+  view.setUint32(headOffsets.epoch, head.epoch, true)
   bytes.set(head.checkpoint, headHeaderLength)
 
-  const sum = checksum(bytes.subarray(headField.length), head.version - baseVersion)
-  view.setUint32(headField.checksum, sum, true)
+  const sum = checksum(bytes.subarray(headOffsets.length), head.version - baseVersion)
+  view.setUint32(headOffsets.checksum, sum, true)
   return bytes
 }
 
 /**
- * The head of segment `id`. Its copy at the end of the file serves if the one at the beginning is damaged, or still
- * belongs to an earlier use of the file. Without the copy, one bad sector could make the first segment in use
- * unreadable. Throws `UnknownFormat` if the file holds heads of another version only.
+ * Reads the head of segment `id`. It falls back to the copy at the end of the file if the head at the beginning is
+ * damaged, or still belongs to an earlier use of the file. Returns undefined if neither is valid.
+ *
+ * Throws `UnknownFormat` if the file has heads, but only of versions that this release does not support.
  */
 export function readHead(file: Uint8Array, id: number, checksum: Checksum): SegmentHead | undefined {
-  const copies = [file, ...copyIn(file)]
-  const found = copies.map((bytes) => decodeHead(bytes, checksum)).find((head) => head?.id === id)
+  const copy = findHeadCopy(file)
+  const candidates = copy === undefined ? [file] : [file, copy]
+  const found = candidates.map((bytes) => decodeHead(bytes, checksum)).find((head) => head?.id === id)
   if (found !== undefined) return found
 
-  // No valid head was found. If the bytes begin like heads, but only of unsupported versions, they are not just damage.
-  const [version, ...others] = copies.flatMap((bytes) => versionIn(bytes) ?? [])
-  if (version !== undefined && ![version, ...others].some(isSupported)) throw unknownFormat(version)
+  const versions = candidates.map(versionIn).filter((version) => version !== undefined)
+  const [firstVersion] = versions
+  if (firstVersion !== undefined && !versions.some(isSupported)) throw unknownFormat(firstVersion)
   return undefined
 }
 
 /** Whether both copies of the head are as they were written: not damaged, not torn, and not of an earlier segment. */
 export function hasBothHeads(file: Uint8Array, head: SegmentHead, checksum: Checksum): boolean {
   const expected = encodeHead(head, checksum)
-  const copy = file.length - expected.length
+  const copyOffset = file.length - expected.length
 
   // A loop, because `every` calls a function for each byte.
   for (let i = 0; i < expected.length; i++) {
-    if (file[i] !== expected[i] || file[copy + i] !== expected[i]) return false
+    if (file[i] !== expected[i] || file[copyOffset + i] !== expected[i]) return false
   }
   return true
 }
 
 /**
- * Whether the file has lost records because it was truncated. In a complete file, the copy of the head follows the last
- * record. In a truncated one, a record extends into the place where that copy would be. `at` is the offset after the
- * last readable record that begins before that place.
+ * Whether the file has lost records because its end was cut off. `at` is the offset after the last record that was
+ * read.
+ *
+ * In a complete file, the last `head.length` bytes are reserved for the copy of the head. If a record reaches into
+ * them, the file must once have been longer.
  */
 export function isCutShort(file: Uint8Array, head: SegmentHead, at: number, checksum: Checksum): boolean {
-  const end = file.length - head.length
-  if (at > end) return true
-  if (decodeHead(file.subarray(end), checksum)?.id === head.id) return false
+  const reservedFrom = file.length - head.length
+  if (at > reservedFrom) return true
+  // The copy of the head is in place, so the file is complete.
+  if (decodeHead(file.subarray(reservedFrom), checksum)?.id === head.id) return false
 
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
-  // The checksum of such a record may be impossible to verify, but no stale record has the right position.
+  // Look for a further record that reaches into the reserved bytes. Its checksum may be impossible to verify, since its
+  // end may be gone. But a leftover from an earlier segment would not have the right position.
   for (; at + recordHeaderLength <= file.length; at += recordAlignment) {
     if (view.getUint32(at, true) !== recordMagic) continue
-    if (getU53(view, at + recordField.position) !== head.start + at - head.length) continue
+    if (getU53(view, at + recordOffsets.position) !== head.start + at - head.length) continue
 
-    const control = view.getUint32(at + recordField.control, true)
-    const payload = view.getUint32(at + recordField.payload, true)
-    if (at + recordLength(control, payload) > end) return true
+    const control = view.getUint32(at + recordOffsets.control, true)
+    const payload = view.getUint32(at + recordOffsets.payload, true)
+    if (at + recordLength(control, payload) > reservedFrom) return true
   }
   return false
 }
 
-/** The copy of the head, as a list of at most one: the bytes from the last page that begins with the magic. */
-function copyIn(file: Uint8Array): Uint8Array[] {
+/**
+ * Returns the end of the file from the copy of the head on. The head's length is not known yet, so this searches
+ * backward for an aligned offset at which a head begins.
+ */
+function findHeadCopy(file: Uint8Array): Uint8Array | undefined {
   for (let at = file.length - headAlignment; at >= headAlignment; at -= headAlignment) {
-    if (file[at] === segmentMagic[0] && versionIn(file.subarray(at)) !== undefined) return [file.subarray(at)]
+    // Testing the first byte avoids creating a subarray for most offsets.
+    if (file[at] === segmentMagic[0] && versionIn(file.subarray(at)) !== undefined) return file.subarray(at)
   }
-  return []
+  return undefined
 }
 
-/** Whether the file begins as the head of segment `id` does, whatever follows. */
+/** Whether the file begins with a head's magic and this segment ID. The rest of the head may be damaged. */
 export function isHeadOf(file: Uint8Array, id: number): boolean {
   if (versionIn(file) === undefined) return false
-  return getU53(new DataView(file.buffer, file.byteOffset, file.byteLength), headField.id) === id
+  return getU53(new DataView(file.buffer, file.byteOffset, file.byteLength), headOffsets.id) === id
 }
 
 /** Returns the version in a head, or undefined if the bytes do not begin like one. */
 function versionIn(bytes: Uint8Array): number | undefined {
   if (bytes.length < headHeaderLength || !segmentMagic.every((byte, i) => bytes[i] === byte)) return undefined
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(headField.version, true)
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getUint32(headOffsets.version, true)
 }
 
-/** Returns undefined if the head is absent, torn or damaged. The caller can tell which from the earlier segments. */
+/** Returns undefined if the head is absent, partly written or damaged. */
 function decodeHead(bytes: Uint8Array, checksum: Checksum): SegmentHead | undefined {
   const version = versionIn(bytes)
   if (version === undefined || !isSupported(version)) return undefined
 
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  const length = view.getUint32(headField.length, true)
-  const checkpoint = view.getUint32(headField.checkpointLength, true)
-  if (length > bytes.length || length % headAlignment !== 0 || headHeaderLength + checkpoint > length) return undefined
+  const length = view.getUint32(headOffsets.length, true)
+  const checkpointLength = view.getUint32(headOffsets.checkpointLength, true)
+  const fitsCheckpoint = headHeaderLength + checkpointLength <= length
+  if (length > bytes.length || length % headAlignment !== 0 || !fitsCheckpoint) return undefined
 
-  const sum = checksum(bytes.subarray(headField.length, length), version - baseVersion)
-  if (sum !== view.getUint32(headField.checksum, true)) return undefined
+  const sum = checksum(bytes.subarray(headOffsets.length, length), version - baseVersion)
+  if (sum !== view.getUint32(headOffsets.checksum, true)) return undefined
 
   return {
     version,
-    id: getU53(view, headField.id),
-    start: getU53(view, headField.start),
-    index: getU53(view, headField.index),
-    seed: view.getUint32(headField.seed, true),
-    epoch: view.getUint32(headField.epoch, true),
+    id: getU53(view, headOffsets.id),
+    start: getU53(view, headOffsets.start),
+    index: getU53(view, headOffsets.index),
+    seed: view.getUint32(headOffsets.seed, true),
+    epoch: view.getUint32(headOffsets.epoch, true),
     length,
     // A copy, because the head stays in memory, and a view would keep the whole segment there.
-    checkpoint: bytes.slice(headHeaderLength, headHeaderLength + checkpoint),
+    checkpoint: bytes.slice(headHeaderLength, headHeaderLength + checkpointLength),
   }
 }
 
@@ -266,16 +295,16 @@ export function encodeRecord(
   const length = recordLength(body.length, body.payloadLength)
 
   view.setUint32(0, recordMagic, true)
-  view.setUint32(recordField.control, body.length, true)
-  view.setUint32(recordField.payload, body.payloadLength, true)
-  setU53(view, recordField.position, header.position)
-  setU53(view, recordField.synced, header.synced)
-  view.setUint32(recordField.epoch, header.epoch, true)
-  view.setUint32(recordField.version, body.version - baseVersion, true)
+  view.setUint32(recordOffsets.control, body.length, true)
+  view.setUint32(recordOffsets.payload, body.payloadLength, true)
+  setU53(view, recordOffsets.position, header.position)
+  setU53(view, recordOffsets.synced, header.synced)
+  view.setUint32(recordOffsets.epoch, header.epoch, true)
+  view.setUint32(recordOffsets.version, body.version - baseVersion, true)
 
   out.set(body.control.subarray(0, body.length), recordHeaderLength)
   let at = recordHeaderLength + body.length
-  view.setUint32(recordField.checksum, checksum(out.subarray(recordField.control, at), seed), true)
+  view.setUint32(recordOffsets.checksum, checksum(out.subarray(recordOffsets.control, at), seed), true)
 
   for (const part of body.payload) {
     out.set(part, at)
@@ -286,8 +315,8 @@ export function encodeRecord(
 }
 
 /**
- * The record header at `at`, if header and control are as they were written under this seed. The payload is not
- * checked.
+ * Returns the header of the record at offset `at`, or undefined if there is no intact record with this seed. It
+ * verifies the header and the control part, but not the payload. `view` must be a view of `file`.
  */
 export function decodeRecordHeader(
   file: Uint8Array,
@@ -298,32 +327,35 @@ export function decodeRecordHeader(
 ): RecordHeader | undefined {
   if (at + recordHeaderLength > file.length || view.getUint32(at, true) !== recordMagic) return undefined
 
-  const control = view.getUint32(at + recordField.control, true)
-  const payload = view.getUint32(at + recordField.payload, true)
+  const control = view.getUint32(at + recordOffsets.control, true)
+  const payload = view.getUint32(at + recordOffsets.payload, true)
   if (control > file.length || payload > file.length || at + recordLength(control, payload) > file.length)
     return undefined
 
   const controlEnd = at + recordHeaderLength + control
-  const sum = checksum(file.subarray(at + recordField.control, controlEnd), seed)
-  if (sum !== view.getUint32(at + recordField.checksum, true)) return undefined
+  const sum = checksum(file.subarray(at + recordOffsets.control, controlEnd), seed)
+  if (sum !== view.getUint32(at + recordOffsets.checksum, true)) return undefined
 
   return {
-    version: baseVersion + view.getUint32(at + recordField.version, true),
+    version: baseVersion + view.getUint32(at + recordOffsets.version, true),
     control,
     payload,
-    position: getU53(view, at + recordField.position),
-    synced: getU53(view, at + recordField.synced),
-    epoch: view.getUint32(at + recordField.epoch, true),
+    position: getU53(view, at + recordOffsets.position),
+    synced: getU53(view, at + recordOffsets.synced),
+    epoch: view.getUint32(at + recordOffsets.epoch, true),
   }
 }
 
 /**
- * Commands are views of the bytes that were read, and keep them in memory. Those before this offset are copied, so that
- * a few commands do not hold on to a whole, nearly empty segment.
+ * Decoded commands are normally views of the file's bytes, and keep the whole file in memory. That is wasteful for a
+ * segment that is nearly empty. So records that end before this offset are copied.
  */
-const copiedBytes = 1024 * 1024
+const copyBodiesBeforeOffset = 1024 * 1024
 
-/** Returns the records of a flush, or undefined if a command's checksum does not match. Throws `UnknownFormat`. */
+/**
+ * Decodes the engine's records from the flush at offset `at`. Returns undefined if they are damaged, for example if a
+ * command's checksum does not match. Throws `UnknownFormat` for an unsupported version.
+ */
 export function decodeBody<Durable>(
   file: Uint8Array,
   at: number,
@@ -334,10 +366,9 @@ export function decodeBody<Durable>(
   const { version } = header
   if (!isSupported(version)) throw unknownFormat(version)
 
-  const control = at + recordHeaderLength
-  const payload = control + header.control
-  const end = payload + header.payload
-  const body = end <= copiedBytes ? file.slice(control, end) : file.subarray(control, end)
+  const bodyStart = at + recordHeaderLength
+  const bodyEnd = bodyStart + header.control + header.payload
+  const body = bodyEnd <= copyBodiesBeforeOffset ? file.slice(bodyStart, bodyEnd) : file.subarray(bodyStart, bodyEnd)
   const input = new Reader(body.subarray(0, header.control), body.subarray(header.control), checksum, version)
 
   try {

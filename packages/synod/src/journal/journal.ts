@@ -27,18 +27,22 @@ export interface JournalOptions {
   readonly random: () => number
 }
 
-/** The journal's dependencies on its member. Each event is reported in its own tick. */
+/** What the journal needs from its owner, and the events that it reports. Each event is reported in its own tick. */
 export interface JournalDependencies<Durable> {
   /** Returns the engine's current checkpoint and last log index, with which a new segment starts. */
   checkpoint(): { readonly record: Durable; readonly index: number }
-  /** A small record that changes nothing; by default the checkpoint. */
+  /** Returns a small record that changes nothing, for `Journal.mark`. By default the checkpoint is used. */
   mark?(): Durable
   /** The first `count` records appended since startup are durable. */
   durable(count: number): void
-  /** A write or sync failed, and the node stops: a later success would prove nothing (Rebello et al., ATC'20). */
+  /**
+   * A write or sync failed, and the node must stop. A retry that succeeds would not prove that the data is on the disk
+   * (Rebello et al., ATC'20).
+   */
   failed(error: DiskError): void
   /**
-   * `low` means that the next segment cannot be allocated, so only the rest of this one is free. `ready` ends that.
+   * Called with `low` when the next segment cannot be allocated, so that only the rest of the current one is free.
+   * Called with `ready` once it could be allocated after all.
    */
   room(state: 'ready' | 'low', cause: DiskError | undefined): void
 }
@@ -48,6 +52,16 @@ export class JournalUnreadable extends Error {
   override readonly name = 'JournalUnreadable'
 }
 
+/** The records that share one write and one sync. */
+interface Flush {
+  /** The encoded records. */
+  readonly body: Writer
+  /** How many there are. */
+  records: number
+  /** Whether the write has begun, after which the flush takes no more records. */
+  writing: boolean
+}
+
 /** How many idle writers are kept for reuse. */
 const spareWritersMax = 4
 
@@ -55,12 +69,16 @@ const spareWritersMax = 4
  * A member's write-ahead log, stored in segment files of fixed size (format.ts). The member calls `open` and `begin` at
  * startup. It then calls `append` for each record, `flush` once per tick, and `cut` after a compaction.
  *
- * A _flush_ is a batch of records that share one write and one sync. At most one is in progress, and records appended
- * meanwhile go into the next. When the journal becomes idle, it writes a _mark_ (see `mark`). A power loss can
- * therefore tear only the last flush and the mark before it. To _roll_ is to continue in the next segment.
+ * These terms are used below:
  *
- * Each segment begins with a _head_, which holds a _checkpoint_: a record with the consensus engine's state apart from
- * its log. A copy of the head ends the file. An _epoch_ is the number of a startup.
+ * - A _flush_ is a batch of records that share one write and one sync. At most one is in progress, and records appended
+ *   meanwhile go into the next.
+ * - A _mark_ is a small record that an idle journal writes to state that everything before it is synced. A power loss
+ *   can tear, that is, leave partly written, only the last flush and the mark before it.
+ * - A _head_ begins each segment, and a copy of it ends the file. It holds a _checkpoint_: a record with the consensus
+ *   engine's state apart from its log.
+ * - To _roll_ is to continue in the next segment.
+ * - An _epoch_ is the number of a startup.
  */
 export class Journal<Durable> {
   readonly disk: Disk
@@ -69,10 +87,11 @@ export class Journal<Durable> {
   readonly dependencies: JournalDependencies<Durable>
   readonly segments: Segments
 
-  /** Number of records appended since startup. `durable` counts those that are synced. */
+  /** Number of records appended since startup. */
   appended = 0
+  /** How many of those are synced. */
   durable = 0
-  /** Increases with each startup, which keeps command sequence numbers unique. */
+  /** The number of this startup. The member includes it in its commands' sequence numbers, so that none repeats. */
   epoch = 0
   /** Where the next record goes, counted from the beginning of the whole journal. */
   position = 0
@@ -85,23 +104,27 @@ export class Journal<Durable> {
   /** Where the next record goes in the last segment's file. */
   private offset = 0
   /** Whether that file has writes that are not synced. */
-  private dirty = false
+  private hasUnsyncedWrites = false
   /** Startup found that the last segment's heads must be written again. */
-  private isHeadUnsynced = false
-  /** The bytes after the last position known to be synced, which startup writes again. */
+  private mustRewriteHead = false
+  /** The bytes that startup has read beyond the last position known to be synced. `begin` writes them again. */
   private possiblyUnsynced: readonly Patch[] = []
-  /** The writes that make unreadable blocks readable again, in the files of unused and of live segments. */
+  /**
+   * The writes that make bad blocks readable again. Those in `unused` files are made at once, and those in `used` ones
+   * after the first sync.
+   */
   private unreadablePatches: { readonly unused: readonly Patch[]; readonly used: readonly Patch[] } = {
     unused: [],
     used: [],
   }
   /** Whether the last record is a mark. */
-  private marked = false
-  /** The journal waits for the next segment. */
+  private endsWithMark = false
+  /** Whether the journal is waiting for the next segment. */
   rolling = false
-  /** Appends go to the last element, writes take the first. Each element becomes one flush record. */
+  /** Records are appended to the last flush in the queue, and the first one is written. */
   private readonly queue: Flush[] = []
   private readonly spareWriters: Writer[] = []
+  /** A reusable buffer, in which a flush is assembled for its write. */
   private buffer: Uint8Array = new Uint8Array(4096)
 
   constructor(
@@ -115,25 +138,31 @@ export class Journal<Durable> {
     this.options = options
     this.dependencies = dependencies
     this.segments = new Segments(disk, options.segmentBytes, {
-      ready: () => this.advance(),
+      ready: () => this.finishRoll(),
       room: (state, cause) => dependencies.room(state, cause),
       failed: (error) => this.fail(error),
     })
   }
 
   /**
-   * Gives a directory without a journal its first segment: written under a temporary name, synced, renamed, and the
-   * directory synced.
+   * Creates the first segment of a new journal, with `bootstrap` as its checkpoint. After a power loss, the file is
+   * either complete or absent.
    */
   format(bootstrap: Durable, done: (error: DiskError | undefined) => void): void {
-    const head = encodeHead(this.buildHead(1, bootstrap, 0), this.options.checksum)
-    this.segments.create(1, head, done)
+    const id = 1
+    const lastIndex = 0
+    const head = encodeHead(this.buildHead(id, bootstrap, lastIndex), this.options.checksum)
+    this.segments.create(id, head, done)
   }
 
   /**
-   * Reads the journal without changing anything on the disk. The caller restores the engine from the items, then calls
-   * `begin`. `expected` is a position that is known to have been synced, or `Infinity` if the files are an older copy.
-   * `names` lists the files in the directory. `run` may pause between the steps of the scan, and by default does not.
+   * Reads the journal without changing anything on the disk. The caller then restores the engine from the result's
+   * items, and calls `begin`.
+   *
+   * - `names` lists the files in the directory.
+   * - `run` runs the steps of the scan. It may pause between them, and by default does not.
+   * - `expected` is a position that is known to have been synced, so a shorter journal has lost data. Pass `Infinity`
+   *   if the files are known to be an older copy.
    */
   open(
     names: readonly string[],
@@ -150,10 +179,12 @@ export class Journal<Durable> {
     })
   }
 
+  /** Scans the files, and sets up the journal to continue where they end. */
   private *recover(
     files: readonly SegmentFile[],
     expected: number,
   ): Steps<Scan<Durable> | JournalUnreadable | UnknownFormat> {
+    // A checkpoint has no commands, so its reader needs neither a payload nor a checksum function.
     const readCheckpoint = (bytes: Uint8Array, version: number): Durable =>
       this.codec.readRecord(new Reader(bytes, undefined, undefined, version))
     let found: Scan<Durable>
@@ -173,14 +204,16 @@ export class Journal<Durable> {
 
     this.position = found.position
     this.offset = found.offset
+    // A range that the disk could not read (up to `lost`) counts as synced, so that it is never taken for a torn write.
     this.synced = Math.max(found.synced, found.lost)
     this.epoch = found.epoch + 1
     // What was read may be only in the page cache, so the file counts as unsynced.
-    this.dirty = true
+    this.hasUnsyncedWrites = true
     this.planRewrites(files, found, last)
     this.segments.restore(found.segments, files, found.fileBytes)
 
-    // In a file that was truncated within a block, the copy of the head would share a block with records.
+    // Do not continue in the last segment if the journal's end is lost, or if the file was cut off within a block. In
+    // the latter case, the copy of the head would share a block with records.
     const isMisaligned = found.fileBytes % headAlignment !== 0 && found.fileBytes !== this.options.segmentBytes
     if (found.lostEnd !== undefined || isMisaligned) this.abandonLastSegment(files)
     return found
@@ -194,9 +227,11 @@ export class Journal<Durable> {
       'the last segment has a file',
     )
 
+    // Convert the synced position into an offset in the last file. Its records begin after the head, at `last.length`.
     const syncedOffset = last.length + found.synced - last.start
     this.possiblyUnsynced = readablePatches(file, { from: syncedOffset, to: found.offset })
-    this.isHeadUnsynced = syncedOffset === last.length || !hasBothHeads(file.bytes, last, checksum)
+    // If nothing after the head is known to be synced, the head itself may not be either.
+    this.mustRewriteHead = syncedOffset === last.length || !hasBothHeads(file.bytes, last, checksum)
 
     const unused: Patch[] = []
     const used: Patch[] = []
@@ -208,24 +243,27 @@ export class Journal<Durable> {
     this.unreadablePatches = { unused, used }
   }
 
-  /** The damaged files stay as they are, so that the loss is found again until the next segment has recorded it. */
+  /**
+   * Makes the journal continue in a new segment. The damaged files stay as they are, so that another startup finds the
+   * same loss if this one crashes before it has recorded it.
+   */
   private abandonLastSegment(files: readonly SegmentFile[]): void {
     // No record fits at this offset, so the next flush rolls.
     this.offset = Infinity
-    this.isHeadUnsynced = false
+    this.mustRewriteHead = false
     this.segments.skipTo(Math.max(...files.map(({ id }) => id)))
   }
 
   /**
-   * Writes the first record of a new epoch, which the caller has also stored elsewhere. Its sync makes everything that
-   * was read durable, since after a process crash some of that may be only in the page cache. Completion is reported by
-   * `dependencies.durable(1)`.
+   * Starts writing, in a new epoch that the caller has also stored elsewhere. The first record is a checkpoint. When
+   * `dependencies.durable(1)` reports it, everything that `open` has read is durable too. Until then, some of that may
+   * be only in the page cache, left there by a process that crashed.
    */
   begin(epoch: number): void {
     assert(epoch >= this.epoch, 'an epoch is not used twice')
     this.epoch = epoch
 
-    if (this.isHeadUnsynced) this.writeHeadAgain()
+    if (this.mustRewriteHead) this.writeHeadAgain()
     this.writeUnsyncedAgain()
     this.overwriteUnreadable(this.unreadablePatches.unused)
     this.segments.maintain()
@@ -235,8 +273,8 @@ export class Journal<Durable> {
   }
 
   /**
-   * Rewrites both copies of the head if one is damaged, torn or reconstructed, or if no record proves that they were
-   * synced. Intact heads are left alone, because a misdirected write could destroy the last records before anything
+   * Rewrites both copies of the last segment's head. This is done only if one is invalid, or not known to be synced. A
+   * needless rewrite would be a risk: if the disk misdirected it, it could destroy the last records before anything
    * proves that they existed.
    */
   private writeHeadAgain(): void {
@@ -249,9 +287,9 @@ export class Journal<Durable> {
   }
 
   /**
-   * Rewrites the data that was read but is not known to be synced, so that the next sync covers it. It may be only in
-   * the page cache and marked clean: after a failed sync, the next one reports no error for the same pages (Rebello et
-   * al., ATC'20).
+   * Rewrites the data that was read but is not known to be synced. A sync alone is not enough: if the previous process
+   * had a failed sync, the kernel keeps those pages in its cache but marks them clean, and the next sync skips them
+   * (Rebello et al., ATC'20).
    */
   private writeUnsyncedAgain(): void {
     for (const { file, offset, bytes } of this.possiblyUnsynced) {
@@ -263,8 +301,8 @@ export class Journal<Durable> {
   }
 
   /**
-   * A disk remaps a bad sector when it is written. In a live segment, that must wait until a durable record covers
-   * everything that may be lost. Otherwise the readable zeros would look like the end of the journal.
+   * Overwrites bad sectors, which makes the disk replace them. In a segment that is in use, this must wait until a
+   * durable record shows that data is lost there. Otherwise the zeros would look like the end of the journal.
    */
   private overwriteUnreadable(patches: readonly Patch[]): void {
     for (const { file, offset, bytes } of patches) {
@@ -319,22 +357,21 @@ export class Journal<Durable> {
     this.busy = true
     first.writing = true
     if (!this.write(first.body)) return
-    this.disk.sync(this.segments.file, (error) => this.written(error, first))
+    this.disk.sync(this.segments.file, (error) => this.onFlushSynced(error, first))
   }
 
   /**
-   * Writes a mark: a small record which states that everything before it is synced. The mark itself is not synced. It
-   * is written when the journal is idle after a sync. Without a later record, damage to the last flush would look like
-   * a torn tail.
+   * Writes a mark, if the journal is idle and does not end with one. Without a later record, damage to the last flush
+   * would look like a torn write, and the next startup would silently discard it. The mark itself is not synced.
    */
   mark(): void {
-    if (this.busy || this.rolling || this.marked || this.queue.length > 0 || this.segments.halted) return
+    if (this.busy || this.rolling || this.endsWithMark || this.queue.length > 0 || this.segments.halted) return
 
     const body = this.spareWriters.pop() ?? new Writer()
     this.codec.record(this.dependencies.mark?.() ?? this.dependencies.checkpoint().record, body)
     if (this.fits(body)) {
       this.write(body)
-      this.marked = true
+      this.endsWithMark = true
     }
 
     body.reset()
@@ -355,8 +392,8 @@ export class Journal<Durable> {
   }
 
   /**
-   * Whether the record can go into the last segment. It never can if that has an earlier format version: the journal
-   * must roll first, so that a release which cannot read the new records finds a head that it refuses.
+   * Whether the flush can go into the last segment. A segment of an earlier format version takes no more records. The
+   * journal rolls first, so that an older release finds a head that it refuses, instead of records that it cannot read.
    */
   private fits(body: Writer): boolean {
     if (this.segments.inUse.at(-1)?.version !== formatVersion) return false
@@ -374,20 +411,21 @@ export class Journal<Durable> {
 
     this.offset += length
     this.position += length
-    this.dirty = true
-    this.marked = false
+    this.hasUnsyncedWrites = true
+    this.endsWithMark = false
     if (error !== undefined) this.fail(error)
     return error === undefined
   }
 
   /** Called when the sync of a flush has completed. */
-  private written(error: DiskError | undefined, flush: Flush): void {
+  private onFlushSynced(error: DiskError | undefined, flush: Flush): void {
     this.busy = false
     if (error !== undefined) return this.fail(error)
     this.synced = this.position
-    this.dirty = false
+    this.hasUnsyncedWrites = false
     this.durable += flush.records
 
+    // A record of this epoch is durable now, so bad sectors in the segments in use may be overwritten.
     const patches = this.unreadablePatches.used
     if (patches.length > 0) {
       this.unreadablePatches = { unused: [], used: [] }
@@ -405,31 +443,33 @@ export class Journal<Durable> {
   }
 
   /**
-   * Begins the next segment once the one before it is durable to its end. So a head proves that everything before it
-   * was synced.
+   * Starts to roll, by syncing the current segment to its end. Recovery relies on that: a head proves that everything
+   * before it was synced.
    */
   private roll(): void {
     this.rolling = true
-    if (!this.dirty) return this.advance()
+    if (!this.hasUnsyncedWrites) return this.finishRoll()
 
     this.busy = true
     this.disk.sync(this.segments.file, (error) => {
       this.busy = false
       if (error !== undefined) return this.fail(error)
       this.synced = this.position
-      this.dirty = false
-      this.advance()
+      this.hasUnsyncedWrites = false
+      this.finishRoll()
     })
   }
 
   /** Completes a roll, as soon as the last segment is synced and the next file is ready. */
-  private advance(): void {
+  private finishRoll(): void {
     if (!this.rolling || this.busy || this.segments.halted || !this.segments.nextReady) return
 
     const { record, index } = this.dependencies.checkpoint()
     const head = this.buildHead(this.segments.nextId, record, index)
     const bytes = encodeHead(head, this.options.checksum)
 
+    // The file must hold both copies of the head, and the waiting flush. If it is too small, a larger one is prepared,
+    // and this method is called again.
     const { body } = present(this.queue[0], 'a flush waits for the next segment')
     const neededBytes = 2 * bytes.length + recordLength(body.length, body.payloadLength)
     if (!this.segments.isReadyFor(neededBytes)) return
@@ -438,12 +478,13 @@ export class Journal<Durable> {
     if (error !== undefined) return this.fail(error)
 
     this.offset = bytes.length
-    this.dirty = true
+    this.hasUnsyncedWrites = true
     this.rolling = false
     assert(this.fits(body), 'a flush fits into an empty segment')
     this.flush()
   }
 
+  /** Creates the head for a segment that starts now. `record` is the checkpoint, and `index` the last log index. */
   private buildHead(id: number, record: Durable, index: number): Omit<SegmentHead, 'length'> {
     const out = new Writer()
     this.codec.record(record, out)
@@ -461,12 +502,4 @@ export class Journal<Durable> {
     this.segments.halted = true
     this.dependencies.failed(error)
   }
-}
-
-/** The records of one flush. */
-interface Flush {
-  readonly body: Writer
-  records: number
-  /** Whether its write has begun, after which it takes no more records. */
-  writing: boolean
 }

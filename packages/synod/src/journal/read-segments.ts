@@ -2,10 +2,10 @@ import { DiskError, type Checksum, type Disk } from '../core/index.ts'
 import { encodeHead, type ByteRange, type SegmentFile, type SegmentHead } from './format.ts'
 import { segmentFileName } from './segments.ts'
 
-/**
- * The unit in which unreadable bytes are located: a page, and on most disks a sector. `headAlignment` has the same
- * value.
- */
+// Reads the journal's files (its _segments_) at startup, even from a disk with bad sectors. The last two functions plan
+// the writes with which the journal then stores parts of those files again.
+
+/** The unit in which unreadable bytes are located: a page, and on most disks a sector. */
 const blockBytes = 4096
 
 /** Bytes to write, with their file and offset. */
@@ -26,7 +26,7 @@ export function readSegments(
 ): void {
   const files: SegmentFile[] = []
   const readNext = (): void => {
-    // One file is added for each ID, so their count is the position of the next ID.
+    // The files are read one after the other, so the number of results so far says which ID is next.
     const id = ids[files.length]
     if (id === undefined) return done(files)
 
@@ -48,9 +48,10 @@ function readSegment(disk: Disk, id: number, done: (outcome: SegmentFile | DiskE
       if (!(bytes instanceof DiskError)) return done({ id, bytes, unreadable: [] })
       if (bytes.code !== 'unreadable') return done(bytes)
 
+      // Some sector is bad. Read as much of the file as possible.
       const whole = new Uint8Array(size)
       const unreadable: ByteRange[] = []
-      readAround(disk, name, whole, { from: 0, to: size }, unreadable, (error) => {
+      readAroundBadBlocks(disk, name, whole, { from: 0, to: size }, unreadable, (error) => {
         done(error ?? { id, bytes: whole, unreadable })
       })
     })
@@ -58,9 +59,10 @@ function readSegment(disk: Disk, id: number, done: (outcome: SegmentFile | DiskE
 }
 
 /**
- * Bisects a range that failed to read, down to single blocks. It fills `into`, and adds the bad blocks to `unreadable`.
+ * Reads what it can of a range that has failed to read as a whole. It tries each half, and splits a half that fails
+ * again, down to single blocks. Readable bytes go into `into`, and bad blocks are added to `unreadable`.
  */
-function readAround(
+function readAroundBadBlocks(
   disk: Disk,
   name: string,
   into: Uint8Array,
@@ -69,13 +71,14 @@ function readAround(
   done: (error: DiskError | undefined) => void,
 ): void {
   if (to - from <= blockBytes) {
-    // Merge adjacent bad blocks into one range.
+    // This is a single bad block. If it directly follows the previous bad range, extend that.
     const last = unreadable.at(-1)
     if (last?.to === from) unreadable.splice(-1, 1, { from: last.from, to })
     else unreadable.push({ from, to })
     return done(undefined)
   }
 
+  // `then` is called when the half is finished. Any other error than a bad sector ends the whole read, through `done`.
   const readHalf = (part: ByteRange, then: () => void): void =>
     disk.read(name, part.from, part.to - part.from, (bytes) => {
       if (!(bytes instanceof DiskError)) {
@@ -83,9 +86,10 @@ function readAround(
         return then()
       }
       if (bytes.code !== 'unreadable') return done(bytes)
-      readAround(disk, name, into, part, unreadable, (error) => (error === undefined ? then() : done(error)))
+      readAroundBadBlocks(disk, name, into, part, unreadable, (error) => (error === undefined ? then() : done(error)))
     })
 
+  // Split at a block boundary.
   const middle = from + Math.ceil((to - from) / 2 / blockBytes) * blockBytes
   readHalf({ from, to: middle }, () => readHalf({ from: middle, to }, () => done(undefined)))
 }
@@ -93,31 +97,38 @@ function readAround(
 /** Returns the writes that store this range of the file again, unchanged. They skip the parts that were unreadable. */
 export function readablePatches({ id, bytes, unreadable }: SegmentFile, { from, to }: ByteRange): Patch[] {
   const patches: Patch[] = []
+  const addPatch = (start: number, end: number): void => {
+    if (end > start) patches.push({ file: segmentFileName(id), offset: start, bytes: bytes.slice(start, end) })
+  }
+
   let at = from
-  // The empty gap at the end makes the loop include the part after the last unreadable range.
-  for (const gap of [...unreadable, { from: to, to }]) {
-    const end = Math.min(gap.from, to)
-    if (end > at) patches.push({ file: segmentFileName(id), offset: at, bytes: bytes.slice(at, end) })
+  for (const gap of unreadable) {
+    addPatch(at, Math.min(gap.from, to))
     at = Math.max(at, gap.to)
   }
+  addPatch(at, to)
   return patches
 }
 
 /**
- * Returns the writes that repair a file's unreadable parts: the head where it belongs, and zeros elsewhere. They cover
- * whole blocks, so nothing has to be read first. `head` is undefined if the file is not a segment in use.
+ * Returns the writes that overwrite a file's unreadable blocks, which makes the disk replace the bad sectors. They
+ * cover whole blocks, so nothing has to be read first.
+ *
+ * The blocks are filled with zeros, except where they hold the segment's `head`, which is stored at both ends of the
+ * file. Pass undefined as `head` if the file is not in use.
  */
 export function unreadablePatches(file: SegmentFile, head: SegmentHead | undefined, checksum: Checksum): Patch[] {
   const { id, bytes, unreadable } = file
-  const copy = head === undefined ? undefined : encodeHead(head, checksum)
+  const headBytes = head === undefined ? undefined : encodeHead(head, checksum)
   return unreadable.map(({ from, to }) => {
+    // `bytes` has zeros in the unreadable ranges.
     const patch = bytes.slice(from, to)
-    if (copy !== undefined) {
-      // The head belongs at both ends of the file. Copy the part of it that overlaps this range.
-      for (const offset of [0, bytes.length - copy.length]) {
+    if (headBytes !== undefined) {
+      // For each of the head's two places, copy the part that lies within this range.
+      for (const offset of [0, bytes.length - headBytes.length]) {
         const first = Math.max(from, offset)
-        const end = Math.min(to, offset + copy.length)
-        if (first < end) patch.set(copy.subarray(first - offset, end - offset), first - from)
+        const end = Math.min(to, offset + headBytes.length)
+        if (first < end) patch.set(headBytes.subarray(first - offset, end - offset), first - from)
       }
     }
     return { file: segmentFileName(id), offset: from, bytes: patch }

@@ -19,7 +19,24 @@ import {
 } from './format.ts'
 import { segmentFileName } from './segments.ts'
 
-/** One item of a journal. A `hole` is a synced range that is unreadable. It is corruption, and is never truncated. */
+// Reads a journal at startup, and decides what any invalid data in it means.
+//
+// A journal consists of files called _segments_ (format.ts). Each has a _head_ with a checkpoint of the engine's state,
+// then records, and finally a copy of the head. An _offset_ counts the bytes of one file, and a _position_ counts the
+// record bytes of the whole journal. Every head and record says up to which position the journal was synced when it was
+// written. An idle journal writes a _mark_, a record without data, only to say that.
+//
+// The _tail_ is everything after the highest position that is reported as synced. That gives invalid data two meanings:
+//
+// - In the tail, it is a _torn_ write, which a power loss has interrupted. It is truncated. That is safe, because no
+//   message that depended on it was sent.
+// - Before the tail, it is corruption (Alagappan et al., FAST'18). It is reported as a _hole_, the later records are
+//   still read, and the peers repair the loss.
+//
+// A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is the
+// end of a journal whose newest file is cut off or missing.
+
+/** What the journal holds, in order. A hole is given by its positions. */
 export type Item<Durable> =
   | { readonly type: 'checkpoint'; readonly record: Durable }
   | { readonly type: 'records'; readonly records: readonly Durable[] }
@@ -30,8 +47,9 @@ export interface Scan<Durable> {
   readonly items: readonly Item<Durable>[]
   /** The segments in use, oldest first. */
   readonly segments: readonly SegmentHead[]
-  /** Where the next record goes: position, and offset in the last segment. */
+  /** The position of the next record. */
   readonly position: number
+  /** The offset of the next record, in the last segment's file. */
   readonly offset: number
   /** The greatest epoch seen. An epoch is the number of the startup that wrote a record. */
   readonly epoch: number
@@ -58,30 +76,26 @@ export interface Scan<Durable> {
 }
 
 /**
- * A live record, an invalid range (`records` is undefined), or a lost mark (`records` is empty). `from` and `to` are
- * positions in the whole journal, and `offset` is in the segment's file.
+ * A range of positions, as the first pass over the files finds it. `records` says what it holds:
  *
- * A _mark_ is a record without data, which an idle journal writes to state that everything before it is synced. A
- * record is _live_ if it belongs to the journal, and is not left over from a reused file or a truncated tail.
+ * - The decoded records, if it is valid.
+ * - An empty list, if it is invalid but can only have held a mark. This is a _lost mark_, and no data is missing.
+ * - Undefined, if it is invalid and may have held data.
  */
 interface Piece<Durable> extends ByteRange {
   readonly records: readonly Durable[] | undefined
+  /** The offset of the range in its segment's file. */
   readonly offset: number
   /** The disk could not read these bytes, so it is unknown whether they were torn. */
   readonly isUnreadable: boolean
 }
 
 /**
- * Reads a journal at startup, for `Journal.open`. format.ts describes segments, heads, offsets and positions. The scan
- * first splits each segment into valid and invalid _pieces_, and then decides what each invalid one means.
+ * Reads a journal in two passes. The first splits the segments into valid and invalid pieces, and finds the highest
+ * synced position. The second, `cutTornTail`, decides which invalid pieces are holes.
  *
- * **The tail is everything after the highest position that any record or head reports as synced.** Invalid data in the
- * tail was torn, and is truncated: no message that depended on it was sent. Invalid data before the tail is corruption
- * (Alagappan et al., FAST'18). It is reported as a hole, the later records are still read, and the peers repair it.
- *
- * A range that the disk cannot read is always a hole, because it may have held records, even the last ones. So is
- * the end of a journal whose newest file is truncated or missing, or that does not reach the position `expected`.
- * `expected` is a position that is known to have been synced, or `Infinity` if the files are known to be an older copy.
+ * `expected` is a position that is known to have been synced, so a journal that ends before it has a hole at its end.
+ * It is `Infinity` if the files are known to be an older copy.
  */
 export function* scanInSteps<Durable>(
   files: readonly SegmentFile[],
@@ -92,7 +106,7 @@ export function* scanInSteps<Durable>(
 ): Steps<Scan<Durable>> {
   const segments: SegmentHead[] = []
   const pieces: Piece<Durable>[] = []
-  const state: Scanning = { synced: 0, epoch: 0, files }
+  const state: ScanState = { synced: 0, epoch: 0, files }
   // Where the previous segment ended. It is undefined until the first segment in use is found.
   let position: number | undefined
   let checkpoint: Item<Durable> | undefined
@@ -110,14 +124,17 @@ export function* scanInSteps<Durable>(
     // A head that had to be reconstructed has no checkpoint, and `checkpointLost` as its index.
     const record = head.index === checkpointLost ? undefined : readCheckpoint(head.checkpoint, head.version)
     if (position === undefined) {
-      // The segment was released, and its file has not been used again or removed yet.
+      // This would be the first segment, which needs a checkpoint. Without one, the file is of a released segment, and
+      // is only waiting to be reused or removed.
       if (head.index === checkpointLost) continue
       if (record !== undefined) checkpoint = { type: 'checkpoint', record }
     } else {
-      cutAt(pieces, head.start)
+      // The segment should start where the previous one ended. Drop any overlap, and note any gap as invalid.
+      dropPiecesAfter(pieces, head.start)
       const gap = { from: position, to: head.start, offset: 0, isUnreadable: false }
       if (head.start > position) pieces.push({ ...gap, records: undefined })
-      // After a hole, the checkpoint restores the term and vote that may have been in the hole.
+      // The checkpoint becomes a piece of length 0. After a hole, it restores the term and vote that may have been
+      // lost.
       if (record !== undefined) pieces.push({ ...gap, from: head.start, records: [record] })
     }
 
@@ -133,8 +150,8 @@ export function* scanInSteps<Durable>(
   const lostEnd = last && whyEndIsLost(files, last, end, expected, checksum)
 
   if (expected !== Infinity) state.synced = Math.max(state.synced, expected)
-  // How much is lost is unknown, so pretend that at least one more byte was synced. The next segment then starts after
-  // a gap, which shows the loss to later startups.
+  // If the end is lost, nobody knows how much is missing. Pretend that at least one more byte was synced, which makes
+  // the end a hole. The next segment then starts after a gap, so later startups see the loss too.
   if (lostEnd !== undefined) state.synced = aligned(Math.max(state.synced, end) + 1)
   return { ...cutTornTail(checkpoint, pieces, segments, state, end, fileBytes), lostEnd }
 }
@@ -154,8 +171,8 @@ function whyEndIsLost(
   if (lastFile !== undefined && isCutShort(lastFile, last, last.length + end - last.start, checksum))
     return `${segmentFileName(last.id)} is truncated to ${lastFile.length} bytes`
 
-  // A segment's file is prepared only when the segment before it is started. If a file beyond the next one exists, the
-  // next segment was therefore in use.
+  // A segment's file is prepared only when the segment before it is started. For example, if the last readable segment
+  // is 7 and there is a file for 9, then segment 8 was in use. Its file must then exist, and have room for two heads.
   if (files.some(({ id }) => id > last.id + 1)) {
     const name = segmentFileName(last.id + 1)
     if (next === undefined) return `${name} is missing`
@@ -177,20 +194,21 @@ export function scan<Durable>(
 }
 
 /** The highest synced position and epoch that the heads and records so far have reported. */
-interface Scanning {
+interface ScanState {
   synced: number
   epoch: number
   readonly files: readonly SegmentFile[]
 }
 
 /**
- * A segment ends where the next one starts. Bytes after that were torn, and then truncated by a startup that had no
- * space left in the segment. They are neither a hole nor live, even if they are readable.
+ * Cuts the pieces off at `end`, where the next segment starts. Bytes after that were torn, and a startup discarded them
+ * by continuing in a new segment. They are neither a hole nor part of the journal, even if they are readable.
  */
-function cutAt<Durable>(pieces: Piece<Durable>[], end: number): void {
+function dropPiecesAfter<Durable>(pieces: Piece<Durable>[], end: number): void {
   let last = pieces.at(-1)
   while (last !== undefined && last.to > end) {
     pieces.pop()
+    // If the piece begins before `end`, keep that part. It is incomplete, so it has no valid records.
     const records = isLostMark(last) ? [] : undefined
     if (last.from < end) pieces.push({ ...last, to: end, records })
     last = pieces.at(-1)
@@ -199,13 +217,10 @@ function cutAt<Durable>(pieces: Piece<Durable>[], end: number): void {
 
 /**
  * Reconstructs the head of a segment when both copies are invalid, either from damage or from a power loss while the
- * segment was being started.
+ * segment was being started. Returns undefined if the segment was never in use.
  *
- * - If the segment holds any record, it was in use, and its synced data is read as usual. Only the checkpoint is lost,
- *   and that follows from the earlier segments. The first record is at `position`, where the previous segment ended,
- *   unless part of that segment is lost too.
- * - If it holds no record, it was never started. The exception is a disk that cannot read the heads, since it may be
- *   hiding records too.
+ * Only the checkpoint cannot be reconstructed, and the earlier segments make up for it. `before` is the previous
+ * segment's head, and `position` is where that segment ended.
  */
 function reconstructHead(
   file: SegmentFile,
@@ -225,14 +240,16 @@ function reconstructHead(
   const replacement = { version, id, index: checkpointLost, seed, epoch, checkpoint: new Uint8Array(0) }
 
   if (at === undefined || first === undefined) {
+    // Without any record, the segment was never started, unless unreadable blocks hide its records.
     if (!mayHideRecords(file)) return undefined
     return { ...replacement, start: position, length: headAlignment }
   }
 
-  // The position that offset 0 would have. The head's length is then the distance from there to the segment's start.
+  // The record that was found ties offsets to positions: `origin` is the position that offset 0 would have. If the
+  // segment starts where the previous one ended, the head's length is therefore `position - origin`.
   const origin = first.position - at
-  // Records truncated from the previous segment may still be readable after its end. The start is therefore never
-  // placed earlier than the bytes before this record allow.
+  // But `position` is too high if discarded records were still readable after the previous segment's real end. So limit
+  // the length: the head cannot extend beyond the record. Its length is also a positive multiple of `headAlignment`.
   const lengthMax = Math.min(position - origin, at)
   const length = Math.max(headAlignment, Math.floor(lengthMax / headAlignment) * headAlignment)
   return { ...replacement, start: origin + length, length }
@@ -247,6 +264,8 @@ function mayHideRecords({ id, bytes, unreadable }: SegmentFile): boolean {
 
   // If the head's block is unreadable, records can only be hidden in a further block.
   if (first.from === 0) return first.to > headAlignment || second !== undefined
+
+  // The head's block is readable. If the segment was started, that block at least begins like its head.
   return isHeadOf(bytes, id)
 }
 
@@ -260,7 +279,7 @@ function* scanSegment<Durable>(
   codec: Pick<Codec<unknown, Durable>, 'readRecord'>,
   checksum: Checksum,
   pieces: Piece<Durable>[],
-  state: Scanning,
+  state: ScanState,
 ): Steps<number> {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength)
 
@@ -268,10 +287,11 @@ function* scanSegment<Durable>(
   const end = file.length - head.length
   const positionOf = (offset: number): number => head.start + offset - head.length
 
+  // A record is _live_ if it belongs to the journal. It must have the position that its offset implies, and its epoch
+  // must not be older than the previous record's. An older one was discarded as torn by an earlier startup.
   let epoch = head.epoch
   const liveHeader = (at: number): RecordHeader | undefined => {
     const header = decodeRecordHeader(file, view, at, head.seed, checksum)
-    // A record of an earlier epoch here was truncated as torn by an earlier startup, and has been superseded.
     return header?.position === positionOf(at) && header.epoch >= epoch ? header : undefined
   }
 
@@ -280,14 +300,15 @@ function* scanSegment<Durable>(
     yield
     let header = liveHeader(at)
     if (header === undefined) {
-      // Skip to the next live record, and note the range in between.
+      // Skip to the next live record, and add the range in between as an invalid piece. If there is none, the segment
+      // ends.
       const next = nextRecord(file, at + recordAlignment, end, liveHeader)
       if (next === undefined) break
       header = liveHeader(next)
       const from = positionOf(at)
       const to = positionOf(next)
       const isUnreadable = overlapsAny(unreadable, at, next)
-      const isMark = header !== undefined && !isUnreadable && isMarkAlone(from, header, epoch)
+      const isMark = header !== undefined && !isUnreadable && heldOnlyMark(from, header, epoch)
       pieces.push({ from, to, records: isMark ? [] : undefined, offset: at, isUnreadable })
       at = next
     }
@@ -297,6 +318,7 @@ function* scanSegment<Durable>(
     state.epoch = Math.max(state.epoch, epoch)
     state.synced = Math.max(state.synced, header.synced)
     const length = recordLength(header.control, header.payload)
+    // The header is valid, but the commands may still be damaged. `records` is then undefined.
     const records = decodeBody(file, at, header, codec, checksum)
     const isUnreadable = records === undefined && overlapsAny(unreadable, at, at + length)
     pieces.push({ from: header.position, to: header.position + length, records, offset: at, isUnreadable })
@@ -319,12 +341,13 @@ function overlapsAny(ranges: readonly ByteRange[], from: number, to: number): bo
 }
 
 /**
- * Whether the range before a record can only have held a mark. A flush is written only once all earlier flushes are
- * known to be synced, so anything that it does not report as synced is at most a mark, which holds no data. Either the
- * mark was torn and the flush was not, or the mark was lost later. This does not hold for the first record of an epoch,
- * which knows less about the earlier ones.
+ * Whether the invalid range from position `from` up to the record `next` can only have held a mark.
+ *
+ * A batch of records is written only when all earlier batches are synced, and its header reports that. Marks are not
+ * synced. So whatever lies before `next`, but is not reported as synced by it, is a mark. This does not hold for the
+ * first record after a startup, which has a new epoch and knows less about the earlier writes.
  */
-function isMarkAlone(from: number, next: RecordHeader, epoch: number): boolean {
+function heldOnlyMark(from: number, next: RecordHeader, epoch: number): boolean {
   return next.synced <= from && next.epoch === epoch
 }
 
@@ -347,27 +370,28 @@ function nextRecord(
 }
 
 /**
- * Decides which invalid pieces are holes and which are the torn tail, now that the greatest synced position is known.
+ * The second pass. Turns the pieces into items, up to the first invalid piece in the tail, where the journal is cut
+ * off. Invalid pieces before the tail become holes. `end` is the position at which the first pass ended.
  */
 function cutTornTail<Durable>(
   checkpoint: Item<Durable> | undefined,
   pieces: readonly Piece<Durable>[],
   segments: readonly SegmentHead[],
-  state: Scanning,
+  state: ScanState,
   end: number,
   fileBytes: number,
 ): Scan<Durable> {
   const items: Item<Durable>[] = checkpoint === undefined ? [] : [checkpoint]
   const lost = pieces.findLast(({ isUnreadable }) => isUnreadable)?.to ?? 0
-  const known = Math.max(state.synced, lost)
+  const tailStart = Math.max(state.synced, lost)
 
   let cut = end
   for (const [i, piece] of pieces.entries()) {
     if (piece.records !== undefined) {
       if (!isLostMark(piece)) items.push({ type: 'records', records: piece.records })
-    } else if (piece.from >= known) {
-      // Also truncate a mark that was torn with the tail. The record that startup writes reports a lower synced
-      // position than the mark did, so the next startup could not tell the torn mark from a hole.
+    } else if (piece.from >= tailStart) {
+      // The piece is torn. If a lost mark precedes it, cut that off too. Otherwise the record that this startup writes
+      // next would follow the lost mark, and with its new epoch, a later startup would take the mark for a hole.
       const before = pieces[i - 1]
       cut = before !== undefined && isLostMark(before) ? before.from : piece.from
       break
@@ -376,10 +400,10 @@ function cutTornTail<Durable>(
     }
   }
 
-  // The journal was synced up to there, but nothing readable is left: the end itself is the hole.
-  if (cut < known) {
-    items.push({ type: 'hole', from: cut, to: known })
-    cut = known
+  // The readable data ends before the tail begins, so the rest of the synced range is a hole.
+  if (cut < tailStart) {
+    items.push({ type: 'hole', from: cut, to: tailStart })
+    cut = tailStart
   }
 
   const last = segments.at(-1)

@@ -1,17 +1,22 @@
 import { present, type Disk, type DiskError } from '../core/index.ts'
 import { checkpointLost, type SegmentFile, type SegmentHead } from './format.ts'
 
-const pattern = /^journal-\d{10}$/
+// The journal is stored in files of fixed size, called _segments_. Each begins with a _head_, which summarizes the
+// state at that point, and ends with a copy of the head. An _offset_ counts the bytes of one file, and a _position_
+// counts the record bytes of the whole journal.
+
+const segmentFilePattern = /^journal-\d{10}$/
+/** A new file has this name until it is complete and synced. */
 const temporaryName = 'journal-aside'
-/**
- * The files of released segments are reused, because overwriting a file needs no new space or zero-filling, and avoids
- * the disk stalls of allocation and deletion. At least this many released files are kept, and more while there are at
- * most `filesMax` files in total.
- */
+
+// A segment that is no longer needed is _released_. Its file is kept and reused, because overwriting a file needs no
+// new space or zero-filling, and avoids the disk stalls of allocation and deletion.
+
+/** At least this many released files are kept. More are kept while the total number is within `Segments.filesMax`. */
 const keptFilesMin = 2
 /** The initial and lowest value of `Segments.filesMax`. */
 const filesMaxAtFirst = 8
-/** A journal longer than this had a backlog, and the excess space is freed immediately. */
+/** `filesMax` is not raised beyond this total size. A journal gets that long only through an unusual backlog. */
 const keptBytesMax = 512 * 1024 * 1024
 
 export function segmentFileName(id: number): string {
@@ -19,26 +24,26 @@ export function segmentFileName(id: number): string {
 }
 
 export function isSegmentFileName(name: string): boolean {
-  return pattern.test(name)
+  return segmentFilePattern.test(name)
 }
 
 /** The events that `Segments` reports to its journal. */
 export interface SegmentsDependencies {
   /** The next segment's file is prepared. */
   ready(): void
-  /** `low` means that there is no space for the next file. `ready` ends that. */
+  /** Called with `low` when the next file cannot be created for lack of space, and with `ready` once it could be. */
   room(state: 'ready' | 'low', cause: DiskError | undefined): void
   failed(error: DiskError): void
 }
 
 /**
- * Manages a journal's files: the live segments, the preallocated next one, and the released ones. Only one rename or
- * removal is in progress at a time, and each is durable before the next begins. The oldest segment therefore always
- * disappears first, and a power loss never leaves a gap that looks like corruption.
- *
- * A file goes through this cycle, which `Journal` drives:
+ * Manages a journal's files: the segments in use, the prepared file for the next one, and the released ones. A file
+ * goes through this cycle, which `Journal` drives:
  *
  *     allocated --> next --`advance`--> in use --`cut`--> reusable --> renamed to be the next one, or removed
+ *
+ * Only one rename or removal is in progress at a time, and each is durable before the next begins. The oldest segment
+ * therefore always disappears first, and a power loss never leaves a gap that looks like corruption.
  */
 export class Segments {
   readonly disk: Disk
@@ -56,21 +61,21 @@ export class Segments {
 
   /** Size of the next segment's file. */
   private nextBytes = 0
-  /** The size that the next segment needs. It exceeds the usual size only if the checkpoint is very large. */
+  /** The size that the next segment needs, if the prepared file was too small for its head and first record. Else 0. */
   private neededBytes = 0
   /** The lowest ID that the next segment may have. Set by `skipTo`. */
   private nextIdMin = 0
-  /** The cache of `file`. */
-  private fileId = 0
-  private fileName = segmentFileName(0)
+  /** The segment whose name the getter `file` has cached. */
+  private cachedFileId = 0
+  private cachedFileName = segmentFileName(0)
   /** Released segments, oldest first, still under their names. */
   private reusable: string[] = []
   /** Number of files that the journal needs between two snapshots, so that it can keep reusing the same ones. */
   private filesMax = filesMaxAtFirst
   /** Whether a file is being prepared or removed. */
-  private maintaining = false
+  private isMaintaining = false
   /** Whether a lack of space has been reported. */
-  private low = false
+  private isLowReported = false
 
   constructor(disk: Disk, segmentBytes: number, dependencies: SegmentsDependencies) {
     this.disk = disk
@@ -89,11 +94,11 @@ export class Segments {
   /** The last segment's file name. It is cached, because every write needs it. */
   get file(): string {
     const { lastId } = this
-    if (lastId !== this.fileId) {
-      this.fileId = lastId
-      this.fileName = segmentFileName(lastId)
+    if (lastId !== this.cachedFileId) {
+      this.cachedFileId = lastId
+      this.cachedFileName = segmentFileName(lastId)
     }
-    return this.fileName
+    return this.cachedFileName
   }
 
   /** The value with which the checksums of the last segment's records begin. */
@@ -102,7 +107,7 @@ export class Segments {
   }
 
   /** How many files there are, the next segment included. */
-  private get files(): number {
+  private get fileCount(): number {
     return this.inUse.length + 1 + this.reusable.length
   }
 
@@ -117,16 +122,19 @@ export class Segments {
   }
 
   /**
-   * The smallest index to which a log may be compacted so that the journal, which ends at `position`, then fits in
-   * `bytes`. A segment's `index` is the last log index when it began, or `checkpointLost` if its head was unreadable.
+   * Says how far to compact the log in order to shrink the journal to at most `bytes`. `position` is the journal's end.
+   * If no compaction is enough, it returns the index that releases the most.
+   *
+   * A segment's `index` is the last log index when it began, so compacting up to it releases all earlier segments. A
+   * segment whose head was unreadable has `checkpointLost` instead, and cannot become the first one.
    */
   indexWithin(bytes: number, position: number): number {
-    const known = this.inUse.filter((segment) => segment.index !== checkpointLost)
-    for (const segment of known) if (position - segment.start <= bytes) return segment.index
-    return known.at(-1)?.index ?? 0
+    const candidates = this.inUse.filter((segment) => segment.index !== checkpointLost)
+    for (const segment of candidates) if (position - segment.start <= bytes) return segment.index
+    return candidates.at(-1)?.index ?? 0
   }
 
-  /** The greatest index to which the log may be compacted so that the journal keeps `bytes`, or 0 if it has fewer. */
+  /** The counterpart of `indexWithin`: how far the log may be compacted while at least `bytes` remain, or else 0. */
   indexBefore(bytes: number, position: number): number {
     return this.inUse.findLast(({ index, start }) => index !== checkpointLost && position - start >= bytes)?.index ?? 0
   }
@@ -137,29 +145,35 @@ export class Segments {
   }
 
   /**
-   * Adopts the files found at startup. Files after the last segment were preallocated, or started and torn. Files
-   * before the first one were released. All of them are reused, beginning with the one that already has the next
-   * segment's name.
+   * Adopts the files found at startup. `heads` are those of the segments in use, and `fileBytes` is the last one's
+   * size.
    */
   restore(heads: readonly SegmentHead[], files: readonly SegmentFile[], fileBytes: number): void {
     this.inUse = [...heads]
     this.fileBytes = fileBytes
 
+    // Files before the first segment were released. Files after the last one were prepared, and at most partly written.
+    // All are reused, and the later ones first, because one of them already has the next segment's name.
     const firstId = heads[0]?.id ?? 0
     const beyond = files.filter(({ id }) => id > this.lastId)
     const before = files.filter(({ id }) => id < firstId)
     this.reusable = [...beyond, ...before].map(({ id }) => segmentFileName(id))
   }
 
-  /** Makes the next segment's ID at least `id`. The files in between are left alone until a later startup. */
+  /**
+   * Makes the next segment's ID at least `id`. The files between the last segment and `id` are damaged, and are not
+   * reused until a later startup.
+   */
   skipTo(id: number): void {
     this.nextIdMin = id
+    // The IDs in the names are padded with zeros, so the names compare as the IDs do.
     this.reusable = this.reusable.filter((name) => name < this.file || name >= segmentFileName(id))
   }
 
-  /** Whether the prepared file is large enough. If not, a larger one is made, and `ready` is called again. */
+  /** Whether the next file is prepared and large enough. If it is too small, this starts to prepare a larger one. */
   isReadyFor(bytes: number): boolean {
-    if (!this.nextReady || bytes <= this.nextBytes) return this.nextReady
+    if (!this.nextReady) return false
+    if (bytes <= this.nextBytes) return true
 
     this.neededBytes = bytes
     this.nextReady = false
@@ -187,99 +201,109 @@ export class Segments {
     return this.disk.write(file, 0, bytes) ?? this.disk.write(file, fileBytes - bytes.length, bytes)
   }
 
-  /** Where the last segment's records must end. */
+  /** Where the last segment's records must end, to leave room for the copy of the head. */
   get endOffset(): number {
     return this.fileBytes - this.firstOffset
   }
 
   /** Releases the segments that a log compacted up to `index` does not need. */
   cut(index: number): void {
-    const first = this.inUse.findLastIndex((segment) => segment.index <= index)
-    if (first > 0) {
-      // Keep enough files for a third more segments than this snapshot needed, and for the preallocated next one.
+    const firstNeeded = this.inUse.findLastIndex((segment) => segment.index <= index)
+    if (firstNeeded > 0) {
+      // The next snapshot interval will probably need about as many segments as are in use now. Keep files for a third
+      // more than that, and one for the prepared next segment.
       const wanted = Math.ceil((4 / 3) * this.inUse.length) + 1
       this.filesMax = Math.max(filesMaxAtFirst, Math.min(wanted, keptBytesMax / this.segmentBytes))
 
-      const released = this.inUse.splice(0, first)
+      const released = this.inUse.splice(0, firstNeeded)
       this.reusable.push(...released.map((segment) => segmentFileName(segment.id)))
     }
     this.maintain()
   }
 
-  /** Preallocates the next segment and removes surplus files. Call it again after a failure for lack of space. */
+  /** Prepares the next segment's file, or else removes a surplus file. Call it again after a lack of space. */
   maintain(): void {
-    if (this.maintaining || this.halted) return
+    if (this.isMaintaining || this.halted) return
 
-    if (!this.nextReady) {
-      this.maintaining = true
-      const name = segmentFileName(this.nextId)
-      const done = (error: DiskError | undefined): void => this.onPrepared(error)
-      const oldest = this.reusable[0]
-      if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
-      else this.reuse(oldest, name, done)
-    } else if (this.reusable.length > keptFilesMin && this.files > this.filesMax) {
-      const oldest = present(this.reusable[0], 'there is an old segment')
-      this.maintaining = true
-      this.disk.remove(oldest, (error) => this.syncName(error, () => this.onRemoved(oldest)))
-    }
+    if (!this.nextReady) this.prepareNext()
+    else if (this.reusable.length > keptFilesMin && this.fileCount > this.filesMax) this.removeOldest()
+  }
+
+  private prepareNext(): void {
+    this.isMaintaining = true
+    const name = segmentFileName(this.nextId)
+    const done = (error: DiskError | undefined): void => this.onPrepared(error)
+    const oldest = this.reusable[0]
+    if (oldest === undefined || this.neededBytes > this.segmentBytes) this.allocate(name, undefined, done)
+    else this.reuse(oldest, name, done)
+  }
+
+  private removeOldest(): void {
+    const oldest = present(this.reusable[0], 'there is an old segment')
+    this.isMaintaining = true
+    this.disk.remove(oldest, (error) => this.syncDirectoryAfter(error, () => this.onRemoved(oldest)))
   }
 
   private onRemoved(name: string): void {
-    this.maintaining = false
+    this.isMaintaining = false
     this.reusable = this.reusable.filter((other) => other !== name)
     this.maintain()
   }
 
   private onPrepared(error: DiskError | undefined): void {
-    this.maintaining = false
+    this.isMaintaining = false
 
     // A lack of a resource, such as space, is not fatal. It is reported once, and `maintain` can try again.
     if (error?.lacks !== undefined) {
-      if (!this.low) this.dependencies.room('low', error)
-      this.low = true
+      if (!this.isLowReported) this.dependencies.room('low', error)
+      this.isLowReported = true
       return
     }
     if (error !== undefined) return this.dependencies.failed(error)
 
     this.nextReady = true
-    if (this.low) this.dependencies.room('ready', undefined)
-    this.low = false
+    if (this.isLowReported) this.dependencies.room('ready', undefined)
+    this.isLowReported = false
 
     this.maintain()
     this.dependencies.ready()
   }
 
-  /** Renames an old file for the next segment. A file of another size is removed, and another one is tried. */
+  /** Turns the file `old` into the next segment's file, `name`. It may have that name already. */
   private reuse(old: string, name: string, done: (error: DiskError | undefined) => void): void {
     this.disk.size(old, (size) => {
-      const isError = typeof size === 'object'
-      if (isError) return done(size)
+      // The outcome is either the size or a `DiskError`.
+      if (typeof size !== 'number') return done(size)
 
       if (size !== this.segmentBytes && old === name) {
-        // Replace the file in one step, because recovery concludes from the names whether a segment is missing.
+        // The file has the wrong size, but the right name. Replace it in one step instead of removing it first, because
+        // recovery concludes from a missing name that a segment is lost.
         this.reusable.shift()
         return this.allocate(name, undefined, done)
       }
       if (size !== this.segmentBytes) {
-        this.disk.remove(old, (error) => this.syncName(error, () => this.onRemoved(old)))
+        // Remove the file. `done` is not called, because `onRemoved` starts the preparation again.
+        this.disk.remove(old, (error) => this.syncDirectoryAfter(error, () => this.onRemoved(old)))
         return
       }
 
       this.nextBytes = size
-      const renamed = (error: DiskError | undefined): void =>
-        this.syncName(error, () => {
+      const onRenamed = (error: DiskError | undefined): void =>
+        this.syncDirectoryAfter(error, () => {
           this.reusable = this.reusable.filter((other) => other !== old)
           done(undefined)
         })
-      if (old === name) renamed(undefined)
-      else this.disk.rename(old, name, renamed)
+      if (old === name) onRenamed(undefined)
+      else this.disk.rename(old, name, onRenamed)
     })
   }
 
   /**
-   * Creates a file under a temporary name, and renames it once it is durable. It has room for both copies of `head`.
+   * Creates a file under a temporary name, and renames it once it is durable. `head` is given only for the first
+   * segment of a new journal, and is written into the file before the rename.
    */
   private allocate(name: string, head: Uint8Array | undefined, done: (error: DiskError | undefined) => void): void {
+    // The size is a multiple of the usual one. A head is stored twice.
     const needed = head === undefined ? this.neededBytes : 2 * head.length
     const size = Math.max(1, Math.ceil(needed / this.segmentBytes)) * this.segmentBytes
     this.nextBytes = size
@@ -298,16 +322,16 @@ export class Segments {
     })
   }
 
-  /** Called with the outcome of a rename or removal. Makes it durable before anything else happens. */
-  private syncName(error: DiskError | undefined, then: () => void): void {
+  /** Takes the outcome of a rename or removal, makes that change durable, and calls `then`. Any error is fatal. */
+  private syncDirectoryAfter(error: DiskError | undefined, then: () => void): void {
     if (error !== undefined) {
-      this.maintaining = false
+      this.isMaintaining = false
       return this.dependencies.failed(error)
     }
 
     this.disk.syncDirectory((syncError) => {
       if (syncError === undefined) return then()
-      this.maintaining = false
+      this.isMaintaining = false
       this.dependencies.failed(syncError)
     })
   }

@@ -11,8 +11,11 @@ import { noBytes, RequestReader, TooDeep, TooMany } from './protobuf.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
 // The protobuf codecs for the requests of etcd's KV service. The client writes them, and the server reads them. The
-// numbers are the field numbers in etcd's rpc.proto. `ProtoWriter` works backward, so each `write…` function lists the
-// fields in descending order, and each list from its last element.
+// numbers are the field numbers in etcd's rpc.proto.
+//
+// `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is read between
+// `enter` and `leave`, and written between `begin` and `end`. `ProtoWriter` works backward, so each `write…` function
+// lists the fields in descending order, and each list from its last element.
 
 /** etcdserverpb.CompactionRequest */
 export interface CompactionRequest {
@@ -221,6 +224,7 @@ function readCompare(input: ProtoReader): Compare {
   return { result, target, key, rangeEnd, operand }
 }
 
+/** The field number of each kind of operand in a Compare. */
 const operandFields = {
   version: 4,
   createRevision: 5,
@@ -232,10 +236,10 @@ const operandFields = {
 function writeCompare(out: ProtoWriter, compare: Compare): void {
   const { operand } = compare
   out.bytes(64, compare.rangeEnd)
-  // A oneof field is normally written even if it is zero, because the choice of field matters. For a comparison, zero
-  // and absent are equivalent.
-  if (operand?.field === 'value') out.element(7, operand.bytes)
-  else if (operand?.field === 'lease') out.bigint(8, operand.id)
+  // `number` and `bigint` omit a zero. Strictly, this alternative of a `oneof` should be written anyway. But a
+  // comparison treats a missing operand as zero, so the result is the same.
+  if (operand?.field === 'value') out.element(operandFields.value, operand.bytes)
+  else if (operand?.field === 'lease') out.bigint(operandFields.lease, operand.id)
   else if (operand !== undefined) out.number(operandFields[operand.field], operand.number)
   out.bytes(3, compare.key)
   out.number(2, compare.target)
@@ -243,8 +247,8 @@ function writeCompare(out: ProtoWriter, compare: Compare): void {
 }
 
 /**
- * A member rejects a transaction that nests more than 128 levels, as having too many operations. Decoding
- * stops soon after, because a 1 MB message can nest 300,000 levels and overflow any stack.
+ * The deepest nesting that is decoded. A 1 MB message can nest 300,000 levels, which would overflow any stack. A member
+ * rejects more than 128 levels anyway, as too many operations, so this limit is just above that.
  */
 const depthMax = 130
 
@@ -254,8 +258,17 @@ export function readTxn(input: ProtoReader, depth = 1): TxnRequest {
 }
 
 /**
- * Throws `TooMany` as soon as the transaction is known to exceed a limit. `operationsMax` counts as in `checkTxn`, which
- * lets nested transactions multiply. `totalMax` therefore limits the comparisons and operations of all levels together.
+ * A `RequestReader` limits the number of fields in a request. Each operation of a transaction raises that limit by this
+ * much, which is about twice the fields of the largest operation: a range with every option set.
+ */
+const fieldsPerOperation = 32
+
+/**
+ * Reads a client's transaction, and throws `TooMany` as soon as it exceeds one of two limits:
+ *
+ * - `operationsMax` is etcd's limit on the length of each list. A nested transaction gets what its parent leaves of it.
+ * - `totalMax` limits the comparisons and operations of all levels together. It is needed because each of many nested
+ *   transactions gets the same remainder of `operationsMax`, so their total could be far larger.
  */
 export function readTxnWithin(message: Uint8Array, operationsMax: number, totalMax: number): TxnRequest {
   const input = new RequestReader(message)
@@ -271,40 +284,39 @@ export function readTxnWithin(message: Uint8Array, operationsMax: number, totalM
   return readNestedTxn(input, 1, operationsMax, countOperation)
 }
 
-/** Each operation raises the limit on a request's fields by about twice what a range with every option has. */
-const fieldsPerOperation = 32
-
 /**
- * Reads a transaction at one depth of nesting. `left` is how many elements each of its lists may have, and
- * `countOperation` is called before each element is read.
+ * Reads a transaction at one depth of nesting. Each of its lists may have at most `listMax` elements. `countOperation`
+ * is called before each element is read.
  */
-function readNestedTxn(input: ProtoReader, depth: number, left: number, countOperation?: () => void): TxnRequest {
+function readNestedTxn(input: ProtoReader, depth: number, listMax: number, countOperation?: () => void): TxnRequest {
   if (depth > depthMax) throw new TooDeep(`a transaction nests more than ${depthMax} levels`)
 
   const compare: Compare[] = []
   const success: RequestOp[] = []
   const failure: RequestOp[] = []
   for (let field = input.next(); field !== 0; field = input.next()) {
+    // Fields 1, 2 and 3 are the lists `compare`, `success` and `failure`.
     if (field > 3) {
       input.skip()
       continue
     }
 
-    // Fields 1, 2 and 3 are the lists `compare`, `success` and `failure`.
+    const isCompare = field === 1
     const branch = field === 2 ? success : failure
-    const spent = (field === 1 ? compare.length : branch.length) + 1
-    if (spent > left) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
+    const newLength = (isCompare ? compare.length : branch.length) + 1
+    if (newLength > listMax) throw new TooMany('the transaction exceeds --max-txn-ops: split it')
     countOperation?.()
 
     const outer = input.enter()
-    if (field === 1) compare.push(readCompare(input))
-    else branch.push(readRequestOp(input, depth, left - spent, countOperation))
+    if (isCompare) compare.push(readCompare(input))
+    else branch.push(readRequestOp(input, depth, listMax - newLength, countOperation))
     input.leave(outer)
   }
   return { type: 'txn', compare, success, failure }
 }
 
-function readRequestOp(input: ProtoReader, depth: number, left: number, countOperation?: () => void): RequestOp {
+/** Reads one operation. Fields 1 to 4 are its alternatives. If several are present, the last one counts. */
+function readRequestOp(input: ProtoReader, depth: number, listMax: number, countOperation?: () => void): RequestOp {
   let op: RequestOp
   for (let field = input.next(); field !== 0; field = input.next()) {
     if (field > 4) {
@@ -316,7 +328,7 @@ function readRequestOp(input: ProtoReader, depth: number, left: number, countOpe
     if (field === 1) op = readRange(input)
     else if (field === 2) op = readPut(input)
     else if (field === 3) op = readDeleteRange(input)
-    else op = readNestedTxn(input, depth + 1, left, countOperation)
+    else op = readNestedTxn(input, depth + 1, listMax, countOperation)
     input.leave(outer)
   }
   return op
@@ -332,6 +344,9 @@ export function writeTxn(out: ProtoWriter, request: TxnRequest): void {
   }
 }
 
+/**
+ * Writes an operation as two nested messages: the request is a field of a RequestOp, which is an element of `field`.
+ */
 function writeRequestOp(out: ProtoWriter, field: number, op: RequestOp): void {
   const mark = out.begin()
   if (op !== undefined) {

@@ -2,9 +2,12 @@ import type { DeleteRangeResult, KeyValue, RangeResult, TxnResult } from './requ
 import { noBytes, TooDeep } from './protobuf.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
-// The protobuf codecs for the responses of etcd's KV service. The server writes them from the store's results, and the
-// client reads them. The numbers are the field numbers in etcd's rpc.proto. `ProtoWriter` works backward, so fields are
-// written in descending order, lists from their last element, and the header (field 1) last.
+// The protobuf codecs for the responses of etcd's KV service. The server writes them from the store's _results_, which
+// have no header yet, and the client reads them as _responses_. The numbers are the field numbers in etcd's rpc.proto.
+//
+// `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is read between
+// `enter` and `leave`, and written between `begin` and `end`, which takes its field number. `ProtoWriter` works
+// backward, so fields are written in descending order, lists from their last element, and the header (field 1) last.
 
 /** etcdserverpb.ResponseHeader */
 export interface ResponseHeader {
@@ -14,7 +17,6 @@ export interface ResponseHeader {
   readonly raftTerm: number
 }
 
-/** The responses, as a client reads them. */
 export interface RangeResponse extends Omit<RangeResult, 'revision'> {
   readonly header: ResponseHeader
 }
@@ -36,7 +38,7 @@ export interface TxnResponse {
   readonly responses: readonly ResponseOp[]
 }
 
-/** etcdserverpb.ResponseOp */
+/** The response to one operation of a transaction. It is undefined if the server sent an empty one. */
 export type ResponseOp = RangeResponse | PutResponse | DeleteRangeResponse | TxnResponse | undefined
 
 /** A header without any values. */
@@ -89,6 +91,7 @@ export function readHeader(input: ProtoReader): ResponseHeader {
   return { clusterId, memberId, revision, raftTerm }
 }
 
+/** Writes a KeyValue as the nested message `field`. `writeKeyValueFields` writes it as a message by itself. */
 export function writeKeyValue(out: ProtoWriter, field: number, kv: KeyValue): void {
   const mark = out.begin()
   writeKeyValueFields(out, kv)
@@ -104,6 +107,7 @@ export function writeKeyValueFields(out: ProtoWriter, kv: KeyValue): void {
   out.bytes(1, kv.key)
 }
 
+/** Reads a KeyValue that is a nested message. `readKeyValueFields` reads one that is a message by itself. */
 export function readKeyValue(input: ProtoReader): KeyValue {
   const outer = input.enter()
   const kv = readKeyValueFields(input)
@@ -229,17 +233,14 @@ export function readDeleteRangeResponse(input: ProtoReader): DeleteRangeResponse
   return { type: 'deleteRange', header, deleted, prevKvs }
 }
 
-/**
- * Writes all fields of a TxnResponse except its header. An operation's header has only the revision so far. A nested
- * transaction's header is present but empty.
- */
+/** Writes all fields of a TxnResponse except its header. */
 export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succeeded' | 'responses'>): void {
   for (let i = result.responses.length - 1; i >= 0; i--) {
     const response = result.responses[i]
     if (response === undefined) continue
 
-    // The response is wrapped twice: as a field of a ResponseOp, and that as an element of `responses`. Both messages
-    // end at the same byte, so they share one mark.
+    // The response is nested twice: it is a field of a ResponseOp, which is an element of the list in field 3. Both
+    // messages end at the same byte, so one mark serves for both calls of `end`.
     const mark = out.begin()
     switch (response.type) {
       case 'range':
@@ -259,6 +260,7 @@ export function writeTxnResult(out: ProtoWriter, result: Pick<TxnResult, 'succee
         break
       case 'txn':
         writeTxnResult(out, response)
+        // The header of a nested transaction is present, but empty.
         out.element(1, noBytes)
         out.end(4, mark)
         break
@@ -289,6 +291,9 @@ export function readTxnResponse(input: ProtoReader, depth = 1): TxnResponse {
   return { type: 'txn', header, succeeded, responses }
 }
 
+/**
+ * Reads the response to one operation. Fields 1 to 4 are its alternatives. If several are present, the last one counts.
+ */
 function readResponseOp(input: ProtoReader, depth: number): ResponseOp {
   let op: ResponseOp
   for (let field = input.next(); field !== 0; field = input.next()) {

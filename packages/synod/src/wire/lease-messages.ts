@@ -2,9 +2,12 @@ import { emptyHeader, readHeader } from './kv-responses.ts'
 import type { ResponseHeader } from './kv-responses.ts'
 import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 
-// The protobuf codecs for etcd's Lease service. The numbers are the field numbers in etcd's rpc.proto. `ProtoWriter`
-// works backward, so fields are written in descending order, and lists from their last element. `input.next()` returns
-// the number of the next field, or 0 at the end of the message.
+// The protobuf codecs for etcd's Lease service. A lease expires after its time to live (TTL), unless it is kept alive.
+// The numbers in the calls are the field numbers in etcd's rpc.proto.
+//
+// `input.next()` returns the number of the next field, or 0 at the end of the message. A nested message is read between
+// `enter` and `leave`, and written between `begin` and `end`, which takes its field number. `ProtoWriter` works
+// backward, so fields are written in descending order, and lists from their last element.
 
 // The server's side
 
@@ -68,6 +71,7 @@ export function writeKeepAlive(out: ProtoWriter, id: bigint, seconds: number): v
 
 // The client's side
 
+/** Writes a LeaseGrantRequest. The TTL is in seconds, and an ID of 0 lets the server choose one. */
 export function writeLeaseGrant(out: ProtoWriter, { ttl, id }: { readonly ttl: number; readonly id: bigint }): void {
   out.bigint(2, id)
   out.number(1, ttl)
@@ -83,14 +87,18 @@ export function writeTimeToLiveRequest(out: ProtoWriter, { id, keys }: TimeToLiv
   out.bigint(1, id)
 }
 
-/** A LeaseGrantResponse, a LeaseKeepAliveResponse or a LeaseTimeToLiveResponse; times in seconds. */
+/**
+ * A LeaseGrantResponse, a LeaseKeepAliveResponse or a LeaseTimeToLiveResponse. They share their first three fields, so
+ * one reader serves for all. Times are in seconds.
+ */
 export interface LeaseAnswer {
   readonly header: ResponseHeader
   readonly id: bigint
   /** The remaining TTL. Zero or less means that the lease has expired or was revoked. */
   readonly ttl: number
-  /** The TTL that the lease was granted with. Only a LeaseTimeToLiveResponse has this and `keys`. */
+  /** The TTL that the lease was granted with. Only in a LeaseTimeToLiveResponse. */
   readonly granted: number
+  /** The keys that are attached to the lease. Only in a LeaseTimeToLiveResponse. */
   readonly keys: readonly Uint8Array[]
 }
 
@@ -120,7 +128,7 @@ export function readLeases(input: ProtoReader): bigint[] {
       continue
     }
 
-    // Field 2 is a nested LeaseStatus message, which has its ID in field 1, as the requests do.
+    // Field 2 is a nested LeaseStatus message. It has the ID in field 1, which is where `readLeaseId` expects it.
     const outer = input.enter()
     ids.push(readLeaseId(input))
     input.leave(outer)

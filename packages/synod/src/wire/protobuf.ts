@@ -1,11 +1,9 @@
-/**
- * The protobuf wire format, read in place and written in one pass. The codecs for keys, watches and leases use these
- * two classes directly, because a reflection-based library takes ten to thirty times as long per message.
- *
- * A message is a sequence of fields. Each starts with a tag, `field number << 3 | wire type`, and the wire type says
- * how the value is encoded. Tags, lengths and integers are varints: seven bits per byte, the lowest first, with the
- * top bit set in every byte but the last.
- */
+// The protobuf wire format. The codecs for keys, watches and leases use `ProtoReader` and `ProtoWriter` directly,
+// because a reflection-based library takes ten to thirty times as long per message.
+//
+// A message is a sequence of fields. Each starts with a tag, `field number << 3 | wire type`, and the wire type says
+// how the value is encoded. Tags, lengths and integers are varints: seven bits per byte, the lowest first, with the
+// top bit set in every byte but the last.
 
 /** The bytes are not a message of the expected type. */
 export class WireError extends Error {
@@ -18,7 +16,10 @@ export class TooDeep extends WireError {}
 /** A message has more elements than the reader accepts. Decoding stops at the first one too many. */
 export class TooMany extends WireError {}
 
-/** The longest list in a request, other than in a transaction. Valid ones have two watch filters or eight URLs. */
+/**
+ * The maximum length of a list in a request, other than in a transaction. Valid lists are far shorter: they have at
+ * most two watch filters or eight URLs.
+ */
 export const listLengthMax = 1024
 
 /** A message is too large to send. The error uses grpc-go's wording, followed by advice. */
@@ -63,8 +64,9 @@ export const noBytes: Uint8Array = new Uint8Array(0)
  */
 export class ProtoReader {
   private readonly source: Uint8Array
-  /** The offset of the next byte, and the end of the message or nested message that is being read. */
+  /** The offset of the next byte. */
   private at: number
+  /** The end of the message or nested message that is being read. */
   private end: number
   /** The wire type of the current field. */
   private wireType = 0
@@ -105,7 +107,10 @@ export class ProtoReader {
     return this.low | 0
   }
 
-  /** Reads the values of a repeated enum from this field, which may be packed or hold a single value. */
+  /**
+   * Adds the values of a repeated enum field to `into`. A sender may write each value as a field of its own, or _pack_
+   * several values into one field.
+   */
   enumerations(into: number[]): void {
     if (this.wireType !== delimitedType) {
       addElement(into, this.enumeration())
@@ -194,7 +199,7 @@ export class ProtoReader {
         this.skipBytes(4)
         break
       default:
-        // proto3 has no groups, so no client of this API sends one.
+        // This includes the obsolete wire types for groups. proto3 has no groups, so no client of this API sends one.
         throw new WireError(`proto: illegal wireType ${this.wireType}`)
     }
   }
@@ -229,14 +234,20 @@ export class ProtoReader {
 
       const byte = source[at++] ?? 0
       const bits = byte & 0x7f
-      // The fifth byte straddles the two halves, and the tenth has space for only one bit.
-      if (shift < 28) low |= bits << shift
-      else if (shift === 28) {
+      if (shift < 28) {
+        low |= bits << shift
+      } else if (shift === 28) {
+        // Of the fifth byte, four bits belong to the low half and three to the high half.
         low |= bits << 28
         high = bits >>> 4
-      } else if (shift < 63) high |= bits << (shift - 32)
-      else if (bits > 1) throw new WireError('proto: integer overflow')
-      else high |= bits << 31
+      } else if (shift < 63) {
+        high |= bits << (shift - 32)
+      } else {
+        // The tenth byte has room for only one more bit, the 64th.
+        if (bits > 1) throw new WireError('proto: integer overflow')
+        high |= bits << 31
+      }
+
       if (byte < 0x80) break
     }
 
@@ -247,11 +258,12 @@ export class ProtoReader {
 }
 
 /**
- * Reads a client's request. Any field may be repeated, so without a limit on their number one
- * request could fill the heap, or take seconds to decode.
+ * Reads a client's request, and limits the number of its fields. Protobuf allows any field to be repeated, so without a
+ * limit one request could fill the heap, or take seconds to decode.
  */
 export class RequestReader extends ProtoReader {
   private fields = 0
+  /** The reader of a transaction raises this limit for each operation. */
   fieldsMax: number = listLengthMax
 
   override next(): number {
@@ -277,7 +289,7 @@ export class ProtoWriter {
   /** The offset of the first byte written so far. The message extends from here to the end of the buffer. */
   private at: number
   /** The view that `finish` returned last. */
-  private view: Uint8Array
+  private lastResult: Uint8Array
   /** The maximum length of a message. */
   readonly bytesMax: number
 
@@ -285,7 +297,7 @@ export class ProtoWriter {
     this.bytesMax = bytesMax
     this.buffer = new Uint8Array(initialBufferBytes)
     this.at = initialBufferBytes
-    this.view = noBytes
+    this.lastResult = noBytes
   }
 
   reset(): this {
@@ -299,11 +311,11 @@ export class ProtoWriter {
    * most responses.
    */
   finish(): Uint8Array {
-    const { view, buffer, at } = this
-    if (view.buffer === buffer.buffer && view.byteOffset === at) return view
+    const { lastResult, buffer, at } = this
+    if (lastResult.buffer === buffer.buffer && lastResult.byteOffset === at) return lastResult
 
-    this.view = buffer.subarray(at)
-    return this.view
+    this.lastResult = buffer.subarray(at)
+    return this.lastResult
   }
 
   flag(field: number, value: boolean): void {
@@ -315,6 +327,7 @@ export class ProtoWriter {
   /** Writes an integer between −2^53 and 2^53 as an int64, uint64 or enum. */
   number(field: number, value: number): void {
     if (value === 0) return
+    // A value below 0x80 is a varint of one byte. Any other is passed as its low and its high 32 bits.
     if (value > 0 && value < 0x80) this.writeByte(value)
     else this.writeVarint(value >>> 0, Math.floor(value / twoTo32) >>> 0)
     this.writeTag(field, varintType)
@@ -326,14 +339,15 @@ export class ProtoWriter {
   }
 
   /**
-   * Writes the integer that is the chosen alternative of a oneof. Unlike other fields, it is written even if it is 0.
+   * Like `bigint`, but also writes a 0. Use it for the chosen alternative of a `oneof`, where omitting the field would
+   * lose the choice.
    */
   chosen(field: number, value: bigint): void {
     this.packed(value)
     this.writeTag(field, varintType)
   }
 
-  /** One number of a packed field, between `begin` and `end`. */
+  /** Writes an integer without a tag. A packed list is a sequence of these, between `begin` and `end`. */
   packed(value: bigint): void {
     if (value >= 0n && value < 0x8000_0000n) this.writeVarint(Number(value), 0)
     else this.writeVarint(Number(BigInt.asUintN(32, value)), Number(BigInt.asUintN(32, value >> 32n)))
@@ -347,7 +361,7 @@ export class ProtoWriter {
     if (value !== '') this.element(field, encoder.encode(value))
   }
 
-  /** One element of a repeated field, or of a oneof: written even if it is empty. */
+  /** Like `bytes`, but also writes an empty value. Use it for an element of a list, or an alternative of a `oneof`. */
   element(field: number, value: Uint8Array): void {
     this.raw(value)
     this.writeLength(value.length)
@@ -367,6 +381,7 @@ export class ProtoWriter {
     return this.buffer.length - this.at
   }
 
+  /** Completes the nested message that began at `mark`, by writing its length and its tag in front of it. */
   end(field: number, mark: number): void {
     this.writeLength(this.buffer.length - this.at - mark)
     this.writeTag(field, delimitedType)
@@ -388,6 +403,7 @@ export class ProtoWriter {
     this.buffer[--this.at] = value
   }
 
+  /** Writes a 64-bit number, given as two unsigned 32-bit halves. Each step shifts both halves right by seven bits. */
   private writeVarint(low: number, high: number): void {
     this.reserve(varintBytesMax)
 
@@ -416,6 +432,7 @@ export class ProtoWriter {
     const needed = used + bytes
     if (needed > this.bytesMax) throw new TooLong(needed, this.bytesMax)
 
+    // Double the buffer, or grow it to what is needed plus some room for tags, but never beyond `bytesMax`.
     const preferred = Math.max(this.buffer.length * 2, needed + 1024)
     const larger = new Uint8Array(Math.max(needed, Math.min(this.bytesMax, preferred)))
     larger.set(this.buffer.subarray(this.at), larger.length - used)

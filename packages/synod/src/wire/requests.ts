@@ -1,3 +1,8 @@
+// The requests and results of etcd's key-value API.
+//
+// The store has a _revision_, which increases with each write. Each key remembers the revision at which it was created
+// (`createRevision`) and last modified (`modRevision`), and how often it was written (`version`).
+
 /**
  * Reads a key or a range of keys. The fields are those of etcd's `RangeRequest`, where an unset byte field is empty and
  * an unset number is 0. `rangeOf` creates one.
@@ -7,13 +12,19 @@ export interface RangeRequest {
   readonly key: Uint8Array
   /** The exclusive end of the range. Empty selects only `key`, and a single zero byte means no upper bound. */
   readonly rangeEnd: Uint8Array
+  /** The maximum number of keys to return, or 0 for no limit. */
   readonly limit: number
+  /** The revision to read at, or 0 for the newest. */
   readonly revision: number
+  /** One of `sortOrders`. */
   readonly sortOrder: number
+  /** One of `sortTargets`. */
   readonly sortTarget: number
+  /** Whether the member may respond from its own state, which is faster but may be stale. */
   readonly serializable: boolean
   readonly keysOnly: boolean
   readonly countOnly: boolean
+  // These four leave out keys by their revisions. 0 means no bound.
   readonly minModRevision: number
   readonly maxModRevision: number
   readonly minCreateRevision: number
@@ -50,8 +61,11 @@ export interface PutRequest {
   readonly value: Uint8Array
   /** The ID of the lease to attach the key to, or `0n` for none. */
   readonly lease: bigint
+  /** Whether to return the key as it was before. */
   readonly prevKv: boolean
+  /** Whether to keep the key's current value instead of setting `value`. */
   readonly ignoreValue: boolean
+  /** Whether to keep the key's current lease instead of setting `lease`. */
   readonly ignoreLease: boolean
 }
 
@@ -68,22 +82,26 @@ export function putOf(
 export interface DeleteRangeRequest {
   readonly type: 'deleteRange'
   readonly key: Uint8Array
+  /** As in `RangeRequest`. */
   readonly rangeEnd: Uint8Array
+  /** Whether to return the deleted keys with their values. */
   readonly prevKv: boolean
 }
 
 /**
- * The value that a `Compare` tests against. If `field` does not match the comparison's target, the operand counts as 0,
- * or as empty for a value.
+ * The value that a `Compare` tests against. etcd's format lets a client send an operand whose `field` is not the
+ * comparison's `target`. Such an operand counts as 0, or as empty if the target is the value.
  */
 export type CompareOperand =
   | { readonly field: 'version' | 'createRevision' | 'modRevision'; readonly number: number }
   | { readonly field: 'value'; readonly bytes: Uint8Array }
   | { readonly field: 'lease'; readonly id: bigint }
 
-/** A condition of a transaction, as in etcd's `Compare`. */
+/** A condition of a transaction, such as "the version (`target`) of `key` is greater than (`result`) 3 (`operand`)". */
 export interface Compare {
+  /** The operator: one of `compareResults`. */
   readonly result: number
+  /** What is compared: one of `compareTargets`. */
   readonly target: number
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
@@ -161,7 +179,7 @@ export interface TxnResult {
 /** The result of one request in a transaction. */
 export type ResponseOp = RangeResult | PutResult | DeleteRangeResult | TxnResult
 
-/** Whether neither branch writes. Such a transaction is served as a read, without being proposed. */
+/** Whether neither branch writes. Such a transaction is served as a read, and does not go through the log. */
 export function isReadOnly(request: TxnRequest): boolean {
   return [request.success, request.failure].every((branch) =>
     branch.every((op) => op?.type === 'range' || (op?.type === 'txn' && isReadOnly(op))),

@@ -14,6 +14,7 @@ import type { ProtoReader, ProtoWriter } from './protobuf.ts'
 export interface WatchCreate {
   readonly type: 'create'
   readonly key: Uint8Array
+  /** The exclusive end of the range of keys to watch. If it is empty, only `key` is watched. */
   readonly rangeEnd: Uint8Array
   /** The first revision to report. 0 means from now on. */
   readonly startRevision: number
@@ -23,6 +24,7 @@ export interface WatchCreate {
   readonly filters: readonly number[]
   /** Whether each event should include the key's previous value. */
   readonly prevKv: boolean
+  /** Identifies the watch within its stream. With 0, the server chooses an ID. */
   readonly watchId: bigint
   /** Whether the server may split a large response into several. */
   readonly fragment: boolean
@@ -118,6 +120,7 @@ export function writeWatchCreate(out: ProtoWriter, request: Omit<WatchCreate, 't
   out.bigint(7, request.watchId)
   out.flag(6, request.prevKv)
   if (request.filters.length > 0) {
+    // The filters are a packed list: one field that holds all the numbers.
     const list = out.begin()
     for (const filter of request.filters.toReversed()) out.packed(BigInt(filter))
     out.end(5, list)
@@ -136,11 +139,12 @@ export function writeWatchCancel(out: ProtoWriter, watchId: bigint): void {
   out.end(2, mark)
 }
 
-/** A WatchResponse without its header and events. */
+/** The status fields of a WatchResponse, which are all but its header and its events. */
 export interface WatchAnswer {
   readonly watchId: bigint
   readonly created?: boolean
   readonly canceled?: boolean
+  /** If the watch was canceled because its events are no longer stored, the revision up to which they were dropped. */
   readonly compactRevision?: number
   readonly cancelReason?: string
   /** True if this is part of a split response, and more parts follow. */
@@ -162,7 +166,7 @@ export function writeWatchAnswer(out: ProtoWriter, answer: WatchAnswer): void {
   out.bigint(2, answer.watchId)
 }
 
-/** An event, as an element of a WatchResponse. A deletion has version 0. */
+/** Writes one event of a WatchResponse. The store reports a deleted key with version 0. */
 export function writeWatchEvent(out: ProtoWriter, kv: KeyValue, prevKv: KeyValue | undefined): void {
   const mark = out.begin()
   if (prevKv !== undefined) writeKeyValue(out, 3, prevKv)
@@ -228,6 +232,7 @@ export function readWatchResponse(input: ProtoReader): WatchResponse {
   return { header, ...answer, events }
 }
 
+/** The default for an event that lacks its key. */
 const noKeyValue: KeyValue = { key: noBytes, createRevision: 0, modRevision: 0, version: 0, value: noBytes, lease: 0n }
 
 function readWatchEvent(input: ProtoReader): WatchedEvent {

@@ -18,8 +18,11 @@ import {
 } from '../../core/index.ts'
 import type { Durable, HardState, Message, Position, Rejection, Repair } from './messages.ts'
 
-// These tags are part of the wire and disk formats, so they are never reused.
-const messages = {
+// The binary format of Raft's messages and journal records, whose fields messages.ts describes. `u8` and `u53` are
+// unsigned integers of that many bits.
+
+// These tags are part of the wire and disk formats, so a number must never be reused for something else.
+const messageTags = {
   requestVote: 1,
   vote: 2,
   appendEntries: 3,
@@ -29,17 +32,18 @@ const messages = {
   askTerm: 7,
   tellTerm: 8,
 } as const
-const records = {
+const recordTags = {
   hardState: 1,
   entries: 2,
   snapshot: 3,
   checkpoint: 4,
   repairing: 5,
   repaired: 6,
+  // Not a type of its own: a `hardState` record that also has a commit index.
   committed: 7,
 } as const
 
-/** The least that an encoded entry occupies. `readList` uses it to reject a count that the input cannot hold. */
+/** A log entry has at least an 8-byte term and a kind byte. `readList` uses this to reject an impossible count. */
 const entryBytesMin = 9
 
 /**
@@ -54,11 +58,12 @@ export const raftCodec: Codec<Message, Durable> = {
   readRecord,
   // Appends with entries are bulk messages, which votes and heartbeats may overtake.
   urgency: (message) => (message.type === 'appendEntries' && message.entries.length > 0 ? 'bulk' : 'urgent'),
+  // The host must transfer this snapshot before it delivers the message.
   attachment: (message) => (message.type === 'installSnapshot' ? message.snapshot : undefined),
 }
 
 function writeMessage(message: Message, out: Writer): void {
-  out.u8(messages[message.type])
+  out.u8(messageTags[message.type])
   switch (message.type) {
     case 'requestVote':
       out.u53(message.term)
@@ -104,11 +109,11 @@ function writeMessage(message: Message, out: Writer): void {
   }
 }
 
-/** The properties of each literal are evaluated in order, so they must stay in the order of `writeMessage`. */
+/** Each object literal reads its fields as it is evaluated, so they must stay in the order of `writeMessage`. */
 function readMessage(input: Reader): Message {
   const tag = input.u8()
   switch (tag) {
-    case messages.requestVote:
+    case messageTags.requestVote:
       return {
         type: 'requestVote',
         term: input.u53(),
@@ -117,9 +122,9 @@ function readMessage(input: Reader): Message {
         preVote: input.flag(),
         transfer: input.flag(),
       }
-    case messages.vote:
+    case messageTags.vote:
       return { type: 'vote', term: input.u53(), granted: input.flag(), preVote: input.flag() }
-    case messages.appendEntries:
+    case messageTags.appendEntries:
       return {
         type: 'appendEntries',
         term: input.u53(),
@@ -129,7 +134,7 @@ function readMessage(input: Reader): Message {
         round: input.u53(),
         entries: readList(input, entryBytesMin, readLogEntry),
       }
-    case messages.appended:
+    case messageTags.appended:
       return {
         type: 'appended',
         term: input.u53(),
@@ -137,13 +142,13 @@ function readMessage(input: Reader): Message {
         round: input.u53(),
         rejection: readOptional(input, readRejection),
       }
-    case messages.installSnapshot:
+    case messageTags.installSnapshot:
       return { type: 'installSnapshot', term: input.u53(), round: input.u53(), snapshot: readSnapshotId(input) }
-    case messages.timeoutNow:
+    case messageTags.timeoutNow:
       return { type: 'timeoutNow', term: input.u53() }
-    case messages.askTerm:
+    case messageTags.askTerm:
       return { type: 'askTerm' }
-    case messages.tellTerm:
+    case messageTags.tellTerm:
       return { type: 'tellTerm', term: input.u53(), lastIndex: input.u53(), memberships: readPlacedMembers(input) }
     default:
       throw new Malformed(`unknown Raft message type ${tag}`)
@@ -151,9 +156,8 @@ function readMessage(input: Reader): Message {
 }
 
 function writeRecord(record: Durable, out: Writer): void {
-  // A hard state with a commit index has a tag of its own.
   const hasCommitIndex = record.type === 'hardState' && record.committed !== undefined
-  out.u8(hasCommitIndex ? records.committed : records[record.type])
+  out.u8(hasCommitIndex ? recordTags.committed : recordTags[record.type])
   out.u53(record.currentTerm)
   writeOptional(record.votedFor, (id) => out.text(id), out)
   out.flag(record.repairing === true)
@@ -192,30 +196,31 @@ function readRecord(input: Reader): Durable {
   const currentTerm = input.u53()
   const votedFor = readOptional(input, () => input.text())
   const repairing = input.flag()
+  // In a record, `repairing` is either true or absent.
   const hardState: HardState = repairing ? { currentTerm, votedFor, repairing } : { currentTerm, votedFor }
 
   switch (tag) {
-    case records.hardState:
+    case recordTags.hardState:
       return { type: 'hardState', ...hardState }
-    case records.committed:
+    case recordTags.committed:
       return { type: 'hardState', ...hardState, committed: readPosition(input) }
-    case records.entries: {
+    case recordTags.entries: {
       const prevIndex = input.u53()
       const prevTerm = input.u53()
       const entries = readList(input, entryBytesMin, readLogEntry)
       return { type: 'entries', ...hardState, prevIndex, prevTerm, entries }
     }
-    case records.snapshot:
+    case recordTags.snapshot:
       return { type: 'snapshot', ...hardState, snapshot: readSnapshotId(input), through: readPosition(input) }
-    case records.checkpoint: {
+    case recordTags.checkpoint: {
       const last = readPosition(input)
       const snapshot = readOptional(input, readSnapshotId)
       const memberships = readPlacedMemberships(input)
       return { type: 'checkpoint', ...hardState, last, snapshot, memberships, repair: readOptional(input, readRepair) }
     }
-    case records.repairing:
+    case recordTags.repairing:
       return { type: 'repairing', ...hardState, repair: readRepair(input) }
-    case records.repaired:
+    case recordTags.repaired:
       return {
         type: 'repaired',
         ...hardState,

@@ -16,20 +16,29 @@ import {
 import type { CheckpointRecord, Durable, EntriesRecord, Repair, SnapshotRecord } from './messages.ts'
 import { initialState, type RaftState } from './state.ts'
 
-// How journal records become Raft's persistent state. A running member applies each record that it writes with `fold`.
-// At startup, the host passes the journal to `restore`, calls `loseRecords` for each unreadable part (a _gap_), and
-// `Raft.start` finishes with `connectLogToSnapshot`.
+// How journal records become Raft's persistent state. "Figure 2" and "§5.2" cite the Raft paper.
 //
-// - The journal consists of segments, and old ones are deleted. Each begins with a _head_: a checkpoint record with all
-//   persistent state except the log. The head may be newer than the records that were queued when it was written.
-// - A record _attaches_ if the log has the entry, by index and term, that the record continues from.
-// - A gap sets `state.repair`, which later records may narrow down or clear. Once a startup has written the loss to the
-//   journal, it is `noted`, and records after that no longer prove anything about the gap. repair.ts does the rest.
-// - In a repair, `through` is the index that the lost log is known to have reached, and the flag `bounded` says that it
-//   reached no further. The flag `hardState` says that the _hard state_, the latest term and vote, is known.
+// A running member applies each record that it writes with `applyRecord`. At startup, the host passes each readable
+// record to `restore`, and calls `loseRecords` for each unreadable part of the journal, a _gap_. `connectLogToSnapshot`
+// comes last.
+//
+// The journal consists of segment files, and old ones are deleted. So each segment begins with a _head_: a checkpoint
+// record with all persistent state except the log. A head describes the state in memory when its segment is started.
+// Records that were still queued for the disk at that moment follow the head, although they are older.
+//
+// A record _attaches_ if the log has the entry, by index and term, that the record continues from.
+//
+// A gap sets `state.repair`. Later records may show what was lost, or that nothing was, and repair.ts gets the rest
+// from the peers. These of its fields matter here:
+//
+// - `through`: the lost log reached at least this index.
+// - `bounded`: the lost log also reached no further.
+// - `hardState`: the latest term and vote are known.
+// - `noted`: an earlier startup has found the gap, and noted that in the journal. The records after that note were
+//   written without the lost data, so they say nothing about it.
 
 /** Applies a record to the state. The record must attach to the log, which `restore` checks during recovery. */
-export function fold(state: RaftState, record: Durable): void {
+export function applyRecord(state: RaftState, record: Durable): void {
   assert(record.currentTerm >= state.currentTerm, 'currentTerm never decreases (Figure 2)')
   assert(
     record.currentTerm > state.currentTerm || state.votedFor === undefined || record.votedFor === state.votedFor,
@@ -44,13 +53,13 @@ export function fold(state: RaftState, record: Durable): void {
       state.committed = record.committed ?? state.committed
       return
     case 'entries':
-      foldEntries(state, record)
+      applyEntries(state, record)
       return
     case 'snapshot':
-      foldSnapshot(state, record)
+      applySnapshot(state, record)
       return
     case 'checkpoint':
-      foldCheckpoint(state, record)
+      applyCheckpoint(state, record)
       return
     case 'repairing':
       state.repair = record.repair
@@ -61,12 +70,13 @@ export function fold(state: RaftState, record: Durable): void {
   }
 }
 
-function foldEntries(state: RaftState, { prevIndex, prevTerm, entries }: EntriesRecord): void {
+function applyEntries(state: RaftState, { prevIndex, prevTerm, entries }: EntriesRecord): void {
   if (prevIndex < state.compacted.index) {
-    // The journal starts at a later segment, and either these entries were still queued when its head was written, or a
-    // new leader truncated the log to before the head. A head records the latest committed membership. If that is later
-    // A membership placed at index 0 stands for that unknown one.
-    // than these entries, the members are unknown until `placeSnapshot` takes them from the snapshot.
+    // The log was started from a head, and these entries begin before that point. Either they were still queued when
+    // the head was written, or a new leader has truncated the log. So the log starts again, from these entries.
+    //
+    // The head's memberships may all be later than these entries. The membership at `prevIndex` is then unknown. Index
+    // 0 marks that, until `adoptSnapshotMembership` takes the membership from the snapshot.
     const isKnown = state.memberships.some((placed) => placed.index <= prevIndex)
     const placed = { index: isKnown ? prevIndex : 0, membership: membershipAt(state, prevIndex) }
     beginAfter(state, { index: prevIndex, term: prevTerm }, placed)
@@ -77,7 +87,7 @@ function foldEntries(state: RaftState, { prevIndex, prevTerm, entries }: Entries
 }
 
 /** Keeps the entries after the snapshot if the log contains the snapshot's last entry, otherwise none (§7). */
-function foldSnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): void {
+function applySnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): void {
   if (snapshot.index >= positionOf(state.snapshot).index) state.snapshot = snapshot
   if (snapshot.index < state.compacted.index) return
 
@@ -89,65 +99,66 @@ function foldSnapshot(state: RaftState, { snapshot, through }: SnapshotRecord): 
 }
 
 /** Only the first checkpoint is needed. Later ones repeat what the records before them have established. */
-function foldCheckpoint(state: RaftState, record: CheckpointRecord): void {
-  if (!isFresh(state)) return
-  beginAsWritten(state, record)
+function applyCheckpoint(state: RaftState, record: CheckpointRecord): void {
+  if (!isNothingRestored(state)) return
+  beginAtCheckpoint(state, record)
   state.repair = record.repair
 }
 
-/** Starts an empty log where the writer's log ended, so that the next entries attach to it. */
-function beginAsWritten(state: RaftState, { last, snapshot, memberships }: CheckpointRecord): void {
+/** Starts an empty log at the point where the log ended when the checkpoint was written. */
+function beginAtCheckpoint(state: RaftState, { last, snapshot, memberships }: CheckpointRecord): void {
   state.log = []
   state.compacted = last
   state.snapshot = snapshot
   state.memberships = [...memberships]
 }
 
-/** Whether nothing was restored yet: every checkpoint has a membership. */
-function isFresh(state: RaftState): boolean {
+/** Every checkpoint has a membership, so a state without one has not seen its first checkpoint. */
+function isNothingRestored(state: RaftState): boolean {
   return state.memberships.length === 0
 }
 
-/** Whether this log matches the log of the record's writer up to this position (Log Matching, Figure 3). */
+/** Whether the restored log has this entry, and so all before it (Log Matching, Figure 3). Compacted ones count. */
 function attaches(state: RaftState, index: Index, term: Term): boolean {
   return index < state.compacted.index || termAt(state, index) === term
 }
 
 /** Applies a record from a journal that may have gaps. */
 export function restore(state: RaftState, written: Durable): void {
-  // In the term of its repair, a member votes only for its leader, even if an earlier vote is readable again.
+  // In the term in which a repair ends, the vote in the `repaired` record is the one that counts. It replaces even an
+  // earlier vote that was unreadable during the repair, and is readable again now.
   if (written.type === 'repaired' && written.currentTerm === state.currentTerm) state.votedFor = written.votedFor
 
   // An older term follows a newer one only if the record was still queued when the segment head was written.
-  const overtaken = written.currentTerm < state.currentTerm
+  const isOlderThanHead = written.currentTerm < state.currentTerm
   const record = withNewestHardState(state, written)
 
-  // Remember that the loss was recorded, even if the `repairing` record itself is lost too.
+  // A record from during a repair shows that the loss was noted, even if the note itself is lost too.
   if (written.repairing === true && state.repair !== undefined) state.repair = { ...state.repair, noted: true }
 
   switch (record.type) {
     case 'entries':
-      restoreEntries(state, record, overtaken)
+      restoreEntries(state, record, isOlderThanHead)
       break
     case 'checkpoint':
       restoreCheckpoint(state, record)
       break
     case 'repairing':
       restoreRepairing(state, record.repair)
-      foldHardState(state, record)
-      // The writer had completed startup, so its log continued from the snapshot.
-      reachSnapshot(state)
+      applyHardState(state, record)
+      // This record was written after `connectLogToSnapshot`, so the following entries continue from the snapshot.
+      skipToSnapshot(state)
       break
     case 'repaired':
       restoreRepaired(state, record)
       break
     case 'hardState':
     case 'snapshot':
-      fold(state, record)
+      applyRecord(state, record)
   }
 
   // Every record carries the term and vote, so one that follows a gap restores them. That does not hold once the loss
-  // is `noted`: such records only repeat what the member knew then, which may omit a lost vote.
+  // is `noted`: the member then wrote only what it still knew, which may omit a lost vote.
   const { repair } = state
   if (repair !== undefined && !repair.noted) state.repair = { ...repair, hardState: true }
 }
@@ -166,63 +177,74 @@ function withNewestHardState(state: RaftState, record: Durable): Durable {
   return { ...record, votedFor }
 }
 
-function foldHardState(state: RaftState, { currentTerm, votedFor }: Durable): void {
-  fold(state, { type: 'hardState', currentTerm, votedFor })
+function applyHardState(state: RaftState, { currentTerm, votedFor }: Durable): void {
+  applyRecord(state, { type: 'hardState', currentTerm, votedFor })
 }
 
-/**
- * After a gap, entries that attach prove that the log is complete, and entries that do not attach show how long it was.
- * `overtaken` marks entries that were queued behind their segment head. If those do not attach, a newer leader had
- * already replaced them.
- */
-function restoreEntries(state: RaftState, record: EntriesRecord, overtaken: boolean): void {
+/** After a gap, entries that attach prove that the log is complete. Entries that do not attach show how long it was. */
+function restoreEntries(state: RaftState, record: EntriesRecord, isOlderThanHead: boolean): void {
   const { prevIndex, prevTerm, entries } = record
   const { repair } = state
 
-  if (isFresh(state)) {
+  if (isNothingRestored(state)) {
     // The first head was lost, so there is no log to attach to.
     assert(repair !== undefined, 'a journal begins with a checkpoint')
-    foldHardState(state, record)
-    state.repair = reaching(repair, prevIndex + entries.length)
-  } else if (attaches(state, prevIndex, prevTerm)) {
-    fold(state, record)
-    // The gap held nothing that the log needs.
-    if (repair?.noted === false) state.repair = undefined
-  } else if (repair !== undefined || !overtaken) {
-    assert(repair !== undefined, `entries after ${prevIndex} attach to the log, unless a part of it was lost`)
-    foldHardState(state, record)
-    state.repair = reaching(repair, prevIndex + entries.length)
-  }
-}
-
-/** A head after a gap shows where the log ended. If it attaches, the gap held nothing that the log needs. */
-function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
-  const { repair } = state
-  const { last } = record
-  const wasFresh = isFresh(state)
-  fold(state, record)
-
-  if (record.repair !== undefined) {
-    // The writer had lost records, so this head proves nothing about the log. Compacted entries are never truncated, so
-    // a writer whose log ended before them had lost its snapshot and started a new log.
-    const isNewLog = last.index < state.compacted.index
-    const through = Math.max(record.repair.through, isNewLog ? lastIndex(state) : last.index)
-    if (isNewLog) beginAsWritten(state, record)
-    restoreRepairing(state, { ...record.repair, through, noted: true })
+    applyHardState(state, record)
+    state.repair = withKnownLength(repair, prevIndex + entries.length)
     return
   }
 
-  if (wasFresh || repair === undefined) return
+  if (attaches(state, prevIndex, prevTerm)) {
+    applyRecord(state, record)
+    // If there was a gap, it held nothing that the log needs.
+    if (repair?.noted === false) state.repair = undefined
+    return
+  }
 
+  // Nothing is lost: these entries were queued behind the head, and a newer leader had already replaced them.
+  if (repair === undefined && isOlderThanHead) return
+
+  // The entries before these were in a gap.
+  assert(repair !== undefined, `entries after ${prevIndex} attach to the log, unless a part of it was lost`)
+  applyHardState(state, record)
+  state.repair = withKnownLength(repair, prevIndex + entries.length)
+}
+
+/** A head needs more than `applyRecord` if it was written during a repair, or if it follows a gap. */
+function restoreCheckpoint(state: RaftState, record: CheckpointRecord): void {
+  const { repair } = state
+  const wasFresh = isNothingRestored(state)
+  applyRecord(state, record)
+
+  if (record.repair !== undefined) restoreHeadFromRepair(state, record, record.repair)
+  else if (!wasFresh && repair !== undefined) restoreHeadAfterGap(state, record, repair)
+}
+
+/** The member had lost records when it wrote this head. So the head proves nothing, and that repair continues. */
+function restoreHeadFromRepair(state: RaftState, record: CheckpointRecord, recorded: Repair): void {
+  const { last } = record
+  // Compacted entries are never truncated. If the head's log ends before them, the member had lost its snapshot and
+  // started a new log. The log that was restored so far is then the lost one.
+  const isNewLog = last.index < state.compacted.index
+  const through = Math.max(recorded.through, isNewLog ? lastIndex(state) : last.index)
+  if (isNewLog) beginAtCheckpoint(state, record)
+  restoreRepairing(state, { ...recorded, through, noted: true })
+}
+
+/** A head after a gap shows where the log ended. If it attaches, the gap held nothing that the log needs. */
+function restoreHeadAfterGap(state: RaftState, record: CheckpointRecord, repair: Repair): void {
+  const { last } = record
   if (!attaches(state, last.index, last.term)) {
-    state.repair = { ...reaching(repair, last.index), known: placedMembers(record.memberships) }
+    // Keep the head's members too, so that the repair knows whom to ask.
+    state.repair = { ...withKnownLength(repair, last.index), known: placedMembers(record.memberships) }
   } else if (!repair.noted) {
+    // A record in the gap may have truncated the log.
     if (last.index >= state.compacted.index) truncateAfter(state, last.index)
     state.repair = undefined
   }
 }
 
-/** Combines an earlier recovery's findings with any further loss found by this one. */
+/** Combines the loss that an earlier startup has `recorded` with any further loss that this startup has found. */
 function restoreRepairing(state: RaftState, recorded: Repair): void {
   const lost = state.repair
   state.repair = {
@@ -232,18 +254,24 @@ function restoreRepairing(state: RaftState, recorded: Repair): void {
   }
 }
 
-/** The log was complete when this record was written. It still is if the readable entries reach that far. */
+/**
+ * The log was complete when this record was written. If the readable entries no longer reach that far, they were lost
+ * afterwards, and a new repair must recover exactly that much.
+ */
 function restoreRepaired(state: RaftState, record: Durable & { type: 'repaired' }): void {
   const { repair } = state
   const { last } = record
   const isComplete = attaches(state, last.index, last.term)
-  fold(state, record)
+  applyRecord(state, record)
   if (!isComplete && repair !== undefined)
-    state.repair = { ...reaching(repair, last.index), noted: false, bounded: true }
+    state.repair = { ...withKnownLength(repair, last.index), noted: false, bounded: true }
 }
 
-/** Raises the known length of the lost log. Records written after the loss was recorded give no upper bound. */
-function reaching(repair: Repair, index: Index): Repair {
+/**
+ * Returns the repair after a record has shown that the lost log reached `index`. That is also an upper bound, unless
+ * the record was written after the loss was noted.
+ */
+function withKnownLength(repair: Repair, index: Index): Repair {
   return { ...repair, through: Math.max(repair.through, index), bounded: repair.noted ? repair.bounded : true }
 }
 
@@ -268,7 +296,7 @@ export function loseSnapshot(state: RaftState): void {
   const membership = membershipOf(state)
   giveUpLog(state)
   state.snapshot = undefined
-  if (!isFresh(state)) beginAfter(state, { index: 0, term: 0 }, { index: 0, membership })
+  if (!isNothingRestored(state)) beginAfter(state, { index: 0, term: 0 }, { index: 0, membership })
 }
 
 /** Begins or extends a repair that must recover the whole log. Unlike a gap, this loses no term or vote. */
@@ -295,13 +323,16 @@ export function connectLogToSnapshot(state: RaftState): void {
     giveUpLog(state)
     beginAfterSnapshot(state)
   } else {
-    reachSnapshot(state)
-    placeSnapshot(state)
+    skipToSnapshot(state)
+    adoptSnapshotMembership(state)
   }
 }
 
-/** If the log has no membership change up to the snapshot, it starts with the snapshot's membership. */
-function placeSnapshot({ snapshot, memberships }: RaftState): void {
+/**
+ * Corrects the log's first membership, which may be a stand-in. If the membership does not change between the start of
+ * the log and the snapshot, the snapshot has the right one.
+ */
+function adoptSnapshotMembership({ snapshot, memberships }: RaftState): void {
   const [first, next] = memberships
   if (snapshot === undefined || first === undefined) return
   if (next !== undefined && next.index <= snapshot.index) return
@@ -309,8 +340,8 @@ function placeSnapshot({ snapshot, memberships }: RaftState): void {
   memberships[0] = { index: first.index, membership: snapshot.membership }
 }
 
-/** If the entries before the snapshot are lost, the log begins at the snapshot. */
-function reachSnapshot(state: RaftState): void {
+/** If the log ends before the snapshot, because entries are lost, it begins again after the snapshot. */
+function skipToSnapshot(state: RaftState): void {
   if (lastIndex(state) < positionOf(state.snapshot).index) beginAfterSnapshot(state)
 }
 

@@ -18,20 +18,22 @@ import { endRepairAsWinner, isRepairing } from './repair.ts'
 import { appendAsLeader, beginHeartbeatRound, trackMembers } from './replication.ts'
 import { record, type RaftContext } from './raft-context.ts'
 
-// Leader election (§5.2), with Pre-Vote and CheckQuorum (Ongaro §9.6, §6.2). `Raft` calls these rules when the election
-// timer fires, and for vote requests and votes.
+// Leader election. "§5.2" cites the Raft paper, and "Ongaro §9.6" the dissertation.
 //
 //   follower --timeout--> preCandidate --quorum of pre-votes--> candidate --quorum of votes--> leader
-// A _pre-vote_ asks who would vote for this member, without raising any term. With _CheckQuorum_, a leader steps down
-// if it no longer hears from a quorum. In return, members that have recently heard from it ignore other candidates.
 //
+// Any role becomes a follower again when it sees a later term. There are three additions to the paper's rules:
 //
-// Any role becomes a follower again when it sees a later term. The rules for members that have lost records, and for
-// the recovery election after most have, are in repair.ts and recovery.ts.
+// - _Pre-Vote_ (Ongaro §9.6): a member first asks who would vote for it, without raising any term.
+// - _CheckQuorum_ (Ongaro §6.2): a leader steps down if it no longer hears from a quorum. In return, members that have
+//   recently heard from the leader ignore other candidates.
+// - A member that has lost records is _under repair_ (repair.ts), and neither votes nor campaigns. If most members are,
+//   the operator can allow a _recovery election_ (recovery.ts), in which they do. `state.recovery` is `due` on a member
+//   that is to start one.
 
 /**
- * Sets a random election timeout, so that split votes are rare and resolved quickly (§5.2). By default it is between
- * `electionTimeoutMin` and twice that. After `suspectLeader`, the next `earlyRetriesLeft` timeouts are shorter.
+ * Restarts the election timer. The timeout is random, so that split votes are rare and resolved quickly (§5.2). After
+ * `suspectLeader`, the next `earlyRetriesLeft` timeouts are shorter, but still allow for the round trip to the voters.
  */
 export function awaitElection(raft: RaftContext): void {
   const { earlyRetriesLeft } = raft.state
@@ -40,7 +42,7 @@ export function awaitElection(raft: RaftContext): void {
   raft.env.setTimer('election', min, max)
 }
 
-/** Not in the paper: an election that is in progress also gets the time that slow disks need for the votes. */
+/** Like `awaitElection`, for an election that is in progress. It adds the time that slow disks need for the votes. */
 function awaitVotes(raft: RaftContext): void {
   awaitElection(raft)
   raft.env.allowForSyncs?.('election', electionSyncs)
@@ -56,7 +58,7 @@ export function suspectLeader(raft: RaftContext): void {
   if (state.role === 'leader' || state.role === 'candidate' || !options.preVote || !options.checkQuorum) return
 
   state.heardFromLeader = false
-  // One more, because the first attempt also decrements the count.
+  // Add one for the first attempt, which is not a retry, but also decrements the count.
   state.earlyRetriesLeft = earlyRetries + 1
 
   // The remaining voters take turns in the order of their IDs, so that they do not split the vote.
@@ -65,25 +67,28 @@ export function suspectLeader(raft: RaftContext): void {
   env.setTimer('election', ...firstElectionDelay(options, rank, longestRoundTrip(env, voters)))
 }
 
-/**
- * Follows `leader` in `term`. `leader` is undefined if it is not known yet. A leader also steps down through this
- * function, and knows its successor only if that successor deposed it (`recognizeLeader`).
- */
+/** Becomes a follower in `term`, which may be the current one. Pass undefined as `leader` if it is not known. */
 export function becomeFollower(raft: RaftContext, term: Term, leader: NodeId | undefined): void {
-  const { state, env } = raft
+  const { state } = raft
   assert(term >= state.currentTerm, 'currentTerm never decreases (Figure 2)')
 
   const wasLeader = state.role === 'leader'
   if (term > state.currentTerm) record(raft, { type: 'hardState', currentTerm: term, votedFor: undefined })
-  else if (!wasLeader && state.role === 'follower' && state.leader === leader) return
+  else if (state.role === 'follower' && state.leader === leader) return
 
   state.role = 'follower'
   state.leader = leader
   state.votes = {}
+  // `verified` says how far this log matches the leader's. With a new leader, only committed entries are sure to match.
   state.verified = state.commitIndex
   if (leader === undefined) state.heardFromLeader = false
 
-  if (!wasLeader) return
+  if (wasLeader) endLeadership(raft)
+}
+
+/** Stops everything that only a leader does. */
+function endLeadership(raft: RaftContext): void {
+  const { state, env } = raft
   env.clearTimer('heartbeat')
   env.clearTimer('transfer')
   state.progress = {}
@@ -93,7 +98,7 @@ export function becomeFollower(raft: RaftContext, term: Term, leader: NodeId | u
   awaitElection(raft)
 }
 
-/** The leader of the current term, or of a later one, has sent entries or a snapshot. */
+/** Called when the leader of the current term, or of a later one, has sent a request. */
 export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): void {
   const { state, env, options } = raft
   if (term > state.currentTerm || state.role !== 'follower') {
@@ -111,19 +116,21 @@ export function recognizeLeader(raft: RaftContext, term: Term, leader: NodeId): 
 }
 
 /**
- * On a leader, runs CheckQuorum. On any other member, restarts the election from its first step. With Pre-Vote, a
- * partitioned candidate therefore does not keep increasing its term.
+ * Called when the election timer fires. A leader uses this timer for CheckQuorum. Any other member starts an election
+ * from its first step, even a candidate. With Pre-Vote, a partitioned candidate therefore does not keep raising its
+ * term.
  */
 export function onElectionTimeout(raft: RaftContext): void {
   const { state, env, options } = raft
   if (state.role === 'leader') return checkQuorum(raft)
-  if (env.isSyncSlow?.() === true) return awaitDisk(raft)
+  if (env.isSyncSlow?.() === true) return postponeElection(raft)
 
   if (state.earlyRetriesLeft !== undefined && state.earlyRetriesLeft > 0) state.earlyRetriesLeft--
   awaitElection(raft)
 
   // An ineligible member must not lead, for example because its disk is full.
   if (state.ineligible === true) return becomeFollower(raft, state.currentTerm, undefined)
+  // Nor may a member campaign while it is under repair or waits for a recovery election, or if it is not a voter.
   if (mustNotCampaign(state) || !mayCampaign(state, env.self)) return becomeFollower(raft, state.currentTerm, undefined)
 
   // A recovery election always begins with a pre-vote, even if the option is off.
@@ -132,11 +139,12 @@ export function onElectionTimeout(raft: RaftContext): void {
 }
 
 /**
- * Postpones the election while this member's disk is slow. Its vote requests would wait for the disk, and those of all
- * members could then leave together and split the vote. A candidate's earlier requests may not even have left yet.
+ * Postpones the election while this member's disk is slow. Vote requests wait for the disk. If all disks recover at the
+ * same moment, the requests of all members would leave together and split the vote.
  */
-function awaitDisk(raft: RaftContext): void {
+function postponeElection(raft: RaftContext): void {
   const { state } = raft
+  // A candidate's requests may not even have left yet, so it keeps waiting for the votes.
   if (state.role === 'candidate') return awaitVotes(raft)
 
   becomeFollower(raft, state.currentTerm, undefined)
@@ -179,6 +187,7 @@ function requestVotes(raft: RaftContext, request: Pick<RequestVote, 'term' | 'pr
   const { index: lastLogIndex, term: lastLogTerm } = lastPosition(state)
   const { voters, outgoing } = membershipOf(state)
   for (const voter of new Set([...voters, ...outgoing])) {
+    // This member's own vote is a message too, so that it counts only once it is durable.
     if (voter === env.self)
       env.send(voter, { type: 'vote', term: request.term, granted: true, preVote: request.preVote })
     else env.send(voter, { type: 'requestVote', ...request, lastLogIndex, lastLogTerm })
@@ -194,7 +203,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
   const electable = isUpToDate(raft, message) && mayVoteIn(state, message.term) && !isRemoved(raft, message, from)
   if (message.preVote) {
     const granted = message.term > state.currentTerm && electable
-    // A refusal carries our term. Otherwise a lagging pre-candidate would request an old term forever (etcd#8243).
+    // A refusal tells the sender our term. Otherwise a lagging sender would ask for an old term forever (etcd#8243).
     env.send(from, { type: 'vote', term: granted ? message.term : state.currentTerm, granted, preVote: true })
     return
   }
@@ -210,6 +219,7 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
     if (state.votedFor === undefined) {
       record(raft, { type: 'hardState', currentTerm: state.currentTerm, votedFor: from })
     }
+    // A member under repair grants a vote only in a recovery election.
     if (isRepairing(raft)) state.votedInRecovery = true
     awaitVotes(raft)
   }
@@ -218,31 +228,37 @@ export function onRequestVote(raft: RaftContext, message: RequestVote, from: Nod
 }
 
 /**
- * Candidates are ignored for one minimum election timeout after hearing from a leader (Ongaro §4.2.3). This requires
- * CheckQuorum, or a leader that can send but not receive would never be replaced.
+ * Whether this member leads, or has heard from the leader within the minimum election timeout (Ongaro §4.2.3). Without
+ * CheckQuorum it is always false, or a leader that can send but not receive would never be replaced.
  */
 function hasLiveLeader(raft: RaftContext): boolean {
   const { state, options } = raft
   return options.checkQuorum && (state.role === 'leader' || (state.leader !== undefined && state.heardFromLeader))
 }
 
-/** The log with the later last term is more up to date; with equal terms the longer one (§5.4.1). */
+/**
+ * Whether the candidate's log is at least as up to date as ours: its last term is later, or it is the same and the log
+ * is at least as long (§5.4.1).
+ */
 function isUpToDate(raft: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote): boolean {
   const last = lastPosition(raft.state)
   return lastLogTerm > last.term || (lastLogTerm === last.term && lastLogIndex >= last.index)
 }
 
 /**
- * Whether this member knows that the candidate's removal is committed. It might still win with a vote that another
- * member has forgotten, and a repair does not wait for removed members (README, "Repair").
+ * Whether this member knows that the candidate's removal from the cluster is committed. Such a candidate gets no vote.
+ * A member that has lost records may have voted for it and forgotten, because a repair does not ask removed members.
+ * With that vote and ours, the candidate might win (README, "Repair").
  */
 function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: RequestVote, candidate: NodeId): boolean {
   const namesCandidate = ({ membership }: PlacedMembership): boolean => membersOf(membership).includes(candidate)
-  // The open memberships are the latest committed one and all later ones. `state.memberships` also has older ones.
+  // The candidate is a member according to the latest committed membership, or a later one.
   if (openMemberships(state).some(namesCandidate)) return false
+  // It is a member only according to an older one.
   if (state.memberships.some(namesCandidate)) return true
 
-  // The removal may be compacted. An unknown candidate may also be a new member, but then it has entries that we lack.
+  // We do not know the candidate at all. Either its removal is compacted, or it was added by an entry that we lack. If
+  // its log ends where ours does, we lack none of its entries, so it was removed.
   const last = lastPosition(state)
   return lastLogIndex > 0 && lastLogIndex === last.index && lastLogTerm === last.term
 }
@@ -250,12 +266,9 @@ function isRemoved({ state }: RaftContext, { lastLogIndex, lastLogTerm }: Reques
 /** Counts a vote or refusal in the current election. Responses from earlier elections are ignored. */
 export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   const { state } = raft
-  const isPreVote = message.preVote && state.role === 'preCandidate'
-  // Ignore a response to an earlier attempt. A granted pre-vote names the term that it was requested for.
-  if (message.preVote) {
-    if (!isPreVote || (message.granted && message.term !== nextTerm(state))) return
-  } else if (message.term < state.currentTerm || state.role !== 'candidate') return
+  if (!isForCurrentAttempt(raft, message)) return
 
+  const isPreVote = state.role === 'preCandidate'
   state.votes[from] ??= message.granted
   const result = electionResult(state, isPreVote ? nextTerm(state) : state.currentTerm)
   if (result === 'lost') becomeFollower(raft, state.currentTerm, undefined)
@@ -263,8 +276,18 @@ export function onVote(raft: RaftContext, message: Vote, from: NodeId): void {
   else if (result === 'won') becomeLeader(raft)
 }
 
+/** Whether the response is to the election or pre-vote that this member is holding right now. */
+function isForCurrentAttempt({ state }: RaftContext, { preVote, granted, term }: Vote): boolean {
+  if (!preVote) return state.role === 'candidate' && term >= state.currentTerm
+  if (state.role !== 'preCandidate') return false
+
+  // A granted pre-vote carries the term that it was requested for. A refusal does not, so it always counts.
+  return !granted || term === nextTerm(state)
+}
+
 /**
- * The term begins with a no-op: committing it commits everything before it (§5.4.2), and allows reads (Ongaro §6.4).
+ * Takes over as the leader, and begins the term with a no-op entry. Committing that entry commits everything before it
+ * (§5.4.2), and allows reads (Ongaro §6.4).
  */
 function becomeLeader(raft: RaftContext): void {
   const { state, env, options } = raft
@@ -278,22 +301,24 @@ function becomeLeader(raft: RaftContext): void {
   state.votes = {}
 
   trackAllMembers(raft)
+  // The index that the no-op will get.
   state.termStart = lastIndex(state) + 1
   state.uncommittedBytes = entriesFrom(state, state.commitIndex + 1, Infinity).bytes
   state.reads = []
   state.transfer = undefined
 
   env.clearTimer('lease')
+  // From now on, the election timer drives `checkQuorum`.
   env.setTimer('election', options.electionTimeoutMin, options.electionTimeoutMin)
   beginHeartbeatRound(raft)
 
-  // The first entry carries the initial membership, which members that join with an empty disk must learn.
+  // The very first entry of a log carries the initial membership, so that members that join later can learn it.
   const term = state.currentTerm
   const isLogEmpty = lastIndex(state) === 0
   appendAsLeader(raft, isLogEmpty ? { term, membership: membershipOf(state) } : { term })
 }
 
-/** Tracks all members, including those that an uncommitted change removes, which may not know of it yet. */
+/** Creates the leader's `progress` for every member, including those whose removal is not committed yet. */
 function trackAllMembers(raft: RaftContext): void {
   const { state } = raft
   state.progress = {}

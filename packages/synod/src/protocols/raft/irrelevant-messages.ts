@@ -3,8 +3,8 @@ import type { Message } from './messages.ts'
 import type { RaftState } from './state.ts'
 
 /**
- * Whether a member would ignore this message, both now and in any later state. The model checker prunes such messages,
- * and verifies this claim. Most long-delayed messages are responses to requests from an earlier term.
+ * Whether a member would ignore this message, both now and in any later state. The model checker drops such messages
+ * from the network, so that it has fewer states to explore. It also verifies that they really have no effect.
  */
 export function isIrrelevant(message: Message, from: NodeId, state: RaftState): boolean {
   const { currentTerm, role } = state
@@ -12,12 +12,13 @@ export function isIrrelevant(message: Message, from: NodeId, state: RaftState): 
     case 'vote':
       // A granted pre-vote is of use only for a term that this member has not entered yet.
       if (message.preVote) return message.granted && message.term <= currentTerm
-      // A member that campaigns again does so in a later term.
+      // A response from an earlier term is ignored, while a later term makes the member adopt it.
       if (message.term !== currentTerm) return message.term < currentTerm
+      // Only a candidate counts votes, and each voter once. A member that campaigns again does so in a later term.
       return role !== 'candidate' || from in state.votes
     case 'appended':
-      // Only a candidate in this term can become its leader.
       if (message.term !== currentTerm) return message.term < currentTerm
+      // Only the leader uses this response to an append, and only a candidate can still become this term's leader.
       return role !== 'leader' && role !== 'candidate'
     case 'timeoutNow':
       return message.term < currentTerm

@@ -15,10 +15,15 @@ import {
 import type { Entry, PlacedMembers, PlacedMembership, Position } from './messages.ts'
 import type { RaftState } from './state.ts'
 
-// Queries and edits of Raft's in-memory log, and of the memberships in it. Indexes start at 1, and `state.log` holds
-// only the entries after `state.compacted`. A _placed_ membership is one together with the index of its entry.
+// Queries and edits of Raft's in-memory log, and of the memberships in it. "Ongaro" cites the dissertation on Raft.
+//
+// Indexes start at 1. Old entries are compacted away, and `state.log` holds only those after `state.compacted`. For
+// example, if `compacted.index` is 10, then `log[0]` is entry 11.
+//
+// `state.memberships` lists the membership in effect at `compacted`, and then those in the log. Each is _placed_: it
+// comes with the index of its entry.
 
-/** The parts of a state that these rules need. */
+// The parts of a state that some of these functions need.
 type Log = Pick<RaftState, 'log' | 'compacted'>
 type Memberships = Pick<RaftState, 'memberships' | 'commitIndex'>
 
@@ -31,7 +36,7 @@ export function lastIndex(state: Log): Index {
 export function termAt(state: Log, index: Index): Term | undefined {
   const offset = index - state.compacted.index
   if (offset === 0) return state.compacted.term
-  // Reading an array at a negative index is slow, and makes every later access slow too.
+  // Test the offset first. In V8, reading an array at a negative index is slow, and makes later reads slow too.
   return offset > 0 ? state.log[offset - 1]?.term : undefined
 }
 
@@ -52,8 +57,11 @@ export function entryBytes(entry: Entry): number {
   return entryOverheadBytes + (entry.command?.bytes.length ?? 0)
 }
 
-/** The first index with a term of at least `term`, or the index after the last entry. Terms never decrease in a log. */
-export function firstIndexFrom(state: RaftState, term: Term): Index {
+/**
+ * The first index with a term of at least `term`, or the index after the last entry if there is none. A binary search
+ * finds it, because terms never decrease along a log.
+ */
+export function firstIndexOfTermOrLater(state: RaftState, term: Term): Index {
   let low = 0
   let high = state.log.length
   while (low < high) {
@@ -64,14 +72,15 @@ export function firstIndexFrom(state: RaftState, term: Term): Index {
   return state.compacted.index + low + 1
 }
 
-/** The entries from `first`, as many as fit into `maxBytes`, but at least one. Copies only these. */
+/** Returns as many entries from index `first` on as fit into `maxBytes`, but at least one, and their total size. */
 export function entriesFrom(state: RaftState, first: Index, maxBytes: number): { entries: Entry[]; bytes: number } {
   const start = first - state.compacted.index - 1
   let end = start
   let bytes = 0
   for (let entry = state.log[end]; entry !== undefined; entry = state.log[++end]) {
     const size = entryBytes(entry)
-    if (end > start && bytes + size > maxBytes) break
+    const isFirst = end === start
+    if (!isFirst && bytes + size > maxBytes) break
     bytes += size
   }
   return { entries: state.log.slice(start, end), bytes }
@@ -83,6 +92,7 @@ export function truncateAfter(state: RaftState, index: Index): void {
   // Most appends truncate nothing, and setting a length is slow even then.
   if (length < state.log.length) state.log.length = length
 
+  // The first membership always stays, because it comes from before the log.
   while (state.memberships.length > 1 && present(state.memberships.at(-1), 'a membership').index > index) {
     state.memberships.pop()
   }
@@ -94,18 +104,20 @@ export function append(state: RaftState, entries: readonly Entry[]): void {
     state.log.push(entry)
     if (entry.membership !== undefined) {
       state.memberships.push({ index: lastIndex(state), membership: entry.membership })
-      if (lastIndex(state) === 1) correctFirst(state, entry.membership)
+      if (lastIndex(state) === 1) correctInitialMembership(state, entry.membership)
     }
   }
 }
 
 /**
- * Replaces the initial membership with the one in the first entry. A member that has lost its log starts with the
- * latest membership that it knew. Without this, replaying the log from the start would treat the members added since as
- * removed. A newly added member starts with an empty membership, and needs no correction.
+ * Replaces the initial membership with the one in the log's first entry, which is the cluster's original membership.
+ *
+ * A member that has lost its log starts with the latest membership that it knew, and then receives the log from the
+ * beginning. Without the correction, the first entry would seem to remove all members that were added since.
  */
-function correctFirst({ memberships }: RaftState, membership: Membership): void {
+function correctInitialMembership({ memberships }: RaftState, membership: Membership): void {
   const [first] = memberships
+  // A newly added member starts with an empty membership, which needs no correction.
   if (first === undefined || first.membership.voters.length === 0) return
   if (!isSameMembership(first.membership, membership)) memberships[0] = { index: 0, membership }
 }
@@ -134,15 +146,16 @@ export function positionOf(snapshot: SnapshotId | undefined): Position {
 
 const noMembers = simpleMembership([])
 /** Stands in for the membership until the first record is restored. */
-const unplaced: PlacedMembership = { index: 0, membership: noMembers }
+const placeholder: PlacedMembership = { index: 0, membership: noMembers }
 
 /** The membership in effect, with its index. It is the latest one in the log, even if uncommitted (Ongaro §4.1). */
-export function placedMembership(state: Memberships): PlacedMembership {
-  return state.memberships.at(-1) ?? unplaced
+export function newestMembership(state: Memberships): PlacedMembership {
+  return state.memberships.at(-1) ?? placeholder
 }
 
+/** The membership in effect, without its index. */
 export function membershipOf(state: Memberships): Membership {
-  return placedMembership(state).membership
+  return newestMembership(state).membership
 }
 
 /** The membership in effect at an index that is not compacted. */
@@ -162,9 +175,8 @@ export function placedMembers(memberships: readonly PlacedMembership[]): PlacedM
 }
 
 /**
- * Whether a node may start an election. Voters may, and so may a node whose removal is not committed yet: it may have
- * the only copy of that entry, so that no other node can be elected (Ongaro §4.2.2). Such a node does not count its own
- * vote.
+ * Whether a node may start an election. Voters may. So may a voter whose removal is not committed yet: it may have the
+ * only copy of that entry, in which case no other node can be elected (Ongaro §4.2.2). Its own vote does not count.
  */
 export function mayCampaign(state: Memberships, id: NodeId): boolean {
   return openMemberships(state).some(
@@ -172,7 +184,7 @@ export function mayCampaign(state: Memberships, id: NodeId): boolean {
   )
 }
 
-/** Whether a member counts in quorums, in either half of a joint membership. */
+/** Whether a member counts in quorums. While the voters are changing, the old (`outgoing`) ones count too. */
 export function isVoter(state: RaftState, id: NodeId): boolean {
   const { voters, outgoing } = membershipOf(state)
   return voters.includes(id) || outgoing.includes(id)
@@ -183,7 +195,7 @@ export function quorumVotes(state: RaftState, votes: Readonly<Record<NodeId, boo
   return voteResult(membershipOf(state), votes)
 }
 
-/** The highest value that a quorum of the current membership has reached. */
+/** The highest number, such as a log index, that a quorum of the current voters has reached. */
 export function quorumReached(state: RaftState, reached: (voter: NodeId) => number | undefined): number {
   return committedIndex(membershipOf(state), reached)
 }

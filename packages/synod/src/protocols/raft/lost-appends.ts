@@ -3,12 +3,12 @@ import type { RaftContext } from './raft-context.ts'
 import type { Progress } from './state.ts'
 
 /**
- * Whether the oldest unacknowledged append to a follower was lost. The leader asks this after each response
- * (`onAppended`), and sends the entries again if so. A wrong answer costs bandwidth or time, but never safety.
- * `answered` is the round that the response echoes.
+ * Whether the oldest unacknowledged append to a follower was lost. The leader asks this after each response, and sends
+ * the entries again if so. A wrong answer costs bandwidth or time, but never safety.
  *
  * Appends have no timer of their own. The leader compares _rounds_ instead: a counter that it increments for each
- * heartbeat and for each batch of reads. Every request carries the current round, and the response echoes it.
+ * heartbeat and for each batch of reads. Every request carries the current round, and the response echoes it. Here that
+ * echo is `respondedRound`.
  *
  * ```text
  * round  leader                            follower
@@ -22,17 +22,18 @@ import type { Progress } from './state.ts'
  * While later appends keep the link busy, this rule detects nothing. The follower then rejects those appends, which
  * also reveals the loss.
  */
-export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Progress, answered: number): boolean {
+export function isAppendLost(raft: RaftContext, follower: NodeId, progress: Progress, respondedRound: number): boolean {
   const oldest = progress.inflight[0]
   if (oldest === undefined) return false
 
-  // Reads can start many rounds in a short time, so also wait for one whole interval between two heartbeats.
+  // Reads can start many rounds in a short time. To be sure that a whole heartbeat interval has passed, the append must
+  // be older than the heartbeat before the latest one.
   const isRecent = oldest.round >= raft.state.heartbeatRounds.previous
   if (isRecent) return false
 
-  // The answered round must have begun well after the append. It need not be the latest round, to which a distant
-  // follower never responds in time.
-  return answered >= oldest.round + 2 && !mayHaveOvertaken(raft, follower, progress, answered)
+  // As in the diagram, the response must be at least two rounds later than the append. It need not be to the latest
+  // round, because a distant follower's responses always arrive after a further round has begun.
+  return respondedRound >= oldest.round + 2 && !mayHaveOvertaken(raft, follower, progress, respondedRound)
 }
 
 /**

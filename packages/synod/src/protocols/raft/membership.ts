@@ -8,10 +8,11 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 
-// Pure functions that compute the next membership (Ongaro §4). reconfiguration.ts decides when the leader appends it.
+// Pure functions that compute the next membership. reconfiguration.ts decides when the leader appends it. "Ongaro"
+// cites the dissertation on Raft.
 //
-// A change of several voters goes through a _joint phase_, in which decisions need a majority of the new `voters` and
-// one of the old ones, `outgoing`. An old voter that is demoted waits in `learnersNext` until that phase ends.
+// A change of several voters goes through a _joint phase_. In that phase, a decision needs both a majority of the new
+// `voters` and a majority of the old ones, which are kept in `outgoing`.
 
 /** The reason why a change would not result in a valid membership. */
 export interface Impossible {
@@ -31,16 +32,16 @@ export function simpleChange(membership: Membership, steps: readonly MembershipS
   const next = applyMembershipSteps(membership, steps)
   if (next.voters.length === 0) return impossible('no-voters', 'it would leave no voter')
 
-  const changed = difference(membership.voters, next.voters)
+  const changed = symmetricDifference(membership.voters, next.voters)
   if (changed.length > 1) {
     return impossible('several-voters', `${changed.join(', ')}: only one voter may change without a joint phase`)
   }
-  return checked(next)
+  return assertValid(next)
 }
 
 /**
- * C_old,new (Ongaro §4.3): the old voters become `outgoing`, and both majorities are needed until the joint phase ends.
- * With `autoLeave` the leader ends it.
+ * Begins a joint phase (Ongaro §4.3). The current voters become `outgoing`, and the steps produce the new voters. With
+ * `autoLeave`, the leader will end the phase by itself.
  */
 export function enterJoint(
   membership: Membership,
@@ -51,12 +52,12 @@ export function enterJoint(
   if (membership.voters.length === 0) return impossible('no-voters', 'there is no voter yet')
 
   const next = applyMembershipSteps({ ...membership, outgoing: membership.voters, autoLeave }, steps)
-  return next.voters.length === 0 ? impossible('no-voters', 'it would leave no voter') : checked(next)
+  return next.voters.length === 0 ? impossible('no-voters', 'it would leave no voter') : assertValid(next)
 }
 
 /**
- * C_new: the outgoing voters no longer count. Those that were to become learners are learners now, and the others are
- * removed.
+ * Ends a joint phase, so that the outgoing voters no longer count. The demoted ones have waited in `learnersNext`, and
+ * now become learners. Any others that are not among the new voters leave the cluster.
  */
 export function leaveJoint(membership: Membership): NextMembership {
   if (!isJoint(membership)) return impossible('not-joint', 'there is no joint phase')
@@ -64,7 +65,7 @@ export function leaveJoint(membership: Membership): NextMembership {
   const learners = [...membership.learners, ...membership.learnersNext].toSorted()
   const left = { ...membership, learners, outgoing: [], learnersNext: [], autoLeave: false }
   // Applying no steps still normalizes the membership, which drops the contacts of the removed members.
-  return checked(applyMembershipSteps(left, []))
+  return assertValid(applyMembershipSteps(left, []))
 }
 
 /** Whether the change leads to no valid membership. */
@@ -76,14 +77,14 @@ function impossible(why: Impossible['impossible'], message: string): Impossible 
   return { impossible: why, message }
 }
 
-function checked(membership: Membership): Membership {
+function assertValid(membership: Membership): Membership {
   const reason = membershipProblem(membership)
   assert(reason === undefined, `the rules lead to sound memberships: ${reason}`)
   return membership
 }
 
 /** The nodes that are in one of the lists and not in the other. */
-export function difference(before: readonly NodeId[], after: readonly NodeId[]): NodeId[] {
+export function symmetricDifference(before: readonly NodeId[], after: readonly NodeId[]): NodeId[] {
   const once = [...before.filter((id) => !after.includes(id)), ...after.filter((id) => !before.includes(id))]
   return once.toSorted()
 }

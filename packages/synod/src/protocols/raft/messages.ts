@@ -37,7 +37,10 @@ export interface RequestVote {
   readonly transfer: boolean
 }
 
-/** The response to RequestVote. A granted pre-vote carries the requested term, any other response the voter's term. */
+/**
+ * The response to RequestVote. `term` is the voter's own term, except in a granted pre-vote, which repeats the term
+ * that was asked about.
+ */
 export interface Vote {
   readonly type: 'vote'
   readonly term: Term
@@ -46,8 +49,8 @@ export interface Vote {
 }
 
 /**
- * AppendEntries RPC (§5.3). Without entries it is a heartbeat, a commit notice, or a round that confirms leadership
- * (Ongaro §6.4).
+ * AppendEntries RPC (§5.3). The leader also sends it without entries: as a heartbeat, to announce a new commit index,
+ * or to confirm its leadership for a read (Ongaro §6.4).
  */
 export interface AppendEntries {
   readonly type: 'appendEntries'
@@ -69,7 +72,7 @@ export interface Rejection {
   readonly prevLogIndex: Index
   /** The term of the follower's entry at that index, or undefined if its log is shorter. */
   readonly conflictTerm: Term | undefined
-  /** The first index of that term, or the one after the follower's last. */
+  /** The follower's first index with `conflictTerm`. If its log is shorter, the index after its last entry. */
   readonly conflictIndex: Index
 }
 
@@ -84,6 +87,7 @@ export interface Appended {
   readonly matchIndex: Index
   /** Undefined if the request was accepted. */
   readonly rejection: Rejection | undefined
+  /** The round of the request. */
   readonly round: number
 }
 
@@ -124,11 +128,17 @@ export interface PlacedMembers {
 /** A message between Raft members (Ongaro and Ousterhout 2014, Figures 2 and 13). */
 export type Message = RequestVote | Vote | AppendEntries | Appended | TimeoutNow | InstallSnapshot | AskTerm | TellTerm
 
-/** Term and vote are one record, and part of every other record, so that each readable record restores both. */
+/**
+ * The current term and vote, which Raft must never forget. Every journal record includes them, so any readable record
+ * restores both.
+ */
 export interface HardState {
   readonly currentTerm: Term
   readonly votedFor: NodeId | undefined
-  /** Set if the member wrote this record during a repair. It then proves nothing about the records before it. */
+  /**
+   * Set if the member wrote this record during a repair (see `Repair`). The member had lost data by then, so this
+   * record is no evidence that the earlier ones are complete.
+   */
   readonly repairing?: true
 }
 
@@ -137,43 +147,46 @@ export interface HardState {
  * entries, its term or its vote. The repair recovers them from its peers.
  */
 export interface Repair {
-  /** The log is known to have reached this far. */
+  /** Before the loss, the log reached at least this index. */
   readonly through: Index
   /**
-   * Whether `through` is an upper bound: either a readable record after the gap shows where the log ended, or the
-   * leader or all peers have reported the length of their logs.
+   * Whether it is also known that the lost log reached no further than `through`. The member learns that from a
+   * readable record after the gap, or from the log lengths that the leader or all peers report.
    */
   readonly bounded: boolean
-  /** Whether the latest term and vote are known from a readable record after the gap, or can no longer matter. */
+  /**
+   * Whether the member can rely on its term and vote: a readable record after the gap has them, or a forgotten term or
+   * vote can no longer matter.
+   */
   readonly hardState: boolean
   /**
-   * No leader of a term after this one can have counted a vote or an acknowledgement that this member has forgotten.
-   * Undefined until startup ends.
+   * The last term in which a forgotten vote or acknowledgement of this member can have counted. Leaders of later terms
+   * do not depend on what was lost. It is undefined until the whole journal has been read.
    */
   readonly term: Term | undefined
   /**
-   * Whether recovery has recorded the gap and the member has run since. Records written after that prove nothing about
-   * what was lost.
+   * Whether a startup has already found the gap and noted it in the journal. Records after that note were written
+   * without the lost data, so they say nothing about it.
    */
   readonly noted: boolean
-  /** The peers that have not responded yet, while `hardState` is false. */
+  /** While `hardState` is false, the peers that have not responded to `AskTerm` yet. */
   readonly awaiting: readonly NodeId[]
   /** The peers that have responded. */
   readonly told: readonly NodeId[]
-  /** The members, according to the readable records. The peers' reports name any others. */
+  /** The members of the cluster according to the readable records. The peers' responses may name further ones. */
   readonly known: readonly PlacedMembers[]
-  /** Part of the record's format, but not used. Each start of a repair sets it to 0. */
+  /** Unused. It remains because it is part of the format on disk. Each start of a repair sets it to 0. */
   readonly committed: Index
 }
 
 /** A new term or vote, or a new commit index. */
 export interface HardStateRecord extends HardState {
   readonly type: 'hardState'
-  /** Not in the paper: this entry is committed. It lets a member rebuild its state machine without a leader. */
+  /** Not in the paper: the newest committed entry. With it, a restarted member can apply its log without a leader. */
   readonly committed?: Position
 }
 
-/** The log after (prevIndex, prevTerm) is exactly `entries`: truncation and append in one. */
+/** Truncates the log after `prevIndex`, whose entry has the term `prevTerm`, and appends `entries`. */
 export interface EntriesRecord extends HardState {
   readonly type: 'entries'
   readonly prevIndex: Index
@@ -188,7 +201,7 @@ export interface SnapshotRecord extends HardState {
   readonly through: Position
 }
 
-/** The first record of a journal or segment: all persistent state except the log, which continues after `last`. */
+/** The first record of each journal file: all persistent state except the log, which continues after `last`. */
 export interface CheckpointRecord extends HardState {
   readonly type: 'checkpoint'
   readonly last: Position
@@ -198,7 +211,7 @@ export interface CheckpointRecord extends HardState {
   readonly repair: Repair | undefined
 }
 
-/** Recovery found a gap in the journal. */
+/** Notes that a startup has found a gap in the journal, or that the repair has made progress. */
 export interface RepairingRecord extends HardState {
   readonly type: 'repairing'
   readonly repair: Repair

@@ -1,6 +1,9 @@
 import { checkElectionTimeouts, type Milliseconds } from '../../core/index.ts'
 
-/** Options for a Raft member. All members should use the same values, but the cluster works if they differ. */
+/**
+ * Options for a Raft member. All members should use the same values, but the cluster works if they differ. "§5.2" cites
+ * the Raft paper, and "Ongaro §9.6" the dissertation.
+ */
 export interface RaftOptions {
   /**
    * Minimum election timeout, in milliseconds (§5.2). A follower that hears from no leader starts an election after a
@@ -8,7 +11,9 @@ export interface RaftOptions {
    * time, or healthy leaders will be deposed. A much higher value only slows failover. Default: 1,000.
    */
   readonly electionTimeoutMin: Milliseconds
-  /** Maximum election timeout, in milliseconds. A narrow range makes split votes likelier. Default: twice the minimum. */
+  /**
+   * Maximum election timeout, in milliseconds. A narrow range makes split votes likelier. Default: twice the minimum.
+   */
   readonly electionTimeoutMax?: Milliseconds
   /**
    * Time between the leader's heartbeats, in milliseconds. Must be at most half of `electionTimeoutMin`, or one lost
@@ -63,7 +68,7 @@ export const defaultRaftOptions: RaftOptions = {
 /** Throws a `RangeError` that explains the problem if no cluster could work with these options. */
 export function checkOptions(options: RaftOptions): void {
   const { electionTimeoutMin, heartbeatInterval } = options
-  const names = [
+  const positiveOptions = [
     'electionTimeoutMin',
     'heartbeatInterval',
     'maxMessageBytes',
@@ -71,11 +76,13 @@ export function checkOptions(options: RaftOptions): void {
     'maxInflightBytes',
     'maxUncommittedBytes',
   ] as const
-  for (const name of names) {
+  for (const name of positiveOptions) {
     const value = options[name]
     if (!(Number.isFinite(value) && value > 0)) throw new RangeError(`Raft: ${name} must be positive, not ${value}`)
   }
+
   checkElectionTimeouts('Raft', options)
+
   if (heartbeatInterval * 2 > electionTimeoutMin) {
     throw new RangeError(
       `Raft: heartbeatInterval (${heartbeatInterval} ms) must be at most half of electionTimeoutMin ` +

@@ -6,7 +6,7 @@ import type {
   InstallsSnapshots,
   Leads,
 } from '../../core/index.ts'
-import { fold } from './durable.ts'
+import { applyRecord } from './durable.ts'
 import type { Durable, HardState, Message } from './messages.ts'
 import type { RaftOptions } from './options.ts'
 import type { RaftState } from './state.ts'
@@ -19,14 +19,14 @@ export type RaftEnvironment = Environment<Message, Durable> &
   ChangesMembership &
   InstallsSnapshots
 
-/** The argument of every protocol rule: one member's state, environment and options. */
+/** What Raft's functions work on: one member's state, environment and options. */
 export interface RaftContext {
   state: RaftState
   readonly env: RaftEnvironment
   readonly options: RaftOptions
 }
 
-/** The fields that every record repeats. */
+/** The current term and vote, which every journal record includes. */
 export function hardState(state: RaftState): HardState {
   return { currentTerm: state.currentTerm, votedFor: state.votedFor }
 }
@@ -36,7 +36,8 @@ export function hardState(state: RaftState): HardState {
  * journal yields the same state.
  */
 export function record(raft: RaftContext, durable: Durable): void {
-  fold(raft.state, durable)
-  // Flag each record that is written during a repair, so that a later startup does not take the log to be complete.
+  applyRecord(raft.state, durable)
+  // `repair` is set while the member has lost records. Flag what it writes meanwhile, or a later startup could take
+  // such a record as evidence that the log is complete.
   raft.env.persist(raft.state.repair === undefined ? durable : { ...durable, repairing: true })
 }

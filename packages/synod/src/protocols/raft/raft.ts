@@ -29,14 +29,14 @@ import {
   recognizeLeader,
   suspectLeader,
 } from './election.ts'
-import { entryBytes, isVoter, lastIndex, mayCampaign, membershipOf, placedMembership, positionOf } from './log.ts'
+import { entryBytes, isVoter, lastIndex, mayCampaign, membershipOf, newestMembership, positionOf } from './log.ts'
 import type { AppendEntries, Durable, InstallSnapshot, Message } from './messages.ts'
 import { checkOptions, type RaftOptions } from './options.ts'
 import { isConfirmedBy, proceedWithReads, read } from './reads.ts'
 import {
   askTerms,
   beginRepair,
-  endRepair,
+  endRepairIfComplete,
   isRepairing,
   learnLossFromLeader,
   mayAcknowledge,
@@ -66,7 +66,10 @@ import { continueTransfer, endTransfer, transfer } from './transfer.ts'
  * The class performs no I/O: call `receive` and `timeout` as events occur, and it acts through its `RaftEnvironment`.
  * The constructor throws a `RangeError` if the options are invalid.
  *
- * It only routes each event to its rule in the neighboring files. `LogEngine` documents the methods.
+ * This class routes each event to a function in one of the neighboring files. `LogEngine` documents its methods.
+ *
+ * One addition to the paper shows throughout: a member that has lost journal records is _under repair_ until its peers
+ * have restored them (repair.ts). It uses the messages `askTerm` and `tellTerm`, and the timer `repair`.
  */
 export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext {
   state: RaftState = initialState()
@@ -120,19 +123,21 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
 
   start(): void {
     const { state, env } = this
-    // Finish the state that `restore` has read, and decide again what is known to be committed.
+    // The snapshot is committed, and so are the entries up to the commit index in the journal. Decide those again.
     connectLogToSnapshot(state)
     state.commitIndex = positionOf(state.snapshot).index
     advanceCommitIndex(this, recordedCommitIndex(state))
+    // Committed entries match the log of any leader.
     state.verified = state.commitIndex
 
-    env.reconfigured(membershipOf(state), placedMembership(state).index)
+    env.reconfigured(membershipOf(state), newestMembership(state).index)
+    // This does nothing unless records were lost.
     beginRepair(this)
 
     const { voters, outgoing } = membershipOf(state)
-    const alone = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
-    // No other member could lead, so there is no reason to wait.
-    if (alone && !isRepairing(this)) this.runHandler(() => campaign(this, false))
+    const isOnlyVoter = voters.length === 1 && outgoing.length === 0 && isVoter(state, env.self)
+    // If no other member could lead, there is no reason to wait for a timeout.
+    if (isOnlyVoter && !isRepairing(this)) this.runHandler(() => campaign(this, false))
     else awaitElection(this)
   }
 
@@ -172,9 +177,9 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     if (state.role !== 'leader' || state.transfer !== undefined) return false
 
     const entry = { term: state.currentTerm, command }
-    // If everything is committed, a command of any size is accepted.
-    const empty = state.commitIndex === lastIndex(state)
-    if (!empty && state.uncommittedBytes + entryBytes(entry) > options.maxUncommittedBytes) return false
+    // Limit the uncommitted bytes. But if there are none, accept a command of any size, or it could never be proposed.
+    const hasUncommitted = state.commitIndex !== lastIndex(state)
+    if (hasUncommitted && state.uncommittedBytes + entryBytes(entry) > options.maxUncommittedBytes) return false
 
     appendAsLeader(this, entry)
     return true
@@ -220,11 +225,12 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   setRecovery(stage: RecoveryStage | undefined): void {
     const { state } = this
     state.recovery = stage
-    // A pre-vote is only good for the kind of election that it has asked for.
+    // The stage decides which kind of election this member starts. A pre-vote in progress may be for the other kind.
     if (state.role === 'preCandidate') becomeFollower(this, state.currentTerm, undefined)
   }
 
   change(changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {
+    // `runHandler` returns nothing, so the handler passes its result through this variable.
     let outcome: { index: Index } | ChangeRefused | undefined
     this.runHandler(() => {
       outcome = change(this, changes)
@@ -237,20 +243,20 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
       case 'requestVote':
         return onRequestVote(this, message, from)
       case 'vote':
-        // A granted pre-vote has a term that no member has entered.
+        // A granted pre-vote carries the term that was asked about, which nobody has entered yet. Do not adopt that.
         if (!(message.preVote && message.granted)) this.adoptTerm(message.term)
         return onVote(this, message, from)
       case 'appendEntries':
         learnLossFromLeader(this, message, from)
-        if (this.acceptsLeader(message, from)) onAppendEntries(this, message, from)
-        return endRepair(this)
+        if (this.tryFollowLeader(message, from)) onAppendEntries(this, message, from)
+        return endRepairIfComplete(this)
       case 'installSnapshot':
         learnLossFromLeader(this, message, from)
-        if (this.acceptsLeader(message, from)) onInstallSnapshot(this, message, from)
-        return endRepair(this)
+        if (this.tryFollowLeader(message, from)) onInstallSnapshot(this, message, from)
+        return endRepairIfComplete(this)
       case 'appended':
         this.adoptTerm(message.term)
-        // The response only reports the sender's term, and acknowledges nothing.
+        // A term notice only reports the sender's term, and acknowledges nothing.
         if (isTermNotice(message)) return undefined
         onAppended(this, message, from)
         proceedWithReads(this)
@@ -273,19 +279,18 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   }
 
   /**
-   * Follows the sender as the leader and returns true, if its message is to be processed. Returns false if the message
-   * is from an older term, in which case the sender is told the current one. Also returns false, and sends nothing,
-   * while this member has lost records and does not know its latest term and vote.
+   * Follows the sender as the leader, and returns true if its message is to be processed. Otherwise returns false.
    */
-  private acceptsLeader({ term }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
+  private tryFollowLeader({ term }: AppendEntries | InstallSnapshot, from: NodeId): boolean {
     const { state, env } = this
     if (term < state.currentTerm) {
-      // This response also helps a member whose term ran ahead while it was partitioned (etcd#5468). It acknowledges
-      // nothing, so a member under repair sends it too.
+      // Tell the stale leader the current term. This also lets a member rejoin whose term ran ahead during a partition
+      // (etcd#5468). The notice acknowledges nothing, so a member under repair may send it too.
       env.send(from, termNotice(state.currentTerm))
       return false
     }
 
+    // A member under repair stays silent until it knows its latest term and vote.
     if (!mayAcknowledge(this)) return false
     recognizeLeader(this, term, from)
     return true
@@ -294,6 +299,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   /** Leadership transfer (Ongaro §3.10): starts an election immediately, without a pre-vote. */
   private onTimeoutNow(term: number, from: NodeId): void {
     const { state, env } = this
+    // An ineligible member must not lead, for example because its disk is full.
     if (state.ineligible === true) return
 
     const invited = state.role === 'follower' && term === state.currentTerm && state.leader === from
@@ -304,7 +310,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
   private runHandler(handle: () => void): void {
     const { state } = this
     const { currentTerm, leader, commitIndex } = state
-    const before = placedMembership(state)
+    const before = newestMembership(state)
 
     handle()
 
@@ -313,7 +319,7 @@ export class Raft implements LogEngine<RaftState, Message, Durable>, RaftContext
     assert(state.compacted.index <= state.commitIndex, 'only what is committed is compacted (§7)')
 
     if (state.currentTerm !== currentTerm || state.leader !== leader) this.env.led(state.leader, state.currentTerm)
-    const placed = placedMembership(state)
+    const placed = newestMembership(state)
     if (placed.membership !== before.membership) this.env.reconfigured(placed.membership, placed.index)
   }
 }

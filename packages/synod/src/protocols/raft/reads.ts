@@ -3,14 +3,18 @@ import { quorumReached, quorumVotes } from './log.ts'
 import { followers, sendHeartbeat } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
 
-/**
- * Begins a linearizable read with ReadIndex (Ongaro §6.4), or returns false if this member is not the leader. A read
- * may be served once everything committed at its arrival is applied, and a quorum has responded to a _round_ of
- * heartbeats that started after its arrival. Those responses prove that there was no newer leader.
- *
- * Rounds restart with the process, but a term has one leader and ends when that restarts. A response therefore counts
- * only if its request was sent in the current term (term-notice.ts).
- */
+// Linearizable reads with the ReadIndex protocol (§6.4 of Ongaro's dissertation on Raft). A leader may serve a read
+// once two things hold:
+//
+// 1. Everything that was committed when the read arrived is applied. `read` notes that index, and the host waits for
+//    it.
+// 2. There was no newer leader when the read arrived. To prove that, the leader sends a numbered _round_ of heartbeats
+//    after the arrival. Responses echo the number, and the read is _confirmed_ once a quorum has responded.
+//
+// Rounds start at 0 again when the process restarts. That is safe, because a restarted leader needs a new term, and
+// only responses to requests of the current term count (term-notice.ts).
+
+/** Begins a linearizable read, or returns false if this member is not the leader. */
 export function read(raft: RaftContext, id: ReadId): boolean {
   const { state } = raft
   if (state.role !== 'leader') return false
@@ -19,7 +23,8 @@ export function read(raft: RaftContext, id: ReadId): boolean {
     'the id of a read is never used twice',
   )
 
-  // `termStart` is the index of this leader's first entry. It follows everything that earlier leaders have committed.
+  // A new leader may not know the commit index yet. But its own first entry, at `termStart`, follows everything that
+  // earlier leaders have committed. Round 0 means that no round has begun for this read.
   state.reads.push({ id, index: Math.max(state.commitIndex, state.termStart), round: 0 })
   proceedWithReads(raft)
   return true
@@ -28,22 +33,20 @@ export function read(raft: RaftContext, id: ReadId): boolean {
 /**
  * Answers the reads that are confirmed, and begins a round for those that have none. Called after any event that may
  * have confirmed leadership or advanced the commit index.
- *
- * Normally one round is in flight at a time, and the reads that arrive meanwhile share the next one. If any follower
- * has a long round trip, that wait would be too long, so rounds may overlap.
  */
 export function proceedWithReads(raft: RaftContext): void {
   const { state } = raft
-  // Until it commits an entry from its own term, a leader does not know which entries are committed (§8).
+  // Until it commits an entry from its own term, a leader does not know which entries are committed.
   if (state.role !== 'leader' || state.reads.length === 0 || state.commitIndex < state.termStart) return
 
   answerConfirmed(raft)
 
-  // A read's round is 0 until one has begun for it.
   const needsRound = state.reads.some((pending) => pending.round === 0)
   if (!needsRound) return
+
+  // Normally one round is in flight at a time, and the reads that arrive meanwhile wait for the next one. With a
+  // distant follower that wait would be too long, so rounds may then overlap. A short round trip counts as 0.
   const isRoundInFlight = state.reads.some((pending) => pending.round > 0)
-  // The longest round trip counts as 0 if all followers are near.
   if (isRoundInFlight && longestRoundTrip(raft.env, followers(raft)) === 0) return
 
   state.round++
@@ -58,6 +61,7 @@ export function proceedWithReads(raft: RaftContext): void {
 /** Releases the reads whose round a quorum has responded to. */
 function answerConfirmed(raft: RaftContext): void {
   const { state, env } = raft
+  // The latest round that a quorum has responded to. The leader counts as having responded to every round.
   const confirmed = quorumReached(state, (id) => (id === env.self ? state.round : state.progress[id]?.round))
   const isConfirmed = (round: number): boolean => round > 0 && round <= confirmed
   const answered = state.reads.filter((pending) => isConfirmed(pending.round))
@@ -68,8 +72,8 @@ function answerConfirmed(raft: RaftContext): void {
 }
 
 /**
- * Whether the leader and `peer` alone are a quorum. A read request from `peer` then confirms the leadership as a
- * response to a round would.
+ * Whether this leader can serve reads, and forms a quorum with `peer` alone, as in a cluster of three. A read request
+ * that `peer` sends in this term then shows that the peer still follows this leader, so no round is needed.
  */
 export function isConfirmedBy({ state, env }: RaftContext, peer: NodeId): boolean {
   if (state.role !== 'leader' || state.termStart > state.commitIndex) return false

@@ -12,27 +12,34 @@ import {
   type NodeId,
 } from '../../core/index.ts'
 import { becomeFollower } from './election.ts'
-import { isVoter, lastIndex, placedMembership } from './log.ts'
-import { difference, enterJoint, isImpossible, leaveJoint, simpleChange, type NextMembership } from './membership.ts'
+import { isVoter, lastIndex, newestMembership } from './log.ts'
+import {
+  symmetricDifference,
+  enterJoint,
+  isImpossible,
+  leaveJoint,
+  simpleChange,
+  type NextMembership,
+} from './membership.ts'
 import { appendAsLeader, isActive } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
 import { mostCaughtUp } from './transfer.ts'
 
-/**
- * Cluster membership changes (Ongaro §4), on the leader. A membership takes effect as soon as it is appended. A new one
- * is therefore appended only after both the previous one and an entry from the leader's own term are committed.
- * Otherwise two leaders could change one membership into two with disjoint quorums (the bug in §4.1, found in 2015).
- *
- * Returns the index of the appended membership, or the reason for refusing the change. A change of several voters goes
- * through a _joint_ membership, which needs majorities of both the old and the new voters (Ongaro §4.3). If that has
- * `autoLeave` set, the leader ends the joint phase by itself.
- */
+// How the leader changes the membership. Section numbers cite Ongaro's dissertation on Raft.
+//
+// A membership takes effect as soon as it is appended to the log. The leader therefore appends a new one only when two
+// entries are committed: the previous membership, and the first entry of its own term, at `state.termStart`. Otherwise
+// two leaders could turn one membership into two whose quorums do not overlap (the bug in §4.1, found in 2015).
+//
+// A change of several voters goes through a _joint_ membership, which needs majorities of both the old and the new
+// voters (§4.3). If its `autoLeave` is set, the leader ends the joint phase by itself.
+
+/** Appends the membership that results from the changes, and returns its index. Or returns why it refuses to. */
 export function change(raft: RaftContext, changes: readonly MembershipChange[]): { index: Index } | ChangeRefused {
   const { state } = raft
   const { currentTerm, commitIndex, termStart } = state
   if (state.role !== 'leader') return refused('not-leader', 'only a leader changes the membership')
   if (state.transfer !== undefined) return refused('not-leader', `leadership is being handed to ${state.transfer}`)
-  // `termStart` is the index of this leader's first entry.
   if (commitIndex < termStart) {
     return refused(
       'too-early',
@@ -40,23 +47,27 @@ export function change(raft: RaftContext, changes: readonly MembershipChange[]):
     )
   }
 
-  const { membership, index } = placedMembership(state)
+  const { membership, index } = newestMembership(state)
   if (index > commitIndex) return refused('pending', `the membership change at index ${index} is not committed yet`)
+
+  // During a joint phase, the only possible request is an empty list of changes, which ends the phase. Even that is
+  // refused if the phase ends by itself.
   if (isJoint(membership) && (membership.autoLeave || changes.length > 0)) {
     return refused('pending', `the membership change at index ${index} is still in joint consensus`)
   }
 
-  // An empty list of changes ends a joint phase that does not end by itself.
   const next = isJoint(membership)
     ? refuseIfImpossible(leaveJoint(membership))
     : nextMembership(raft, membership, changes)
   if ('code' in next) return next
+
   const refusal = refuseIfQuorumLost(raft, membership, next)
   if (refusal !== undefined) return refusal
 
   return { index: appendMembership(raft, next) }
 }
 
+/** The callers have ruled out every other reason for an impossible change, so it must be one that leaves no voters. */
 function refuseIfImpossible(next: NextMembership): Membership | ChangeRefused {
   return isImpossible(next) ? refused('no-voters', next.message) : next
 }
@@ -71,20 +82,21 @@ function nextMembership(
   if ('code' in plan) return plan
 
   const next = simpleChange(membership, plan.steps)
-  const several = isImpossible(next) && next.impossible === 'several-voters'
-  // `true` sets `autoLeave`.
-  return refuseIfImpossible(several ? enterJoint(membership, true, plan.steps) : next)
+  const needsJointPhase = isImpossible(next) && next.impossible === 'several-voters'
+  const autoLeave = true
+  return refuseIfImpossible(needsJointPhase ? enterJoint(membership, autoLeave, plan.steps) : next)
 }
 
 /**
- * Whether the member has responded recently and has everything that was committed one heartbeat ago, so that it would
- * not delay commits as a voter (Ongaro §4.2.1). A distant member may also be a round trip behind.
+ * Whether a learner is close enough behind the leader that it would not delay commits as a voter (§4.2.1). It must have
+ * responded recently, and have everything that was committed at the latest heartbeat.
  */
 function isCaughtUp(raft: RaftContext, id: NodeId): boolean {
   const { state } = raft
   const progress = state.progress[id]
   if (progress === undefined || progress.mode !== 'replicate' || !isActive(progress)) return false
 
+  // A distant learner cannot respond that fast, so it is compared with the commit index of a round trip earlier.
   const committedEarlier = commitBeforeRoundTrip(raft, id) ?? state.heartbeatRounds.commitIndex
   return progress.matchIndex >= Math.max(state.termStart, committedEarlier)
 }
@@ -103,7 +115,7 @@ function describeLag(raft: RaftContext, id: NodeId): string | undefined {
 function refuseIfQuorumLost(raft: RaftContext, membership: Membership, next: Membership): ChangeRefused | undefined {
   const { state, env } = raft
   // If the voters stay the same, so does the quorum.
-  if (difference(membership.voters, next.voters).length === 0) return undefined
+  if (symmetricDifference(membership.voters, next.voters).length === 0) return undefined
   return refuseWithoutQuorum(next, (id) => {
     const progress = state.progress[id]
     return id === env.self || (progress !== undefined && isActive(progress))
@@ -116,17 +128,20 @@ function appendMembership(raft: RaftContext, membership: Membership): Index {
 }
 
 /**
- * Called after anything that may have committed the newest membership, and at each heartbeat. The leader ends a joint
- * phase, even if an earlier leader began it, promotes learners that have caught up, and steps down when it is no longer
- * a voter.
+ * Takes the next automatic step, once the newest membership is committed. Called after anything that may have committed
+ * it, and at each heartbeat. The leader does the first of these that applies:
+ *
+ * - It steps down, if it is no longer a voter.
+ * - Outside a joint phase, it promotes a learner that has caught up.
+ * - It ends a joint phase that has `autoLeave`, even if an earlier leader began it.
  */
 export function proceedWithMembership(raft: RaftContext): void {
   const { state, env } = raft
-  const { membership, index } = placedMembership(state)
+  const { membership, index } = newestMembership(state)
   if (state.role !== 'leader' || state.commitIndex < Math.max(index, state.termStart)) return
   if (!isVoter(state, env.self)) return stepDown(raft)
 
-  // A change appended now would be one more entry that the successor must receive first.
+  // During a leadership transfer, a change would be one more entry that the successor must receive first.
   if (state.transfer !== undefined) return
   if (!isJoint(membership)) return promoteNext(raft, membership)
 
@@ -136,7 +151,10 @@ export function proceedWithMembership(raft: RaftContext): void {
   appendMembership(raft, next)
 }
 
-/** Promotes one `joining` learner, which was added as a voter, if it has caught up and the host does not object. */
+/**
+ * A member that is added as a voter starts as a learner, and is listed in `joining`. This promotes one such learner, if
+ * it has caught up and the host does not object.
+ */
 function promoteNext(raft: RaftContext, membership: Membership): void {
   const id = membership.joining.find((joining) => isCaughtUp(raft, joining) && raft.env.mayPromote?.(joining) !== false)
   if (id === undefined) return
@@ -147,8 +165,8 @@ function promoteNext(raft: RaftContext, membership: Membership): void {
 }
 
 /**
- * Steps down after being removed from the voters (Ongaro §4.2.2). Asks the most up-to-date voter to start an election
- * immediately (§3.10).
+ * Steps down after being removed from the voters (§4.2.2). If another voter has the whole log, it is asked to start an
+ * election immediately, so that the cluster need not wait for a timeout (§3.10).
  */
 function stepDown(raft: RaftContext): void {
   const { state, env } = raft

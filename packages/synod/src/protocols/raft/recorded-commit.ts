@@ -4,9 +4,9 @@ import { positionOf, termAt } from './log.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import type { RaftState } from './state.ts'
 
-// In the paper the commit index is volatile (Figure 2), and a restarted member learns it from the leader. Without a
-// quorum there is no leader, so the member could not serve its data. Synod therefore also persists the commit index,
-// lazily.
+// In the Raft paper, the commit index is not stored, and a restarted member learns it from the leader. Without a quorum
+// there is no leader, so the member could not even serve the data that it has. Synod therefore also writes the commit
+// index to the journal from time to time. `state.committed` has the index and term that were written last.
 
 /** Records the commit index if it has advanced. */
 export function persistCommitIndex(raft: RaftContext): void {
@@ -19,20 +19,22 @@ export function persistCommitIndex(raft: RaftContext): void {
 }
 
 /**
- * The commit index at startup. The recorded one is used only if the log has that exact entry, in which case it also has
- * all earlier committed entries (Log Matching, Figure 3). A log that lost records may have different entries, and then
- * only the snapshot is known to be committed.
+ * The commit index with which a member starts. The snapshot is always committed.
+ *
+ * The recorded commit index counts only if the log has that exact entry, because a log that has lost records may hold
+ * other entries. If it has that one, it also has all earlier committed entries (Raft's Log Matching property).
  */
 export function recordedCommitIndex(state: RaftState): Index {
-  const base = positionOf(state.snapshot).index
+  const snapshotIndex = positionOf(state.snapshot).index
   const { committed } = state
-  if (committed === undefined || termAt(state, committed.index) !== committed.term) return base
-  return Math.max(base, committed.index)
+  if (committed === undefined || termAt(state, committed.index) !== committed.term) return snapshotIndex
+  return Math.max(snapshotIndex, committed.index)
 }
 
 /** The commands after the snapshot, and how far they are known to be committed, for disaster recovery. */
 export function salvage(state: RaftState): SalvagedLog {
   connectLogToSnapshot(state)
+  // `state.log` begins after `compacted`, which may be earlier than the snapshot.
   const entries = state.log.slice(positionOf(state.snapshot).index - state.compacted.index)
   // A Raft log has no empty slots, so no command has to be omitted.
   return { commands: entries.map(({ command }) => command), decided: recordedCommitIndex(state), omitted: 0 }

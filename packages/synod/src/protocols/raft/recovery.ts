@@ -3,33 +3,38 @@ import type { Term, VoteResult } from '../../core/index.ts'
 import { lastIndex, membershipOf, quorumVotes } from './log.ts'
 import type { RaftState } from './state.ts'
 
-// If most voters have lost records, as after a restore of all their volumes, no ordinary election can succeed. With the
-// operator's consent (`state.recovery`), the members then hold a _recovery election_: those under repair take part, the
-// candidate needs every vote, and a special term marks it. election.ts calls these rules wherever the two kinds differ.
-// "A reverted majority" in the README has the argument.
+// The rules in which a recovery election differs from an ordinary one. "A reverted majority" in the README explains why
+// they are safe.
 //
-// `state.recovery` is undefined without that consent. With it, the member starts ordinary elections (`allowed`), no
-// elections until it knows which kind is needed (`waiting`), or only recovery elections (`due`). `state.repair` is set
-// while this member lacks lost records, and `repair.through` is the index that its log is known to have reached.
+// A member that has lost records is _under repair_: `state.repair` is set, and it does not vote. If most voters are, as
+// after a restore of all their volumes, no ordinary election can succeed. The operator can then allow a _recovery
+// election_. Members under repair take part in it, the candidate needs every vote, and it uses a special term.
+//
+// `state.recovery` says which elections this member starts:
+//
+// - undefined: ordinary ones. The operator has not allowed a recovery election.
+// - `allowed`: ordinary ones, but it would vote in a recovery election.
+// - `waiting`: none, until it knows which kind is needed.
+// - `due`: only recovery elections.
 
 /** The term in which this member would campaign. */
 export function nextTerm({ currentTerm, recovery }: RaftState): Term {
   return recovery === 'due' ? recoveryTermAfter(currentTerm) : currentTerm + 1
 }
 
-/**
- * Whether a repair or a recovery keeps this member from campaigning. A member under repair may start only a recovery
- * election, and only if it knows of no entries beyond its log. If it knows of some, its journal is damaged, and not
- * just an older copy. A recovery among such members could discard far more than the operator expects.
- */
+/** Whether a repair or a recovery keeps this member from starting an election. */
 export function mustNotCampaign(state: RaftState): boolean {
   const { recovery, repair } = state
   if (recovery === 'waiting') return true
   if (repair === undefined) return false
+
+  // A member under repair may start only a recovery election, and only if its disk is just an older copy. If it knows
+  // that its log once reached further (`repair.through`), its journal is damaged instead. A recovery among damaged
+  // members could discard far more than the operator expects.
   return recovery !== 'due' || repair.through > lastIndex(state)
 }
 
-/** A member under repair votes only in a recovery election, and no member does so without the operator's consent. */
+/** A vote in a recovery election needs the operator's consent. A vote in an ordinary one needs an intact journal. */
 export function mayVoteIn({ recovery, repair }: RaftState, term: Term): boolean {
   return isRecoveryTerm(term) ? recovery !== undefined : repair === undefined
 }

@@ -6,19 +6,21 @@ import { persistCommitIndex, recordedCommitIndex } from './recorded-commit.ts'
 import { appendAsLeader } from './replication.ts'
 import type { RaftState } from './state.ts'
 
-// The repair of a Raft member that has lost journal records, and so may have forgotten a term, a vote or entries that
-// it had acknowledged. It sends `askTerm` to its peers. Each responds with a _report_ (`tellTerm`) of its term, the
-// length of its log and its members. "Repair" in the README has the argument.
+// The repair of a Raft member that has lost journal records. Such a member may have forgotten a term, a vote, or
+// entries that it had acknowledged. "Repair" in the README explains why the procedure below is safe.
 //
-// `state.repair` tracks three steps. The member skips the first two if its readable records already settle them.
+// The member sends `askTerm` to its peers. Each responds with a _report_ (`tellTerm`) of its term, the length of its
+// log, and the members that it knows. `state.repair` then tracks three steps. The member skips the first two if its
+// readable records already settle them.
 //
-// 1. It makes sure that a forgotten vote or term cannot matter, and then sets the flag `repair.hardState`. Until then,
-//    it acknowledges nothing.
+// 1. It makes sure that a forgotten vote or term cannot matter. It then sets the flag `repair.hardState` (the _hard
+//    state_ is the term and vote). Until then, it acknowledges nothing.
 // 2. It learns the highest index that the lost log can have reached. That index is `repair.through`, and the flag
 //    `repair.bounded` says that it is final.
 // 3. It gets those entries from the leader. Only then does it vote again.
 //
-// A _recovery election_ (recovery.ts) is the exception for a cluster in which most members have lost records.
+// If most members have lost records, there is no leader to repair them. The operator can then allow a _recovery
+// election_ (recovery.ts), in which members under repair take part. `state.votedInRecovery` says that this one has.
 
 /** Whether the member may have acknowledged entries that it no longer has. It neither votes nor starts elections. */
 export function isRepairing(raft: RaftContext): boolean {
@@ -26,8 +28,9 @@ export function isRepairing(raft: RaftContext): boolean {
 }
 
 /**
- * Returns false while the member does not know its latest term and vote, because an acknowledgement might break a
- * promise to a later leader. The term of a recovery election is beyond every forgotten one.
+ * Whether the member may acknowledge a leader's entries. Before step 1 is done it may not, because it might have
+ * promised its vote in a later term and forgotten. A vote in a recovery election lifts that restriction, because the
+ * term of such an election is later than any forgotten one.
  */
 export function mayAcknowledge({ state }: RaftContext): boolean {
   return state.repair?.hardState !== false || state.votedInRecovery === true
@@ -53,16 +56,20 @@ export function repairWaitsFor({ repair, leader }: RaftState): string | undefine
 
 // Asking
 
-/** Called after the last record. Durably records the loss, so that later records are not trusted as complete. */
+/**
+ * Called at startup, once the journal is read. If records were lost, notes that in the journal, so that a later startup
+ * does not take the following records as evidence of a complete log. Then starts step 1.
+ */
 export function beginRepair(raft: RaftContext): void {
   const { state, env } = raft
   if (state.repair === undefined) return
 
   const known = knownMembers(state)
+  // The peers to hear from, given that none has reported yet.
   const awaiting = state.repair.hardState ? [] : awaitedPeers(env.self, known, {})
+  // The last term in which something forgotten can have counted.
   const term = state.repair.term ?? state.currentTerm
-  // `noted` says that the loss is in the journal. `awaiting` and `told` are the peers that have not reported and that
-  // have. `committed` is part of the record's format, but is not used.
+  // `told` lists the peers that have reported. `committed` is unused, but part of the format on disk.
   const repair = { ...state.repair, term, noted: true, awaiting, told: [], known, committed: 0 }
   record(raft, { type: 'repairing', ...hardState(state), repair })
 
@@ -70,8 +77,8 @@ export function beginRepair(raft: RaftContext): void {
 }
 
 /**
- * The members according to the log. The log names none if this member was added later and has lost all of it. In that
- * case, returns the members that the readable records after the loss name.
+ * The members of the cluster, according to the log. If this member was added later and has lost its whole log, the log
+ * names nobody. The members then come from the readable records after the gap (`repair.known`).
  */
 function knownMembers({ memberships, repair }: RaftState): readonly PlacedMembers[] {
   const inLog = placedMembers(memberships)
@@ -83,7 +90,7 @@ function knownMembers({ memberships, repair }: RaftState): readonly PlacedMember
 export function askTerms({ state, env, options }: RaftContext): void {
   if (state.repair?.hardState !== false) return
 
-  // Peers that have already responded may report that a silent one has since been removed.
+  // Also ask the peers that have already reported. A new report may show that a silent peer has been removed.
   const { awaiting, told } = state.repair
   for (const peer of [...awaiting, ...told]) env.send(peer, { type: 'askTerm' })
   env.setTimer('repair', options.electionTimeoutMin, options.electionTimeoutMin)
@@ -91,21 +98,24 @@ export function askTerms({ state, env, options }: RaftContext): void {
 
 // Responding
 
-/** A member that does not know its own latest term or log length does not respond, because its report could be low. */
+/** Sends a report, unless this member does not know its own latest term or log length, and might understate them. */
 export function onAskTerm(raft: RaftContext, from: NodeId): void {
   const { state, env } = raft
   if (state.repair !== undefined && !isLossKnown(state.repair)) return
 
+  // The report lists the latest committed membership and all later ones. By leaving out a removed member, it promises
+  // not to vote for that member. To keep this promise after a restart, the journal must say that the removal is
+  // committed. Write that only if it is missing, so that a member with a full disk can usually still respond.
   const memberships = placedMembers(openMemberships(state))
-  // By omitting a removed member, the report promises not to vote for it. That must hold after a restart too. Nothing
-  // is written otherwise, so that a member with a full disk can still respond.
   const lastChange = memberships[0]?.index ?? 0
   if (lastChange > recordedCommitIndex(state)) persistCommitIndex(raft)
 
+  // If this member is under repair too, its lost entries count towards the length.
   const through = Math.max(lastIndex(state), state.repair?.through ?? 0)
   env.send(from, { type: 'tellTerm', term: state.currentTerm, lastIndex: through, memberships })
 
-  // The asking member may need to see a later entry committed, and an idle cluster would never append one.
+  // The asking member may have to see a new entry committed (`learnLossFromLeader`). An idle cluster would never append
+  // one, so append a no-op.
   if (isIdleLeader(state)) appendAsLeader(raft, { term: state.currentTerm })
 }
 
@@ -121,9 +131,10 @@ function isIdleLeader(state: RaftState): boolean {
 // Learning what was lost
 
 /**
- * Stores a report, and completes steps 1 and 2 once all peers have reported. No peer can hold this member's vote for a
- * term above the one that it reports, because a candidate persists its term before requesting votes. This member has
- * already adopted the highest of the reported terms.
+ * Stores a report, and completes steps 1 and 2 once all peers have reported.
+ *
+ * A candidate persists its term before it requests votes. So a forgotten vote cannot be for a term later than the
+ * highest reported one, which the caller has already adopted.
  */
 export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): void {
   const { state, env } = raft
@@ -140,12 +151,13 @@ export function onTellTerm(raft: RaftContext, message: TellTerm, from: NodeId): 
   if (awaiting.length > 0) return
 
   const longestLog = Math.max(...Object.values(reports).map((report) => report.lastIndex))
-  recordLoss(raft, state.repair, longestLog)
+  recordExtentOfLoss(raft, state.repair, longestLog)
 }
 
 /**
- * Adds a report, but keeps the log length that the peer first reported in that term. `learnLossFromLeader` waits for
- * the commit index to pass that length, which might never happen if each report of a busy leader raised it.
+ * Adds a report. If the peer has already reported in the same term, only its memberships are updated, and the log
+ * length stays. `learnLossFromLeader` waits for the commit index to pass that length, which might never happen if each
+ * report of a busy leader raised it.
  */
 function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: NodeId): Record<NodeId, TellTerm> {
   const earlier = reports[from]
@@ -156,9 +168,11 @@ function withReport(reports: Record<NodeId, TellTerm>, report: TellTerm, from: N
 /**
  * Completes steps 1 and 2 with the leader's report alone, so that a silent peer cannot block the repair.
  *
- * The leader's log has every entry that this member can have helped to commit. If the leader commits a later entry
- * while this member is silent, a quorum of the others has an entry from after the loss. A candidate with a forgotten
- * vote lacks that entry, and cannot win.
+ * The leader's log has every entry that this member can have helped to commit, so its length settles step 2.
+ *
+ * For step 1, the member waits until the leader commits an entry beyond that length. This member is silent meanwhile,
+ * so a quorum of the others then has an entry from after the loss. Any candidate that got a forgotten vote lacks that
+ * entry, and can no longer win.
  */
 export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | InstallSnapshot, from: NodeId): void {
   const { state, env } = raft
@@ -167,21 +181,23 @@ export function learnLossFromLeader(raft: RaftContext, message: AppendEntries | 
 
   const report = state.reports?.[from]
   if (report?.term !== message.term) {
-    // The first questions are lost if the connections were not open yet, so repeat the others too.
+    // There is no report from this leader's term yet. Ask for it. Ask the other silent peers again too, because the
+    // first requests were lost if the connections were not open yet.
     for (const peer of new Set([from, ...repair.awaiting])) env.send(peer, { type: 'askTerm' })
     return
   }
 
   const committed = message.type === 'appendEntries' ? message.leaderCommit : message.snapshot.index
-  if (repair.hardState || committed > report.lastIndex) recordLoss(raft, repair, report.lastIndex)
+  if (repair.hardState || committed > report.lastIndex) recordExtentOfLoss(raft, repair, report.lastIndex)
 }
 
-/** Completes the first two steps. */
-function recordLoss(raft: RaftContext, repair: Repair, reportedIndex: number): void {
+/** Completes the first two steps, and writes their result to the journal. */
+function recordExtentOfLoss(raft: RaftContext, repair: Repair, reportedIndex: number): void {
   const { state, env } = raft
   env.clearTimer('repair')
 
   const through = Math.max(repair.through, reportedIndex)
+  // If step 1 ends only now, a forgotten vote may be from any term up to the current one.
   const term = repair.hardState ? repair.term : state.currentTerm
   const next = { ...repair, hardState: true, bounded: true, through, term }
   record(raft, { type: 'repairing', ...hardState(state), repair: next })
@@ -190,19 +206,19 @@ function recordLoss(raft: RaftContext, repair: Repair, reportedIndex: number): v
 // Recovering the entries
 
 /**
- * Ends the repair once no acknowledged entry that may be committed is missing. The log matches the current leader's up
- * to `verified`, and is complete in two cases:
- *
- * - It reaches as far as the lost log did.
- * - It contains an entry from a leader that was elected without this member's vote, after everything that this member
- *   may have acknowledged. A leader that was elected in or after a recovery election has everything that is left.
+ * Ends the repair if the log again has every entry that this member may have helped to commit. `state.verified` is the
+ * index up to which the log is known to match the current leader's.
  */
-export function endRepair(raft: RaftContext): void {
+export function endRepairIfComplete(raft: RaftContext): void {
   const { state } = raft
   const { repair } = state
   if (repair === undefined || !mayAcknowledge(raft) || state.leader === undefined) return
 
+  // Either the log reaches as far as the lost one did.
   const reachesEnd = repair.hardState && repair.bounded && state.verified >= repair.through
+
+  // Or it has an entry from a leader that was elected after the loss, and so includes everything committed before. The
+  // same goes for a leader that was elected in or after a recovery election, which has everything that is left.
   const isLaterTerm = state.votedInRecovery === true || state.currentTerm > (repair.term ?? Infinity)
   const hasLaterLeader = isLaterTerm && termAt(state, state.verified) === state.currentTerm
   if (!reachesEnd && !hasLaterLeader) return
@@ -217,7 +233,8 @@ export function endRepairAsWinner(raft: RaftContext): void {
 
 function recordRepaired(raft: RaftContext): void {
   const { state } = raft
-  // This term already has a leader. If we voted for another candidate, that one lost, and must not be elected now.
+  // This term already has a leader. If we know of no vote in it, record one for that leader. We may have cast another
+  // and forgotten, and must not be free to vote for a second candidate.
   const votedFor = state.votedFor ?? state.leader
   const { currentTerm, snapshot } = state
   record(raft, { type: 'repaired', currentTerm, votedFor, last: lastPosition(state), snapshot })

@@ -14,7 +14,7 @@ import {
   entriesFrom,
   entryAt,
   entryBytes,
-  firstIndexFrom,
+  firstIndexOfTermOrLater,
   lastIndex,
   lastPosition,
   quorumReached,
@@ -25,19 +25,22 @@ import type { AppendEntries, Appended, Entry, Rejection } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import type { Progress } from './state.ts'
 
-// Log replication (§5.3). `Raft` calls these rules for proposals, heartbeat timers, appends and their responses. The
-// file follows an entry on its way:
+// Log replication. "§5.3" and "Figure 2" cite the Raft paper. The file follows an entry on its way:
 //
 // 1. The leader appends it and sends it (`appendAsLeader`, `sendEntries`).
 // 2. A follower checks that it continues its log, stores it and responds (`onAppendEntries`).
 // 3. The leader updates that follower's `Progress` (`onAppended`), and commits what a quorum has (`commit`).
 //
-// A follower's _window_ limits its unacknowledged appends. A _round_ numbers the leader's heartbeats, and each response
-// echoes the round of its request. A _distant_ follower has a round trip of several milliseconds or more.
+// Three terms are used throughout:
+//
+// - A follower's _window_ is the limit on its unacknowledged appends, which are listed in `Progress.inflight`.
+// - The leader counts _rounds_, and begins a new one for each heartbeat. A request carries the current round, and its
+//   response echoes it. So the leader can tell whether a response is to a request that was sent after some event.
+// - A follower is _distant_ if its round trip takes several milliseconds or more.
 //
 // The leader treats each follower in one of three modes (`Progress.mode`):
 //
-// - `probe`: it does not know where the logs diverge, and sends one append (a _probe_) at a time to find out.
+// - `startProbing`: it does not know where the logs diverge, and sends one append (a _probe_) at a time to find out.
 // - `replicate`: it sends entries without waiting for acknowledgements, as far as the window allows.
 // - `snapshot`: the follower needs entries that were compacted, and is offered a snapshot instead.
 //
@@ -65,18 +68,20 @@ export function newProgress(raft: RaftContext): Progress {
 const removedPeerTimeouts = 10
 
 /**
- * Tracks the members of `membership`, whose entry is about to be appended, as well as the leader itself and, for a
- * while, removed members. A member that was removed and added again starts afresh, because it may have a new disk.
+ * Updates whom the leader sends to, for a `membership` whose entry is about to be appended. The leader always tracks
+ * itself too.
  */
 export function trackMembers(raft: RaftContext, membership: Membership): void {
   const { state, env } = raft
   const members = [...membersOf(membership), env.self]
 
+  // A member that was removed and is now added again starts afresh, because it may have a new disk.
   for (const id of members) {
     const progress = state.progress[id]
     if (progress === undefined || progress.removedPeer !== undefined) state.progress[id] = newProgress(raft)
   }
 
+  // Keep sending to removed members for a while, so that they learn of their removal.
   for (const [id, progress] of Object.entries(state.progress)) {
     if (members.includes(id)) continue
     const removedAt = lastIndex(state) + 1
@@ -143,14 +148,15 @@ export function sendEntries(raft: RaftContext, to: NodeId): void {
     const last = progress.nextIndex + entries.length - 1
     progress.inflight.push({ lastIndex: last, bytes, round: state.round })
     progress.inflightBytes += bytes
+    // A probe may be rejected, so `nextIndex` stays until the response arrives.
     if (progress.mode === 'replicate') progress.nextIndex = last + 1
   }
 
-  // If nothing is in flight and the follower has not been told the latest commit index, announce it now. Its clients
-  // would otherwise wait for the next regular heartbeat.
+  // New entries would have carried the commit index. If none are in flight, announce it with an extra heartbeat, or the
+  // follower's clients would wait for the next regular one. `toldCommit` is the last commit index that it was sent.
   const idle = progress.mode === 'replicate' && progress.inflight.length === 0
   if (idle && progress.toldCommit < state.commitIndex)
-    sendHeartbeat(raft, to, noClientWaits(raft, to, progress.toldCommit))
+    sendHeartbeat(raft, to, mayDeferCommitNotice(raft, to, progress.toldCommit))
 }
 
 /**
@@ -162,14 +168,15 @@ function announceCommit(raft: RaftContext, to: NodeId, before: Index): void {
 
   const { mode, inflight } = progressOf(raft, to)
   if (mode === 'replicate' && inflight.length > 0 && isDistant(raft.env, to))
-    sendHeartbeat(raft, to, noClientWaits(raft, to, before))
+    sendHeartbeat(raft, to, mayDeferCommitNotice(raft, to, before))
 }
 
 /**
- * Whether all unannounced commits are other members' commands, so that no client at `to` is waiting for them. The
- * announcement is then _deferrable_: the host may hold it back briefly, in case new entries follow.
+ * Whether the heartbeat that announces the commits after `toldCommit` may be held back briefly, in case new entries
+ * follow and make it unnecessary. It may if all those entries are commands that came from other members, because no
+ * client of `to` is then waiting for them.
  */
-function noClientWaits({ state }: RaftContext, to: NodeId, toldCommit: Index): boolean {
+function mayDeferCommitNotice({ state }: RaftContext, to: NodeId, toldCommit: Index): boolean {
   // Compacted entries cannot be inspected, so assume that a client waits for one of them.
   if (toldCommit < state.compacted.index) return false
 
@@ -206,13 +213,14 @@ function sendAppend(
   }
 
   env.sendAhead(to, message, deferrable)
-  // The follower applies the commit index only as far as it has entries, and a heartbeat may overtake them.
+  // From this message, the follower can commit only up to the last entry that the message covers. Entries that were
+  // sent earlier do not count, because a heartbeat may overtake them.
   progress.toldCommit = Math.max(progress.toldCommit, Math.min(state.commitIndex, prevLogIndex + entries.length))
 }
 
 /**
- * Sends an empty append after the last index known to match. It is valid regardless of what is in flight, so a follower
- * that rejects it has lost entries.
+ * Sends an append without entries, which continues from the last index known to match. The follower can accept that no
+ * matter which other appends have arrived. So if it rejects a heartbeat, it has lost entries.
  */
 export function sendHeartbeat(raft: RaftContext, to: NodeId, deferrable = false): void {
   const progress = progressOf(raft, to)
@@ -222,7 +230,7 @@ export function sendHeartbeat(raft: RaftContext, to: NodeId, deferrable = false)
     return
   }
 
-  // The matching entry is compacted, so use index 0, where all logs match.
+  // The term of the matching entry is no longer known, because it is compacted. Use index 0, where all logs match.
   const { state, env } = raft
   const { currentTerm: term, commitIndex: leaderCommit, round } = state
   env.sendAhead(to, { type: 'appendEntries', term, prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit, round })
@@ -237,11 +245,12 @@ export function sendHeartbeats(raft: RaftContext): void {
     sendHeartbeat(raft, follower)
     const progress = progressOf(raft, follower)
 
-    // If appends are still queued on the link, this heartbeat overtakes them. Its response then proves no loss.
+    // If appends are still queued on the link, this heartbeat overtakes them. Note that, so that `isAppendLost` does
+    // not take them for lost when the response to the heartbeat comes first.
     if (isInTransit(raft.env, follower)) progress.overtakingRound = raft.state.round
     if (progress.mode === 'snapshot') offerSnapshot(raft, follower, progress)
 
-    // This heartbeat and all later ones tell a removed member that its removal is committed.
+    // Note the first round whose heartbeat tells a removed member that its removal is committed (`knowsOfRemoval`).
     const { removedPeer } = progress
     if (removedPeer !== undefined && removedPeer.removedAt <= raft.state.commitIndex)
       removedPeer.round ??= raft.state.round
@@ -252,6 +261,7 @@ export function sendHeartbeats(raft: RaftContext): void {
 export function beginHeartbeatRound(raft: RaftContext): void {
   const { state, env, options } = raft
   state.round++
+  // Past commit indexes are kept to judge whether a learner has caught up.
   rememberCommit(raft, followers(raft), state.heartbeatRounds.commitIndex)
   state.heartbeatRounds = {
     previous: state.heartbeatRounds.latest,
@@ -266,7 +276,8 @@ function offerSnapshot(raft: RaftContext, to: NodeId, progress: Progress): void 
   const { state, env } = raft
 
   progress.mode = 'snapshot'
-  // Always offer the latest snapshot. An older one may be gone from disk, and a fetch in progress completes anyway.
+  // Always offer the latest snapshot, because an older one may be gone from the disk. A download of the older one that
+  // is already in progress still completes.
   progress.snapshot = present(state.snapshot, 'what is compacted is in a snapshot')
   forgetInflight(progress)
 
@@ -283,8 +294,8 @@ function forgetInflight(progress: Progress): void {
   progress.inflightBytes = 0
 }
 
-/** Sends one append at a time again, from `nextIndex` on. */
-function probe(progress: Progress, nextIndex: Index): void {
+/** Goes back to sending one append at a time, from `nextIndex` on. */
+function startProbing(progress: Progress, nextIndex: Index): void {
   progress.mode = 'probe'
   progress.nextIndex = nextIndex
   progress.snapshot = undefined
@@ -293,7 +304,7 @@ function probe(progress: Progress, nextIndex: Index): void {
 
 // The follower receives
 
-/** AppendEntries RPC, receiver (Figure 2); the sender is recognized as the leader already. */
+/** Handles AppendEntries on a follower (Figure 2). The caller has already recognized the sender as the leader. */
 export function onAppendEntries(raft: RaftContext, message: AppendEntries, from: NodeId): void {
   const { state, env } = raft
   const { term, round } = message
@@ -314,8 +325,9 @@ export function onAppendEntries(raft: RaftContext, message: AppendEntries, from:
 }
 
 /**
- * Not in the paper: a follower whose response waits for a slow disk counts for CheckQuorum and for reads meanwhile.
- * Both need to know only that it was still in this term when the round arrived.
+ * Handles, on the leader, a follower's sign of life (not in the paper). Until the follower's real response has passed
+ * its slow disk, this keeps the leader from stepping down, and lets it confirm reads. For both, the leader needs to
+ * know only that the follower was still in this term when the heartbeat of `round` arrived.
  */
 export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, round: number): void {
   const progress = state.progress[from]
@@ -325,38 +337,41 @@ export function onSignOfLife({ state }: RaftContext, from: NodeId, term: Term, r
   progress.round = Math.max(progress.round, round)
 }
 
-/**
- * The consistency check (§5.3). Returns the rejection to send, or undefined if the logs match up to `prevLogIndex`. A
- * committed entry always matches, even if it is compacted and its term is no longer known.
- */
+/** The consistency check (§5.3). Returns the rejection to send, or undefined if the logs match up to `prevLogIndex`. */
 function conflictWith(raft: RaftContext, { prevLogIndex, prevLogTerm }: AppendEntries): Rejection | undefined {
   const { state } = raft
   const localTerm = termAt(state, prevLogIndex)
   if (localTerm === prevLogTerm) return undefined
 
+  // A committed entry always matches. The terms can differ here only because the entry is compacted.
   if (prevLogIndex <= state.commitIndex) {
     assert(localTerm === undefined, 'leader completeness: a leader has everything that is committed (§5.4)')
     return undefined
   }
 
-  const conflictIndex = localTerm === undefined ? lastIndex(state) + 1 : firstIndexFrom(state, localTerm)
+  // Tell the leader where to retry: after our last entry, or where the conflicting term begins in our log. It never has
+  // to go back into the committed entries.
+  const conflictIndex = localTerm === undefined ? lastIndex(state) + 1 : firstIndexOfTermOrLater(state, localTerm)
   return { prevLogIndex, conflictTerm: localTerm, conflictIndex: Math.max(conflictIndex, state.commitIndex + 1) }
 }
 
-/** Appends new entries, truncating only at a conflict. A delayed message must not undo later acknowledged entries. */
+/**
+ * Appends the entries that are new. The log is truncated only where an entry conflicts. Truncating it at the end of the
+ * message would be wrong: a delayed message could then delete later entries that were already acknowledged.
+ */
 function mergeEntries(raft: RaftContext, { prevLogIndex, prevLogTerm, entries }: AppendEntries): void {
   const { state } = raft
   // Skip the entries that the log already has: first the committed ones, then those with the same term.
-  let known = Math.max(0, Math.min(entries.length, state.commitIndex - prevLogIndex))
-  while (known < entries.length && termAt(state, prevLogIndex + 1 + known) === entries[known]?.term) known++
-  if (known === entries.length) return
+  let skipped = Math.max(0, Math.min(entries.length, state.commitIndex - prevLogIndex))
+  while (skipped < entries.length && termAt(state, prevLogIndex + 1 + skipped) === entries[skipped]?.term) skipped++
+  if (skipped === entries.length) return
 
-  const prevIndex = prevLogIndex + known
+  const prevIndex = prevLogIndex + skipped
   assert(prevIndex >= state.commitIndex, 'state machine safety: what is committed is never truncated (Figure 3)')
   assert(prevIndex >= state.verified, "leader append-only: what equals the leader's log stays (Figure 3)")
 
-  const prevTerm = known === 0 ? prevLogTerm : present(entries[known - 1], 'the entry before').term
-  record(raft, { type: 'entries', ...hardState(state), prevIndex, prevTerm, entries: entries.slice(known) })
+  const prevTerm = skipped === 0 ? prevLogTerm : present(entries[skipped - 1], 'the entry before').term
+  record(raft, { type: 'entries', ...hardState(state), prevIndex, prevTerm, entries: entries.slice(skipped) })
 }
 
 // The leader handles responses
@@ -377,13 +392,14 @@ export function onAppended(raft: RaftContext, message: Appended, from: NodeId): 
   if (message.rejection === undefined) acknowledge(raft, from, message.matchIndex)
   else handleRejection(raft, progress, message.rejection, message.round)
   if (progress.mode !== 'snapshot' && isAppendLost(raft, from, progress, message.round)) {
-    probe(progress, progress.matchIndex + 1)
+    startProbing(progress, progress.matchIndex + 1)
   }
 
   const before = state.commitIndex
   commit(raft)
   if (knowsOfRemoval(progress, message)) delete state.progress[from]
 
+  // Announce new commits to everyone. Otherwise, the response may still have opened this follower's window.
   if (state.commitIndex > before) {
     for (const follower of followers(raft)) announceCommit(raft, follower, before)
   } else if (from !== raft.env.self && from in state.progress) {
@@ -412,12 +428,13 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
     oldest = progress.inflight[0]
   }
 
-  // A heartbeat may overtake a probe on a slow link, and its response must not end the probing. Rejections of earlier
-  // appends may still follow, and in the mode `replicate` each would resend the whole window.
+  // An accepted probe ends the probing. But on a slow link, this may be the response to a heartbeat that has overtaken
+  // the probe. Probing must then continue: rejections of earlier appends may still arrive, and in the mode `replicate`
+  // each of them would resend the whole window.
   const isOvertaken = progress.mode === 'probe' && progress.inflight.length > 0 && isInTransit(raft.env, follower)
-  const matched = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1 && !isOvertaken
-  const caughtUp = progress.mode === 'snapshot' && progress.matchIndex >= state.compacted.index
-  if (matched || caughtUp) {
+  const isProbeAccepted = progress.mode === 'probe' && matchIndex >= progress.nextIndex - 1 && !isOvertaken
+  const isSnapshotInstalled = progress.mode === 'snapshot' && progress.matchIndex >= state.compacted.index
+  if (isProbeAccepted || isSnapshotInstalled) {
     progress.mode = 'replicate'
     progress.snapshot = undefined
     forgetInflight(progress)
@@ -427,38 +444,40 @@ function acknowledge(raft: RaftContext, follower: NodeId, matchIndex: Index): vo
   progress.nextIndex = Math.max(progress.nextIndex, progress.matchIndex + 1)
 }
 
-/** The logs diverge at or before `prevLogIndex`. The leader backs up by a whole term per round trip (§5.3). */
+/** Handles a follower's report that its log does not match at `prevLogIndex`. `round` is that of the request. */
 function handleRejection(raft: RaftContext, progress: Progress, rejection: Rejection, round: number): void {
   const { prevLogIndex } = rejection
   if (prevLogIndex <= progress.matchIndex) {
-    // The rejection is stale, unless it responds to a request sent after the match was known. In that case the member
-    // has lost acknowledged entries.
-    if (round <= progress.matchRound) return
-    progress.matchIndex = Math.min(progress.matchIndex, rejection.conflictIndex - 1)
-    if (progress.mode !== 'snapshot') probe(progress, progress.matchIndex + 1)
-    return
-  }
-
-  if (progress.mode === 'replicate') {
-    probe(progress, progress.matchIndex + 1)
-    return
-  }
-
-  const rejectsCurrentProbe = progress.mode === 'probe' && prevLogIndex === progress.nextIndex - 1
-  if (rejectsCurrentProbe) {
+    handleRejectedMatch(progress, rejection, round)
+  } else if (progress.mode === 'replicate') {
+    // An earlier append did not arrive, so start again after the last entry that is known to match.
+    startProbing(progress, progress.matchIndex + 1)
+  } else if (progress.mode === 'probe' && prevLogIndex === progress.nextIndex - 1) {
+    // The current probe was rejected. Back up by a whole term, not just by one entry (§5.3).
     const hint = Math.min(prevLogIndex, afterConflict(raft, rejection))
-    probe(progress, Math.max(progress.matchIndex + 1, hint))
+    startProbing(progress, Math.max(progress.matchIndex + 1, hint))
   }
+  // Any other rejection is of an earlier attempt, and is ignored.
+}
+
+/** Handles the rejection of an index that the follower has already acknowledged. */
+function handleRejectedMatch(progress: Progress, rejection: Rejection, round: number): void {
+  // The request may be older than the acknowledgement. The rejection is then out of date.
+  if (round <= progress.matchRound) return
+
+  // The request is newer, so the follower has lost entries that it had acknowledged.
+  progress.matchIndex = Math.min(progress.matchIndex, rejection.conflictIndex - 1)
+  if (progress.mode !== 'snapshot') startProbing(progress, progress.matchIndex + 1)
 }
 
 /**
- * The index after the leader's last entry of the conflicting term, or the first index of that term at the follower if
- * the leader has no entry of it.
+ * The index to probe next. If the leader also has entries of the follower's conflicting term, it is the index after the
+ * last of them. Otherwise it is the index that the follower has suggested.
  */
 function afterConflict(raft: RaftContext, { conflictTerm, conflictIndex }: Rejection): Index {
   if (conflictTerm === undefined) return conflictIndex
 
-  const after = firstIndexFrom(raft.state, conflictTerm + 1)
+  const after = firstIndexOfTermOrLater(raft.state, conflictTerm + 1)
   return termAt(raft.state, after - 1) === conflictTerm ? after : conflictIndex
 }
 

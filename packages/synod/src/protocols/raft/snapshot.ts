@@ -4,7 +4,8 @@ import type { InstallSnapshot } from './messages.ts'
 import { hardState, record, type RaftContext } from './raft-context.ts'
 import { advanceCommitIndex } from './replication.ts'
 
-// Snapshots and log compaction (§7). The host writes and transfers a snapshot's bytes. Raft handles only its ID.
+// Snapshots and log compaction (§7 of the Raft paper). The host writes and transfers a snapshot's bytes. Raft handles
+// only its ID.
 
 /** The ID for a snapshot at `index` (§7): the last included index and term, and the membership at that point. */
 export function snapshotAt(raft: RaftContext, index: Index): SnapshotId {
@@ -16,13 +17,7 @@ export function snapshotAt(raft: RaftContext, index: Index): SnapshotId {
   return { index, term, membership: membershipAt(state, index) }
 }
 
-/**
- * Called when a snapshot is durable. Drops the entries up to `through`, which the snapshot covers.
- *
- * A leader drops fewer if an active follower is still fetching the previous snapshot. That follower needs the entries
- * after it, or it could need one snapshot after another forever. A follower that is silent, or is fetching an even
- * older snapshot, is offered the new one instead, which limits how much of the log is kept.
- */
+/** Called when a snapshot is durable. Drops the entries up to `through`, unless a follower still needs some of them. */
 export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index): void {
   const { state } = raft
   assert(
@@ -32,21 +27,25 @@ export function compact(raft: RaftContext, snapshot: SnapshotId, through: Index)
   // A newer snapshot is already recorded.
   if (snapshot.index < positionOf(state.snapshot).index) return
 
-  let until = Math.max(through, state.compacted.index)
-  // Only a leader has followers. Those that are offered a snapshot limit how far it compacts.
+  let dropThrough = Math.max(through, state.compacted.index)
+  // On a leader, `progress.snapshot` is the snapshot that a lagging follower has been offered. A follower that is still
+  // downloading the previous snapshot needs the entries after it, or it could chase one snapshot after another forever.
+  // A follower that is silent, or has an even older offer, is switched to the new snapshot, so that the log stays
+  // bounded.
   for (const progress of Object.values(state.progress)) {
     if (progress.snapshot === undefined) continue
     const keepsOffer = progress.recentActive && progress.snapshot.index === state.snapshot?.index
     if (!keepsOffer) progress.snapshot = snapshot
-    until = Math.max(state.compacted.index, Math.min(until, progress.snapshot.index))
+    dropThrough = Math.max(state.compacted.index, Math.min(dropThrough, progress.snapshot.index))
   }
 
-  const term = present(termAt(state, until), `entry ${until} is not compacted yet`)
-  record(raft, { type: 'snapshot', ...hardState(state), snapshot, through: { index: until, term } })
+  const term = present(termAt(state, dropThrough), `entry ${dropThrough} is not compacted yet`)
+  record(raft, { type: 'snapshot', ...hardState(state), snapshot, through: { index: dropThrough, term } })
 }
 
 /**
- * InstallSnapshot RPC, receiver (Figure 13); the sender is recognized as the leader, and the bytes are durable here.
+ * Handles InstallSnapshot on a follower (Figure 13). The caller has already recognized the sender as the leader, and
+ * the snapshot's bytes are already on this member's disk.
  */
 export function onInstallSnapshot(raft: RaftContext, { snapshot, term, round }: InstallSnapshot, from: NodeId): void {
   const { state, env } = raft

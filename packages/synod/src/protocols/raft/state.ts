@@ -1,10 +1,16 @@
 import type { Index, NodeId, ReadId, RecoveryStage, SnapshotId, Term } from '../../core/index.ts'
 import type { Entry, PlacedMembership, Position, Repair, TellTerm } from './messages.ts'
 
-/** The state of a server (Figure 4). A pre-candidate asks for pre-votes without raising the term (Ongaro §9.6). */
+// The state of a Raft member. "Figure 2" cites the Raft paper, and "Ongaro §9.6" the dissertation.
+//
+// Several fields count _rounds_. The leader begins a new round for each heartbeat and for each batch of reads. Every
+// request carries the current round, and its response echoes it. So the leader can tell, without a clock, whether a
+// response is to a request that was sent after some event.
+
+/** A member's role (Figure 4). A pre-candidate asks who would vote for it, without raising the term (Ongaro §9.6). */
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader'
 
-/** An append that is not acknowledged yet. */
+/** An AppendEntries request that the follower has not acknowledged yet. */
 export interface Inflight {
   readonly lastIndex: Index
   readonly bytes: number
@@ -21,22 +27,28 @@ export interface Inflight {
  */
 export interface Progress {
   mode: 'probe' | 'replicate' | 'snapshot'
+  /** The next entry to send. */
   nextIndex: Index
+  /** The member's log is known to match the leader's up to this index. */
   matchIndex: Index
-  /** The leader's round when `matchIndex` became known. A member that rejects it in a later round has lost entries. */
+  /**
+   * The round in which `matchIndex` became known. A member that rejects that index in a later round has lost entries.
+   */
   matchRound: number
-  /** In order of index. */
+  /** The unacknowledged appends, oldest first. */
   inflight: Inflight[]
   inflightBytes: number
-  /** The latest heartbeat round that began while appends were still on their way to the member. */
+  /** The latest round whose heartbeat may have overtaken appends, because they were still queued on a slow link. */
   overtakingRound?: number
-  /** Whether the member has responded since the last quorum check. */
+  /** Whether the member has responded since the last quorum check. The leader checks once per election timeout. */
   recentActive: boolean
   /** Whether the member responded between the last two quorum checks. */
   wasActive: boolean
   /** The latest round that the member has responded to. */
   round: number
-  /** The highest commit index sent to the member for which it had the entries. */
+  /**
+   * How far the member has been told to commit: the commit index that was sent, limited to the entries sent with it.
+   */
   toldCommit: Index
   /** The snapshot that is offered in mode `snapshot`. */
   snapshot: SnapshotId | undefined
@@ -44,11 +56,13 @@ export interface Progress {
   removedPeer: RemovedPeer | undefined
 }
 
-/** The leader's view of a removed member. It keeps sending to the member until that knows its removal is committed. */
+/**
+ * The leader's view of a removed member. The leader keeps sending to it until it knows that its removal is committed.
+ */
 export interface RemovedPeer {
   /** The entry that removed it. */
   readonly removedAt: Index
-  /** The number of election timeouts for which the leader keeps sending once that entry is committed. */
+  /** Once that entry is committed, the leader gives up on a silent member after this many more election timeouts. */
   timeoutsLeft: number
   /** From this round on, every message to the member tells it that the removal is committed. */
   round: number | undefined
@@ -68,13 +82,14 @@ export interface PendingRead {
 
 /** The complete state of a Raft member: Figure 2 of the paper, plus flow control, reads, snapshots and repair. */
 export interface RaftState {
-  // Persistent state on all servers: changed only by applying the record that is persisted (durable.ts).
+  // Persistent state on all servers. It changes only when a record is written to the journal (durable.ts).
 
   currentTerm: Term
   /** The candidate that this member voted for in the current term. It is never cleared within that term. */
   votedFor: NodeId | undefined
   /** The entries after `compacted`. */
   log: Entry[]
+  /** The index and term of the last entry that was dropped from the front of the log. */
   compacted: Position
   /** The latest snapshot that is durable on this member. It always covers the log up to `compacted`. */
   snapshot: SnapshotId | undefined
@@ -83,7 +98,7 @@ export interface RaftState {
    * the first record is restored.
    */
   memberships: PlacedMembership[]
-  /** Set while the member is recovering lost records. */
+  /** Set while the member has lost journal records, and its peers have not restored them yet. */
   repair: Repair | undefined
   /** The newest entry that the journal records as committed. It may lag behind `commitIndex`. */
   committed?: Position | undefined
@@ -95,7 +110,10 @@ export interface RaftState {
   leader: NodeId | undefined
   /** Whether a leader was heard from within `electionTimeoutMin`. A timer clears it, so the state holds no time. */
   heardFromLeader: boolean
-  /** After `suspectLeader`, the number of election timeouts that are still shortened. A leader's message clears it. */
+  /**
+   * A member that suspects its leader has failed retries elections early. This is the number of shortened timeouts that
+   * are left. A message from a leader clears it.
+   */
   earlyRetriesLeft?: number | undefined
   /** Set while this member must not become the leader, for example because its disk is full. */
   ineligible?: boolean
@@ -107,7 +125,7 @@ export interface RaftState {
   verified: Index
   /** What each peer has reported about its term and log since this member started with lost records (repair.ts). */
   reports?: Record<NodeId, TellTerm>
-  /** Set once this process has voted for another member in a recovery election, while it was under repair. */
+  /** Set once this process, while under repair, has voted for another member in an election that `recovery` allows. */
   votedInRecovery?: true
 
   // Volatile state on candidates.
@@ -120,11 +138,17 @@ export interface RaftState {
   progress: Record<NodeId, Progress>
   /** The index of the no-op that starts the leader's term. */
   termStart: Index
-  /** The newest round. A heartbeat or a batch of reads begins a round, and responses echo its number. */
+  /** The current round. */
   round: number
-  /** The rounds of the last two heartbeats, and the commit index at the last one. */
-  heartbeatRounds: { previous: number; latest: number; commitIndex: Index }
-  /** If a member has a long round trip: `heartbeatRounds.commitIndex` at earlier heartbeats, newest first. */
+  heartbeatRounds: {
+    /** The round of the heartbeat before the latest. */
+    previous: number
+    /** The round of the latest heartbeat. */
+    latest: number
+    /** The commit index at the latest heartbeat. */
+    commitIndex: Index
+  }
+  /** The commit index at earlier heartbeats, newest first. It is used to judge whether a distant learner keeps up. */
   earlierCommits?: readonly Index[]
   /** The total size of the entries after `commitIndex`, which `maxUncommittedBytes` limits. */
   uncommittedBytes: number

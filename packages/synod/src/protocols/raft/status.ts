@@ -3,7 +3,10 @@ import { lastIndex, membershipAt, membershipOf } from './log.ts'
 import type { RaftContext } from './raft-context.ts'
 import { isRepairing, repairWaitsFor } from './repair.ts'
 
-/** A live, read-only view of Raft's state for its host. It is read in every tick, so it allocates no objects. */
+/**
+ * Raft's state in the terms that all engines share, which `EngineStatus` documents. The host reads it in every tick, so
+ * it is a live view instead of a copy.
+ */
 export class RaftStatus implements EngineStatus {
   private readonly raft: RaftContext
 
@@ -27,7 +30,7 @@ export class RaftStatus implements EngineStatus {
     return this.raft.state.commitIndex
   }
 
-  /** Whether the journal has a record of the commit index. One from a release that did not write these has none. */
+  /** Whether the journal has a record of the commit index. Older releases did not write such records. */
   get remembersDecided(): boolean {
     return this.raft.state.committed !== undefined
   }
@@ -48,11 +51,13 @@ export class RaftStatus implements EngineStatus {
     return membershipAt(this.raft.state, this.raft.state.commitIndex)
   }
 
+  /** The removed members to which this leader still sends, so that they learn of their removal. */
   get removedPeers(): readonly NodeId[] {
     const { progress } = this.raft.state
     return Object.keys(progress).filter((id) => progress[id]?.removedPeer !== undefined)
   }
 
+  /** On the leader, the last index that a member is known to have. */
   reached(id: NodeId): Index | undefined {
     return this.leading ? this.raft.state.progress[id]?.matchIndex : undefined
   }
@@ -61,6 +66,7 @@ export class RaftStatus implements EngineStatus {
     return this.raft.state.snapshot
   }
 
+  /** Whether this member has lost journal records, and its peers have not restored them yet. */
   get repairing(): boolean {
     return isRepairing(this.raft)
   }

@@ -2,8 +2,11 @@ import type { Term } from '../../core/index.ts'
 import type { Appended } from './messages.ts'
 
 /**
- * The response to a request from an earlier term (Figure 2). It tells the sender the current term, and nothing else. It
- * is encoded as a rejection at index 0, where all logs match, so no other response looks like it.
+ * Creates a _term notice_: the response to a leader whose term is out of date. It tells that leader the current term,
+ * and nothing else.
+ *
+ * It has no message type of its own. It is encoded as the rejection of an append at index 0. All logs match at index 0,
+ * so no real rejection looks like it.
  */
 export function termNotice(term: Term): Appended {
   const rejection = { prevLogIndex: 0, conflictTerm: undefined, conflictIndex: 1 }
@@ -11,12 +14,15 @@ export function termNotice(term: Term): Appended {
 }
 
 /**
- * Whether a response is a term notice. A leader must otherwise ignore it, even if it has the leader's own term: it
- * responds to a request that the leader sent in an earlier term, perhaps before a restart.
+ * Whether a response is a term notice. The receiver must use only its term, and ignore the other fields.
  *
- * Its `round`, the number of the heartbeat that it answers, is especially dangerous. `termNotice` sends 0, but a peer
- * that runs an older release echoes the old request's round. Rounds start at 0 in each process, so the leader could
- * take it for the response to a round that has not begun, and serve reads without having heard from a quorum.
+ * That holds even if the receiver is by now the leader of the notice's term, because the notice responds to a request
+ * from an earlier term. The danger is in `round`, with which a leader numbers its heartbeats to confirm reads:
+ *
+ * 1. A leader sends heartbeat 50, restarts, and is elected again. It now counts rounds from 0.
+ * 2. A peer responds to the old heartbeat with a term notice. If it runs an older release, it echoes round 50.
+ * 3. If the leader believed that, it would take the next 50 rounds for confirmed by this peer, and could serve reads
+ *    without having heard from a quorum.
  */
 export function isTermNotice({ rejection }: Appended): boolean {
   return rejection?.prevLogIndex === 0

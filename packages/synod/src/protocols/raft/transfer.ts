@@ -4,8 +4,10 @@ import { followers, progressOf, sendEntries } from './replication.ts'
 import type { RaftContext } from './raft-context.ts'
 
 /**
- * Leadership transfer (Ongaro §3.10): the leader stops accepting proposals, and the target starts an election as soon
- * as it has caught up. Without `to`, the leader chooses the target. Returns false if no transfer has begun.
+ * Begins to hand the leadership to another voter (§3.10 of Ongaro's dissertation on Raft). While `state.transfer` is
+ * set, the leader accepts no proposals. Once the target has the whole log, it is told to start an election.
+ *
+ * Without `to`, the leader chooses the target. Returns false if no transfer has begun.
  */
 export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   const { state, env, options } = raft
@@ -15,7 +17,8 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
   if (target === undefined || target === env.self || !membershipOf(state).voters.includes(target)) return false
 
   state.transfer = target
-  // Beyond an election timeout, allow for a slow link: its round trips, and the time that its queued messages need.
+
+  // Give up after an election timeout. On a slow link, add two round trips and the time that queued messages need.
   const roundTrip = env.roundTrip?.(target) ?? 0
   const backlog = env.backlog?.(target) ?? 0
   const timeout = options.electionTimeoutMin + 2 * roundTrip + backlog
@@ -29,15 +32,16 @@ export function transfer(raft: RaftContext, to: NodeId | undefined): boolean {
 }
 
 /**
- * The voter to hand leadership to, or undefined if no other voter has responded lately. It prefers those that have
- * responded since the last periodic quorum check (`recentActive`). Just after a check there may be none, so it falls
- * back to those that responded in the period before (`wasActive`).
+ * The voter with the longest log among those that have responded lately, or undefined if there is none.
+ *
+ * Once per election timeout, the leader moves each follower's `recentActive` flag to `wasActive`. Just after that, no
+ * follower is `recentActive`, so the search falls back to `wasActive`.
  */
 export function mostCaughtUp(raft: RaftContext): NodeId | undefined {
-  return mostCaughtUpOf(raft, 'recentActive') ?? mostCaughtUpOf(raft, 'wasActive')
+  return mostCaughtUpAmong(raft, 'recentActive') ?? mostCaughtUpAmong(raft, 'wasActive')
 }
 
-function mostCaughtUpOf(raft: RaftContext, activity: 'recentActive' | 'wasActive'): NodeId | undefined {
+function mostCaughtUpAmong(raft: RaftContext, activity: 'recentActive' | 'wasActive'): NodeId | undefined {
   let best: NodeId | undefined
   for (const follower of followers(raft)) {
     if (!membershipOf(raft.state).voters.includes(follower)) continue
@@ -50,8 +54,8 @@ function mostCaughtUpOf(raft: RaftContext, activity: 'recentActive' | 'wasActive
 }
 
 /**
- * Tells the target to campaign if it has the whole log. Called after each acknowledgement and at each heartbeat, since
- * the message may be lost.
+ * Sends `timeoutNow` to the target if it has the whole log, which makes it start an election at once. Called after each
+ * acknowledgement, and again at each heartbeat in case the message was lost.
  */
 export function continueTransfer(raft: RaftContext): void {
   const { state, env } = raft
@@ -62,7 +66,7 @@ export function continueTransfer(raft: RaftContext): void {
   if (matchIndex === lastIndex(state)) env.sendAhead(state.transfer, { type: 'timeoutNow', term: state.currentTerm })
 }
 
-/** The target did not take over within an election timeout, so the leader resumes. */
+/** Called when the transfer's timer fires. The target has not taken over, so the leader accepts proposals again. */
 export function endTransfer(raft: RaftContext): void {
   raft.state.transfer = undefined
 }

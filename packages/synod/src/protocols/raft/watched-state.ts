@@ -2,7 +2,7 @@ import type { Index, Membership, NodeId, SnapshotId, Term } from '../../core/ind
 import type { Entry, PlacedMembership, Repair } from './messages.ts'
 import type { Progress, RaftState, RemovedPeer } from './state.ts'
 
-/** The part of the state that invariants and coverage goals may read. */
+/** The part of Raft's state that the simulator's checks may read: its invariants, and its goals for test coverage. */
 export type WatchedState = Pick<
   RaftState,
   | 'role'
@@ -34,16 +34,12 @@ export interface RaftNode {
 }
 
 /**
- * Detects whether any state that invariants and coverage goals read has changed since the last call, so that the
- * simulator can skip them otherwise. Most events, such as heartbeats, their responses and timers, change none of it.
- *
- * Every field of `WatchedState` is compared by value, or by identity if it is immutable (entries, memberships and
- * snapshot IDs). For the log, only its length, its ends and its membership entries are compared, because it changes
- * only at its ends.
+ * Detects whether one member's `WatchedState` has changed since the last call. Most events, such as heartbeats, their
+ * responses and timers, change none of it. The simulator can then skip its checks.
  */
 export class WatchedStateChanges {
   private incarnation = 0
-  private readonly live = new LastSeen()
+  private readonly memory = new LastSeen()
   private readonly disk = new LastSeen()
 
   /**
@@ -54,123 +50,130 @@ export class WatchedStateChanges {
     const restarted = incarnation !== this.incarnation
     this.incarnation = incarnation
 
-    // Do not short-circuit: each call also remembers the current state.
-    const live = this.live.differs(state)
-    const disk = !sameDisk && this.disk.differs(durable)
-    return restarted || live || disk
+    // Call `update` even after a restart, because it also remembers the state for the next call.
+    const memoryChanged = this.memory.update(state)
+    const diskChanged = !sameDisk && this.disk.update(durable)
+    return restarted || memoryChanged || diskChanged
   }
 }
 
-/** A state as it was at the last call. */
+/**
+ * Remembers a state, in order to compare the next one with it. This runs after every simulated event, so it copies
+ * values into existing fields and arrays, and allocates nothing. Entries, memberships and snapshot IDs are immutable,
+ * and are compared by identity.
+ */
 class LastSeen {
   private role: WatchedState['role'] = 'follower'
   private currentTerm: Term = 0
   private votedFor: NodeId | undefined
-  private log: readonly Entry[] | undefined
-  private length = 0
-  private first: Entry | undefined
-  private last: Entry | undefined
-  private compacted: Index = 0
+  private compactedIndex: Index = 0
   private compactedTerm: Term = 0
   private commitIndex: Index = 0
   private snapshot: SnapshotId | undefined
   private repair: Repair | undefined
   private termStart: Index = 0
   private transfer: NodeId | undefined
-  private reads = 0
+  private readCount = 0
+
+  // A log changes only at its ends, so the entries in between need not be compared.
+  private log: readonly Entry[] | undefined
+  private logLength = 0
+  private firstEntry: Entry | undefined
+  private lastEntry: Entry | undefined
+
   private readonly memberships: (PlacedMembership | undefined)[] = []
-  /** For each of `memberships`, the membership in the log's entry at that index, or undefined if it has none. */
-  private readonly entries: (Membership | undefined)[] = []
-  /** The leader's `progress`, as three parallel lists. */
-  private readonly tracked: NodeId[] = []
-  private readonly modes: Progress['mode'][] = []
-  private readonly removedPeers: (RemovedPeer | undefined)[] = []
+  /** For each of `memberships`, what the log has at its index. An invariant checks that the two agree. */
+  private readonly membershipsInLog: (Membership | undefined)[] = []
 
-  /** Whether `state` differs from the one of the last call. Remembers it for the next call. */
-  differs(state: WatchedState): boolean {
+  // For the i-th member in the leader's `progress`, element i of these lists has its ID, its mode, and its removal.
+  private readonly peerIds: NodeId[] = []
+  private readonly peerModes: Progress['mode'][] = []
+  private readonly peerRemovals: (RemovedPeer | undefined)[] = []
+
+  /** Remembers `state`, and returns whether it differs from the previous one. */
+  update(state: WatchedState): boolean {
     const { log } = state
-    const last = log.length > 0 ? log[log.length - 1] : undefined
+    const lastEntry = log.length > 0 ? log[log.length - 1] : undefined
 
-    // Do not short-circuit: each call also remembers the current values.
-    const membershipsDiffer = this.differInMemberships(state)
-    const progressDiffers = this.differInProgress(state.progress)
+    const membershipsChanged = this.updateMemberships(state)
+    const progressChanged = this.updateProgress(state.progress)
     const isUnchanged =
-      !membershipsDiffer &&
-      !progressDiffers &&
+      !membershipsChanged &&
+      !progressChanged &&
       this.role === state.role &&
       this.currentTerm === state.currentTerm &&
       this.votedFor === state.votedFor &&
       this.log === log &&
-      this.length === log.length &&
-      this.first === log[0] &&
-      this.last === last &&
-      this.compacted === state.compacted.index &&
+      this.logLength === log.length &&
+      this.firstEntry === log[0] &&
+      this.lastEntry === lastEntry &&
+      this.compactedIndex === state.compacted.index &&
       this.compactedTerm === state.compacted.term &&
       this.commitIndex === state.commitIndex &&
       this.snapshot === state.snapshot &&
       this.repair === state.repair &&
       this.termStart === state.termStart &&
       this.transfer === state.transfer &&
-      this.reads === state.reads.length
+      this.readCount === state.reads.length
     if (isUnchanged) return false
 
     this.role = state.role
     this.currentTerm = state.currentTerm
     this.votedFor = state.votedFor
     this.log = log
-    this.length = log.length
-    this.first = log[0]
-    this.last = last
-    this.compacted = state.compacted.index
+    this.logLength = log.length
+    this.firstEntry = log[0]
+    this.lastEntry = lastEntry
+    this.compactedIndex = state.compacted.index
     this.compactedTerm = state.compacted.term
     this.commitIndex = state.commitIndex
     this.snapshot = state.snapshot
     this.repair = state.repair
     this.termStart = state.termStart
     this.transfer = state.transfer
-    this.reads = state.reads.length
+    this.readCount = state.reads.length
     return true
   }
 
-  /** Whether the memberships, or the log entries that carry them, have changed. Remembers them for the next call. */
-  private differInMemberships({ memberships, compacted, log }: WatchedState): boolean {
-    let differ = this.memberships.length !== memberships.length
-    if (differ) this.memberships.length = memberships.length
+  /** Like `update`, for the memberships and the log entries that carry them. */
+  private updateMemberships({ memberships, compacted, log }: WatchedState): boolean {
+    let changed = this.memberships.length !== memberships.length
+    if (changed) this.memberships.length = memberships.length
 
     for (let i = 0; i < memberships.length; i++) {
       const placed = memberships[i]
+      // `log[0]` is the entry after the compacted ones.
       const offset = (placed?.index ?? 0) - compacted.index
-      const entry = offset > 0 ? log[offset - 1]?.membership : undefined
-      if (this.memberships[i] === placed && this.entries[i] === entry) continue
+      const inLog = offset > 0 ? log[offset - 1]?.membership : undefined
+      if (this.memberships[i] === placed && this.membershipsInLog[i] === inLog) continue
 
-      differ = true
+      changed = true
       this.memberships[i] = placed
-      this.entries[i] = entry
+      this.membershipsInLog[i] = inLog
     }
-    return differ
+    return changed
   }
 
-  /** Whether the leader's view of any member has changed. Remembers it for the next call. */
-  private differInProgress(progress: WatchedState['progress']): boolean {
-    let differ = false
+  /** Like `update`, for the leader's view of each member. */
+  private updateProgress(progress: WatchedState['progress']): boolean {
+    let changed = false
     let i = 0
     for (const id in progress) {
-      const tracked = progress[id]
-      if (tracked === undefined) continue
+      const peer = progress[id]
+      if (peer === undefined) continue
 
-      const { mode, removedPeer } = tracked
-      if (this.tracked[i] !== id || this.modes[i] !== mode || this.removedPeers[i] !== removedPeer) {
-        differ = true
-        this.tracked[i] = id
-        this.modes[i] = mode
-        this.removedPeers[i] = removedPeer
+      const { mode, removedPeer } = peer
+      if (this.peerIds[i] !== id || this.peerModes[i] !== mode || this.peerRemovals[i] !== removedPeer) {
+        changed = true
+        this.peerIds[i] = id
+        this.peerModes[i] = mode
+        this.peerRemovals[i] = removedPeer
       }
       i++
     }
 
-    if (this.tracked.length === i) return differ
-    // The leader tracks fewer members than at the last call.
-    this.tracked.length = i
-    return true
+    const hasFewerPeers = this.peerIds.length > i
+    if (hasFewerPeers) this.peerIds.length = i
+    return changed || hasFewerPeers
   }
 }

@@ -1,0 +1,47 @@
+import type { Index, Membership, NodeId, Term } from '../../core/index.ts'
+import { entryAt, lastIndex, termAt } from './log.ts'
+import type { Entry } from './messages.ts'
+import type { RaftNode } from './watched-state.ts'
+
+// What invariants.ts and membership-invariants.ts share.
+
+/** Describes a membership in a violation's message, such as "voters a b c, learners d". */
+export function membershipText({ voters, outgoing, learners, learnersNext, joining, autoLeave }: Membership): string {
+  const lists = Object.entries({ voters, outgoing, learners, learnersNext, joining })
+  const parts = lists.filter(([, ids]) => ids.length > 0).map(([name, ids]) => `${name} ${ids.join(' ')}`)
+  return `${parts.join(', ')}${autoLeave ? ', leaves by itself' : ''}`
+}
+
+/** Checks one entry, and returns a description of the violation or undefined. */
+type EntryCheck = (index: Index, entry: Entry) => string | undefined
+
+/**
+ * Returns a function that calls `visit` for each entry that a node did not have at the previous call. That function
+ * stops at the first violation, and returns it.
+ */
+export function trackNewEntries(): (node: RaftNode, visit: EntryCheck) => string | undefined {
+  /** The index and term of each node's last entry at the previous call. */
+  const seen = new Map<NodeId, { last: Index; term: Term | undefined }>()
+  return ({ id, state }, visit) => {
+    const last = lastIndex(state)
+    const term = termAt(state, last)
+    let before = seen.get(id)
+    if (before?.last === last && before.term === term) return undefined
+    if (before === undefined) {
+      before = { last: 0, term: undefined }
+      seen.set(id, before)
+    }
+
+    // If the previous last entry is gone, the log was truncated at an unknown point, so visit all of it.
+    const hasOldEnd = termAt(state, before.last) === before.term
+    const first = hasOldEnd ? Math.max(before.last, state.compacted.index) + 1 : state.compacted.index + 1
+    before.last = last
+    before.term = term
+
+    for (let index = first; index <= last; index++) {
+      const violation = visit(index, entryAt(state, index))
+      if (violation !== undefined) return violation
+    }
+    return undefined
+  }
+}
