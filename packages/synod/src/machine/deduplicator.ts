@@ -6,31 +6,37 @@ import { callDigestOf } from './system/call-digest.ts'
 import type { Attempt } from './system/outcome-text.ts'
 import type { SystemState } from './system/system-state.ts'
 
-/** The parts of `MachineState` that deduplication uses. */
+/** The parts of the replicated state that deduplication uses. */
 interface DeduplicationHost {
   readonly sessions: Sessions
+  /** Holds the tables of clients and of idempotency keys. */
   readonly system: SystemState
   /** The number of commands so far. */
   readonly commands: number
+  /** The replicated time, by which idempotency keys expire. */
   readonly clock: number
+  /** The behaviors that all members have agreed on, some of which concern idempotency keys. */
   readonly rules: Rules
   /**
-   * Counts a stored outcome or a refusal as one more command, in the log entry at `index`. Returns the outcome to report,
-   * which is the given one unless the members have voted otherwise.
+   * Records that a call got an outcome without running: a stored outcome, or a refusal. That counts as one more
+   * command, in the log entry at `index`. Returns the given outcome, unless a majority of the members has found
+   * another.
    */
   conclude(index: Index, outcome: Outcome): Outcome
 }
 
 /**
- * Lets a call take effect at most once, however often the log contains it. `MachineState` passes each call through
- * here. Three tables may already have its outcome, and are asked in this order:
+ * Lets a call take effect at most once, however often it was retried and so appears in the log. Three tables may
+ * already have its outcome, and are asked in this order:
  *
- * 1. The session of the member that proposed it, which covers that member's own retries.
+ * 1. The session of the member that proposed it, which covers that member's own retries. A member numbers its calls in
+ *    `sequence`, and reports in `lowest` the oldest one that it still waits for.
  * 2. The record of its client, if it has one, which covers retries through other members.
  * 3. Its idempotency key, if it has one, which covers retries by the application.
  */
 export class Deduplicator {
   private readonly host: DeduplicationHost
+  /** Whether members may lie, as with the PBFT engine. */
   private readonly isByzantine: boolean
 
   constructor(host: DeduplicationHost, isByzantine: boolean) {
@@ -64,22 +70,24 @@ export class Deduplicator {
     const { key, client } = call
     const { keys, clients } = host.system
 
-    // The tables are nested: the client's record wraps the key, which wraps the command. Each calls the `apply` inside
-    // it if the call is new to it, and `conclude` if it has the outcome already.
+    // A table's `once` takes an `Attempt`. It calls the attempt's `apply` if the call is new to that table, and its
+    // `conclude` if the table has the outcome already. Build the attempts from the inside out: the command itself, then
+    // the command guarded by its key.
     const conclude = (outcome: Outcome): Outcome => host.conclude(index, outcome)
-    const plain: Attempt = { apply, conclude }
-    const keyed = key === undefined ? plain : { apply: () => keys.once(key, text, host, plain), conclude }
-    if (client === undefined) return keyed.apply()
+    const runCommand: Attempt = { apply, conclude }
+    const runOncePerKey: Attempt =
+      key === undefined ? runCommand : { apply: () => keys.once(key, text, host, runCommand), conclude }
+    if (client === undefined) return runOncePerKey.apply()
 
-    // The digest lets `mayReport` tell the client's own call from one that was forged under its ID.
+    // A lying member could forge a call under this client's ID. The table compares digests to tell the two apart.
     const digest = this.isByzantine ? callDigestOf(call, text) : undefined
-    return clients.once(client, host.commands, keyed, digest)
+    return clients.once(client, host.commands, runOncePerKey, digest)
   }
 
   /**
-   * Whether the outcome of an operation may be reported to its caller. A Byzantine member cannot use another member's
-   * session, but it can use any client's ID. A client's outcome is therefore reported only if this member has verified
-   * that it belongs to this very call.
+   * Whether the outcome of an operation may be reported to its caller. A lying member cannot use another member's
+   * session, but it can use any client's ID. The outcome that is stored for a client may therefore belong to a forged
+   * call, and is reported only if its digest has shown that it belongs to this very call.
    */
   mayReport(operation: Operation, outcome: Outcome | undefined): boolean {
     if (!this.isByzantine || outcome === undefined) return true

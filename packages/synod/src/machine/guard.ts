@@ -1,37 +1,49 @@
 import type { Index } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 
-/** Where a command is in the log, and the version whose code runs it. */
+/** Where a command is in the log, and which version of the user's state machine runs it. */
 export interface Place {
   readonly index: Index
   readonly version: number
 }
 
 /**
- * Decides whether a command is applied or rejected. `MachineState` asks it around each command. Without it, a member
- * that replays the log with changed code could reject a command that was acknowledged, or apply one that was rejected.
+ * Has the last word on whether a command is applied or rejected.
  *
- * Commands are identified by their numbers, which count from 1 in log order. If a member cannot tell a command's outcome
- * by itself, the members vote on it through the log.
+ * Normally a command is rejected if the user's code throws. But a member may replay the log after that code has
+ * changed. It could then reject a command that was acknowledged, or apply one that was rejected. The guard prevents
+ * both. If it cannot tell a command's outcome by itself, the members vote on the outcome through the log.
+ *
+ * Commands are identified by their numbers, which count from 1 in log order. One log entry may hold several commands.
  */
 export interface Guard {
   /** Whether the guard has halted the member. The results of `outcomeOf` must be ignored from then on. */
   readonly hasStopped: boolean
-  /** Whether the machine must apply nothing until the members have voted on a command. */
+  /** Whether a vote on a command is in progress. Nothing may be applied until it is decided. */
   readonly isWaiting: boolean
 
   /**
-   * Returns the error with which the command with this number is rejected, or undefined if it is applied. `attempt` runs
-   * the command tentatively, and returns what it threw, or undefined. If `isWaiting` is true afterwards, the result must
-   * be ignored, and the call repeated later.
+   * Decides the command with this number. Returns the error with which it is rejected, or undefined if it is applied.
+   *
+   * The guard may call `attempt`, which runs the command tentatively and returns what it threw, or undefined.
+   *
+   * If this call starts a vote, `isWaiting` is true afterwards. The caller must then ignore the result, and call again
+   * once the vote is decided.
    */
   outcomeOf(command: number, attempt: () => Thrown | undefined, place: Place): Thrown | undefined
+
   /** Whether this command is known to be rejected, before it is attempted. */
   isRejected(command: number): boolean
-  /** Calls `wake` once the vote is decided, as one of the member's own events. It does not if the vote ends with a halt. */
+
+  /** Calls `wake` from the member's event loop once the vote is decided, unless the result halts the member. */
   whenDecided(wake: () => void): void
-  /** Reports that the entry at `index` is applied, which makes `commands` commands in all, before its callers are told. */
+
+  /**
+   * Tells the guard that the log is applied up to `index`, and that the number of commands so far is `commands`. This
+   * must happen before the callers of those commands get their responses.
+   */
   applied(index: Index, commands: number): void
-  /** Reports that the state after this many commands is being written to a snapshot, or was read from one. */
+
+  /** Tells the guard that the state after this many commands is being written to a snapshot, or was read from one. */
   snapshotAt(commands: number): void
 }

@@ -1,7 +1,7 @@
 /**
- * The types of a machine with declared `commands` and `queries`. The first half describes what a user declares. The
- * second half derives from such a declaration the typed API that `replicate` and `connect` return. handlers.ts has the
- * behavior.
+ * The types of a machine that declares named `commands` and `queries`. Each of those functions is called a _handler_.
+ * The first half of this file describes what a user declares. The second half derives from such a declaration the typed
+ * API that `replicate` and `connect` return.
  *
  * @module
  */
@@ -16,18 +16,24 @@ export interface InputSchema<Input = unknown, Output = unknown> {
   }
 }
 
+/** What a schema returns: the validated value, or the issues that it has found. */
 export type Validation<Output = unknown> =
   | { readonly value: Output; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] }
 
+/** One problem with an input. `path` leads to the part of the input that has it. */
 export interface SchemaIssue {
   readonly message: string
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
+/** The schemas of a machine, by the name of their command or query. */
 export type InputSchemas = Readonly<Record<string, InputSchema>>
+
+/** An object type without fields, for a machine that declares no schemas or no queries. */
 // oxlint-disable-next-line typescript/no-generated-empty-object-type -- a set of names that is empty
 export type None = Record<never, never>
+
 /** The input and output types that a schema declares. */
 type TypesOf<Schema> = Schema extends InputSchema ? NonNullable<Schema['~standard']['types']> : never
 
@@ -37,7 +43,11 @@ export interface ReadContext {
   readonly position: string
 }
 
-/** `emit` is a method here, so that a context with a narrower type of events is compatible. */
+/**
+ * The context of a command that does not declare its own type of events. It is a `CommandContext` whose `emit` is
+ * written as a method. TypeScript checks the parameters of methods loosely, so a command may also declare a narrower
+ * type.
+ */
 export interface DefaultContext extends Omit<CommandContext, 'emit'> {
   emit(this: void, event: unknown): void
 }
@@ -51,7 +61,10 @@ interface Signatures<State, Input, Result> {
   query(state: State, input: Input, context: ReadContext): Result
 }
 
-/** Functions by name. One that has a schema gets the type of its input from it. */
+/**
+ * The handlers of one kind, by name. A handler that has a schema in `Inputs` gets the schema's output as its input. Any
+ * other name is allowed too, and its handler declares its own type of input.
+ */
 export type HandlersFor<Kind extends 'command' | 'query', State, Inputs, Result = unknown> = {
   readonly [Name in keyof Inputs]?: Signatures<State, TypesOf<Inputs[Name]>['output'], Result>[Kind]
 } & Readonly<Record<string, Signatures<State, unknown, Result>[Kind]>>
@@ -75,8 +88,11 @@ export interface Declarations<Commands, Queries, Inputs, Internal> {
   /** The commands and queries that clients cannot call. Members and timers still can. */
   readonly internal?: readonly Internal[]
   /**
-   * Says which calls may run before the cluster has switched to this version. All other commands wait for the switch.
-   * If `sqlite` has no `previous`, this also lets the same commands and queries run on the earlier schema.
+   * During a rolling deployment, new code runs while the cluster still has the previous version of the machine. This
+   * says which calls may run in that time. All other commands wait until the cluster has switched to this version.
+   *
+   * If a `sqlite` machine has no `previous` definition, this also lets its commands and queries run on the earlier
+   * schema.
    */
   readonly rollout?: Rollout<Commands>
 }
@@ -105,17 +121,23 @@ export interface Rollout<Commands> {
   }
 }
 
+// The typed API that is derived from a declaration
+
 /** The types of one command or query, as its caller sees them. */
 export interface CallTypes {
   readonly input: unknown
   readonly result: unknown
 }
 
-/** The types of all that a machine declares. */
+/** The types of everything that a machine declares. */
 export interface MachineApi {
+  /** The `CallTypes` of each command, by name. */
   readonly commands: object
+  /** The `CallTypes` of each query, by name. */
   readonly queries: object
+  /** The union of the names that clients cannot call. */
   readonly internal: PropertyKey
+  /** The union of the events that the commands emit. */
   readonly event: unknown
 }
 
@@ -131,23 +153,38 @@ type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => u
     ? undefined
     : Rest[0]
   : never
+
+/** The type that a handler returns. */
 type ResultOf<Handler> = Handler extends (...parameters: never) => infer Result ? Result : never
-/** The type of a handler's third parameter, or never if it does not declare one. */
+
+/**
+ * The type of a handler's third parameter. An undeclared parameter is inferred as unknown, which becomes never here.
+ */
 type ContextOf<Handler> = Handler extends (state: never, input: never, context: infer Context) => unknown
   ? unknown extends Context
     ? never
     : Context
   : never
+
 /** The type that the context's function `Name` accepts, such as the events of `emit`. */
 type ArgumentOf<Context, Name extends string> =
   Context extends Record<Name, (value: infer Value) => void> ? Known<Value> : never
-/** Turns unknown into never, so that it does not absorb a union. `OrUnknown` turns it back. */
+
+/**
+ * Turns unknown into never. In a union such as the events of all commands, one unknown would make the whole union
+ * unknown, while a never just drops out.
+ */
 type Known<Value> = unknown extends Value ? never : Value
+
+/** Turns never back into unknown, for a union to which nothing has contributed. */
 type OrUnknown<Value> = [Value] extends [never] ? unknown : Value
 
 /**
- * The input and result types of each handler. `Old` has the calls of the previous version, which responds until the
- * cluster has switched, so its result is part of the type.
+ * The `CallTypes` of each handler.
+ *
+ * A caller passes what the handler's schema accepts, or what the handler itself accepts if it has no schema. The result
+ * may also come from the handler with the same name in `Old`, the previous version, which responds until the cluster
+ * has switched.
  */
 type CallsOf<Handlers, Inputs, Old> = {
   readonly [Name in keyof Handlers]: {
@@ -158,12 +195,13 @@ type CallsOf<Handlers, Inputs, Old> = {
   }
 }
 
-/** The `MachineApi` of a definition. `Old` is that of `previous`. */
+/** The `MachineApi` of a definition. `Old` is the API of its `previous` version. */
 export interface ApiOf<Commands, Queries, Inputs, Internal extends PropertyKey, Old extends MachineApi> {
   readonly commands: CallsOf<Commands, Inputs, Old['commands']>
-  /** If a definition has no queries, their type is inferred as its constraint, which has every name. */
+  /** Without any queries, TypeScript infers a dictionary with every string as a key. That is replaced by `None`. */
   readonly queries: string extends keyof Queries ? None : CallsOf<Queries, Inputs, Old['queries']>
   readonly internal: Internal
+  /** Whatever any command passes to `emit`, in this version or the previous one. */
   readonly event: OrUnknown<ArgumentOf<ContextOf<Commands[keyof Commands]>, 'emit'> | Known<Old['event']>>
 }
 
@@ -178,7 +216,7 @@ export type ClientApi<Machine extends Declares> =
       }
     : never
 
-/** Declared commands as they appear in the log. */
+/** Declared commands as they appear in the log: `[name, input]`, or just `[name]` if the input may be undefined. */
 export type CommandIn<Commands> = {
   [Name in keyof Commands]:
     | readonly [name: Name, input: Exclude<InputOf<Commands[Name]>, undefined>]

@@ -1,7 +1,9 @@
 /**
- * A machine may declare named `commands` and `queries` instead of one `apply` function. `sqlite`, `collections` and
- * `versioned` pass those declarations to `Handlers`, which validates them and finds the function for each call. A
- * declared command appears in the log as `[name, input]`.
+ * A machine may declare named `commands` and `queries` instead of one `apply` function. `Handlers` validates those
+ * declarations, and finds the function for each call. A declared command appears in the log as `[name, input]`.
+ *
+ * A machine has a version. During a rolling deployment, new code runs while the cluster still has an older version. For
+ * that time, a definition may include the `previous` definition, and a `rollout` that lists the calls that are safe.
  *
  * @module
  */
@@ -13,8 +15,10 @@ import type { CommandContext } from './storage.ts'
 /** A declared command or query. */
 export interface Handler {
   readonly run: (state: unknown, input: unknown, context?: unknown) => unknown
+  /** The function's source text, from which a member notices that its code has changed. */
   readonly source: string
   readonly schema: InputSchema | undefined
+  /** Whether clients are forbidden to call it. */
   readonly isInternal: boolean
 }
 
@@ -25,6 +29,7 @@ export type GivenDeclarations = Partial<Declarations<unknown, unknown, unknown, 
   readonly execution?: unknown
 }
 
+/** The fields of a definition that belong to declared commands and queries. */
 export const declarationFields: readonly (keyof GivenDeclarations)[] = [
   'commands',
   'queries',
@@ -34,8 +39,11 @@ export const declarationFields: readonly (keyof GivenDeclarations)[] = [
   'execution',
 ]
 
-/** `await` and `JSON.stringify` call methods with these names. */
+/** Commands become methods of an object, and `await` and `JSON.stringify` would call methods with these names. */
 const reservedNames = new Set(['then', 'toJSON'])
+
+/** An unknown name comes from a caller and may be huge, so an error quotes only this much of it. */
+const shownNameLengthMax = 100
 
 /** The commands and queries that one version of a machine declares. */
 export class Handlers {
@@ -45,11 +53,11 @@ export class Handlers {
   readonly commands: ReadonlyMap<string, Handler>
   readonly queries: ReadonlyMap<string, Handler>
   /**
-   * The oldest version that these same functions run. That is `version`, unless the definition has a `rollout` and no
-   * `previous`: they then also run on the version that the rollout starts from.
+   * The oldest version of the state on which these handlers run. That is normally `version`. But if the definition has
+   * a `rollout` and no `previous`, the same handlers also serve the version that the rollout starts from.
    */
   readonly oldest: number
-  /** Whether the definition has `execution: 'leader'`. */
+  /** Whether only the leader runs commands, and the other members copy its writes (`execution: 'leader'`). */
   readonly runsOnLeader: boolean
   private readonly previous: Handlers | undefined
   private readonly rollout: AnyRollout | undefined
@@ -62,11 +70,12 @@ export class Handlers {
     if (execution !== 'all' && execution !== 'leader')
       throw new TypeError(`execution: expected 'leader' or 'all', not ${JSON.stringify(execution)}`)
 
-    const schemas = new Map(entriesOf(inputs, 'inputs').map(([name, schema]) => [name, checkedSchema(name, schema)]))
+    const schemaEntries = plainEntriesOf(inputs, 'inputs')
+    const schemas = new Map(schemaEntries.map(([name, schema]) => [name, checkedSchema(name, schema)]))
     this.version = version
     this.runsOnLeader = execution === 'leader'
-    this.commands = handlersIn(commands, 'commands', schemas, internal)
-    this.queries = handlersIn(queries, 'queries', schemas, internal)
+    this.commands = buildHandlers(commands, 'commands', schemas, internal)
+    this.queries = buildHandlers(queries, 'queries', schemas, internal)
 
     this.previous = given.previous && handlersOf(given.previous)
     this.rollout = given.rollout === undefined ? undefined : checkedRollout(given.rollout, version, this.commands)
@@ -78,14 +87,17 @@ export class Handlers {
     this.checkDeclared('internal', internal)
   }
 
-  /** A misspelled name would leave a command unvalidated, or open to clients. */
+  /** Throws unless every name is declared. A misspelled name would leave a command unvalidated, or open to clients. */
   private checkDeclared(field: string, names: Iterable<string>): void {
     for (const name of names)
       if (!this.commands.has(name) && !this.queries.has(name))
         throw new TypeError(`${field}: there is no command or query named ${name}`)
   }
 
-  /** Applies `[name, input]`. */
+  /**
+   * Runs a command of the form `[name, input]`. This is an arrow function, because it is passed on as a machine's
+   * `apply`.
+   */
   readonly apply = (state: unknown, command: unknown, context: CommandContext): unknown => {
     const handler = this.handlerOf(command)
     const input = (command as readonly unknown[])[1]
@@ -93,33 +105,38 @@ export class Handlers {
   }
 
   /**
-   * Returns the handler of `[name, input]`. Its errors become outcomes of commands, which are stored. Do not reword
-   * them.
+   * Returns the handler of a command of the form `[name, input]`. Do not reword the errors: they become the outcomes of
+   * commands, which are stored, and must be the same on members of different releases.
    */
   handlerOf(command: unknown): Handler {
     if (!Array.isArray(command) || typeof command[0] !== 'string' || command.length > 2)
       throw new TypeError('this machine declares `commands`, so a command must be [name, input]')
 
-    const handler = this.commands.get(command[0])
-    if (handler === undefined) throw new TypeError(`the machine has no command named ${command[0].slice(0, 100)}`)
+    const name = command[0]
+    const handler = this.commands.get(name)
+    if (handler === undefined)
+      throw new TypeError(`the machine has no command named ${name.slice(0, shownNameLengthMax)}`)
     return handler
   }
 
-  /** The text of the commands, whatever their order. Queries and schemas do not affect a replay of the log. */
+  /**
+   * The source text of all commands, sorted so that the order of their declarations does not matter. Queries and
+   * schemas are left out, because they do not affect a replay of the log.
+   */
   get source(): string {
     return Array.from(this.commands, ([name, { source }]) => `${name}: ${source}`)
       .toSorted()
       .join('\n')
   }
 
-  /** Returns the handlers that run at a version, or undefined if that version has an `apply`. */
+  /** Returns the handlers that run at a version, or undefined if there are none because it has an `apply` function. */
   at(version: number): Handlers | undefined {
     return version >= this.oldest ? this : this.previous?.at(version)
   }
 
   /**
-   * Whether this call may be proposed while the cluster runs `version`. An earlier version could ignore a part of the
-   * input, so it gets only the calls that `rollout` lists.
+   * Whether this call may be proposed while the cluster runs `version`. An earlier version than ours could ignore a
+   * part of the input, so it gets only the calls that it declares and that our `rollout` lists.
    */
   allows(version: number, name: string, input: unknown): boolean {
     if (version >= this.version) return true
@@ -133,8 +150,8 @@ export class Handlers {
 }
 
 /**
- * Returns the handlers of a definition, or undefined if it has an `apply`. `otherFields` are the options that the caller,
- * such as `sqlite`, accepts beside `declarationFields`.
+ * Validates a definition and builds its handlers. Returns undefined if it has an `apply` function instead of
+ * `commands`. `otherFields` are the fields that this kind of machine accepts beside `declarationFields`.
  */
 export function declaredIn(
   given: GivenDeclarations,
@@ -142,21 +159,27 @@ export function declaredIn(
   otherFields: readonly string[],
 ): Handlers | undefined {
   if (given.commands !== undefined) {
-    // With a misspelled `inputs` or `internal`, the machine would run without that protection.
+    // Refuse unknown fields: with a misspelled `inputs` or `internal`, the machine would run without that protection.
+    // `apply` is let through, because the constructor has a better message for it.
     const fields = [...declarationFields, ...otherFields]
-    const unknown = Object.keys(given).find((name) => name !== 'apply' && !fields.includes(name))
-    if (unknown !== undefined) throw new TypeError(`unknown option ${unknown}: use one of ${fields.join(', ')}`)
+    const unknownField = Object.keys(given).find((name) => name !== 'apply' && !fields.includes(name))
+    if (unknownField !== undefined)
+      throw new TypeError(`unknown option ${unknownField}: use one of ${fields.join(', ')}`)
     return new Handlers(given, version)
   }
 
-  const stray = declarationFields.find((field) => given[field] !== undefined)
-  if (stray !== undefined) throw new TypeError(`\`${stray}\` requires \`commands\` instead of \`apply\``)
+  const misplacedField = declarationFields.find((field) => given[field] !== undefined)
+  if (misplacedField !== undefined)
+    throw new TypeError(`\`${misplacedField}\` requires \`commands\` instead of \`apply\``)
   return undefined
 }
 
+/** The singular of each kind of handler, for error messages. */
 export const nouns = { commands: 'command', queries: 'query' } as const
 
-/** Throws `Rejected` unless the caller may use a command or a query with this name. */
+/**
+ * Looks up a command or a query. Throws `Rejected` if there is none with this name, or if the caller may not use it.
+ */
 export function declaredHandler(
   handlers: Handlers | undefined,
   kind: keyof typeof nouns,
@@ -165,26 +188,29 @@ export function declaredHandler(
 ): Handler {
   const handler = handlers?.[kind].get(name)
   if (handler === undefined)
-    throw new Rejected(`the machine has no ${nouns[kind]} named ${name.slice(0, 100)}`, { code: 'undeclared' })
+    throw new Rejected(`the machine has no ${nouns[kind]} named ${name.slice(0, shownNameLengthMax)}`, {
+      code: 'undeclared',
+    })
   if (handler.isInternal && caller === 'client')
     throw new Rejected(`the ${nouns[kind]} ${name} is internal, so clients cannot call it`, { code: 'undeclared' })
 
   return handler
 }
 
-/** Returns the handlers of a machine's newest version, if it declares any. */
+/** Returns the handlers that a finished machine was built with, if any. They are those of its newest version. */
 export function handlersOf(machine: object): Handlers | undefined {
   return 'handlers' in machine && machine.handlers instanceof Handlers ? machine.handlers : undefined
 }
 
-function handlersIn(
+/** Validates the `functions` that a definition has in this field, and pairs each with its schema. */
+function buildHandlers(
   functions: unknown,
   field: string,
   schemas: ReadonlyMap<string, InputSchema>,
   internal: readonly unknown[],
 ): Map<string, Handler> {
   const handlers = new Map<string, Handler>()
-  for (const [name, run] of entriesOf(functions, field)) {
+  for (const [name, run] of plainEntriesOf(functions, field)) {
     if (typeof run !== 'function') throw new TypeError(`${field}.${name} must be a function`)
     if (Reflect.get(run, Symbol.toStringTag) === 'AsyncFunction')
       throw new TypeError(`${field}.${name} must not be async: do asynchronous work in its caller, or in an effect`)
@@ -197,8 +223,10 @@ function handlersIn(
   return handlers
 }
 
-/** Refuses inherited fields, such as the methods of a class, which would otherwise be silently missing. */
-function entriesOf(value: unknown, field: string): [string, unknown][] {
+/**
+ * The entries of a plain object. A class instance is refused, because its inherited methods would be silently missing.
+ */
+function plainEntriesOf(value: unknown, field: string): [string, unknown][] {
   if (!isPlainObject(value)) throw new TypeError(`${field} must be a plain object with one field for each name`)
   return Object.entries(value)
 }

@@ -1,14 +1,17 @@
 /**
- * The _head_ is Synod's own part of the replicated state: counters, sessions with their results, and pending effects. A
- * storage with its own files, such as SQLite, keeps it as text records by key, so that a save costs only what has
- * changed. A result or an effect is written once, and deleted once.
+ * The _head_ is Synod's own part of the replicated state, as opposed to the user's data. It has counters, the pending
+ * effects (outside work that commands have requested), and each member's session. A session keeps the results of the
+ * member's commands by sequence number, from `lowest` on, so that a retried command is not applied twice.
+ *
+ * A storage with its own files, such as SQLite, keeps the head as text records by key, so that a save writes only what
+ * has changed. A result or an effect is written once, and deleted once.
  *
  * | key | value |
  * |---|---|
  * | `head` | the head, without results and effects |
  * | `results:SESSION:SEQUENCE` | the session's results that one save has added, beginning with that sequence number |
  * | `effect:ID` | a pending effect |
- * | `KIND:NUMBER` | a page of the `SystemState`, which has the timers, idempotency keys, events and clients |
+ * | any other `KIND:NUMBER` | a "page" of timers, idempotency keys, events or clients, which `SystemState` manages |
  *
  * @module
  */
@@ -24,7 +27,7 @@ type Records = ReadonlyMap<string, string>
 /** Outcomes with the sequence numbers of their commands. */
 type Results = readonly (readonly [number, Outcome])[]
 
-/** Returns the records of a whole head, or of one that lists only the results and effects that are new. */
+/** Converts a head to records. The head may list all of its results and effects, or only those that are new. */
 export function recordsOf(head: Head): Map<string, string> {
   const sessions = head.sessions.map((session) => ({ ...session, outcomes: [] }))
   const records = new Map([['head', headText({ ...head, sessions, effects: [] })]])
@@ -36,6 +39,7 @@ export function recordsOf(head: Head): Map<string, string> {
 }
 
 function resultsKey(session: number, results: Results): string {
+  // Each result is a pair whose first item is the sequence number.
   return `results:${session}:${results[0]?.[0]}`
 }
 
@@ -45,40 +49,44 @@ function effectKey(id: number): string {
 
 /** Tracks which records a storage has. `ReplicatedMachine` calls `read` at startup, and `changes` for each save. */
 export class HeadRecords {
-  /** The ID of the newest effect at the time of the last save. */
-  private lastEffect = 0
-  /** The saved effects that were performed since then. */
-  private performed: number[] = []
-  /** The saved records of results by key, each with the highest sequence number in it. */
-  private readonly results = new Map<string, { readonly session: number; readonly highest: number }>()
+  /** The ID of the newest effect at the time of the last save. IDs increase. */
+  private lastSavedEffect = 0
+  /** The IDs of saved effects that have been performed since then, so that their records must be deleted. */
+  private performedEffects: number[] = []
+  /** The saved records of results by key, each with its session and the highest sequence number in it. */
+  private readonly resultRecords = new Map<string, { readonly session: number; readonly highest: number }>()
 
   /** Returns the head that the storage's records contain, and tracks them from now on. Throws `Malformed`. */
   read(records: Records): Head {
     // A missing record is parsed as `null`, which is refused like any other invalid head.
     const head = parseHead(records.get('head') ?? 'null')
     const effects: (readonly [number, unknown])[] = []
-    const results = new Map(head.sessions.map(({ number }) => [number, [] as Results[]]))
-    this.results.clear()
+    const resultsBySession = new Map(head.sessions.map(({ number }) => [number, [] as Results[]]))
+    this.resultRecords.clear()
 
     for (const [key, text] of records) {
-      if (isPageName(key)) continue
+      if (key === 'head' || isPageName(key)) continue
 
+      // The second part of the key is an effect's ID or a session's number.
       const [kind, digits] = key.split(':')
-      const number = Number(digits)
-      if (kind === 'effect' && Number.isSafeInteger(number)) effects.push([number, decodeValue(text)])
-      else if (kind === 'results' && results.has(number)) results.get(number)?.push(this.readResults(number, text))
-      else if (key !== 'head') throw new Malformed(`the saved state has the unknown record ${key}`)
+      const id = Number(digits)
+      const sessionResults = kind === 'results' ? resultsBySession.get(id) : undefined
+
+      if (kind === 'effect' && Number.isSafeInteger(id)) effects.push([id, decodeValue(text)])
+      else if (sessionResults !== undefined) sessionResults.push(this.readResults(id, text))
+      else throw new Malformed(`the saved state has the unknown record ${key}`)
     }
 
-    this.lastEffect = head.lastEffect
-    this.performed = []
+    this.lastSavedEffect = head.lastEffect
+    this.performedEffects = []
 
-    // A record may still hold results below the session's `lowest`, for which nobody waits any more.
+    // A record is deleted only as a whole, so it may still hold some results below the session's `lowest`.
     const sessions = head.sessions.map((session) => {
-      const outcomes = (results.get(session.number) ?? []).flat().filter(([sequence]) => sequence >= session.lowest)
-      return { ...session, outcomes: outcomes.toSorted(byNumber) }
+      const saved = (resultsBySession.get(session.number) ?? []).flat()
+      const outcomes = saved.filter(([sequence]) => sequence >= session.lowest)
+      return { ...session, outcomes: outcomes.toSorted(byFirstItem) }
     })
-    return checkedHead({ ...head, sessions, effects: effects.toSorted(byNumber) })
+    return checkedHead({ ...head, sessions, effects: effects.toSorted(byFirstItem) })
   }
 
   private readResults(session: number, text: string): Results {
@@ -86,54 +94,65 @@ export class HeadRecords {
     if (!Array.isArray(results) || !results.every((result) => Array.isArray(result) && isNumber(result[0])))
       throw new Malformed('the saved state has invalid results')
 
-    return this.track(session, results as Results)
+    this.trackResults(session, results as Results)
+    return results as Results
   }
 
-  /** Notes that the storage has a record with these results, so that `changes` can delete it later. Returns them. */
-  private track(session: number, results: Results): Results {
+  /** Notes that the storage has a record with these results, so that `changes` can delete it later. */
+  private trackResults(session: number, results: Results): void {
     const highest = results.reduce((most, [sequence]) => Math.max(most, sequence), 0)
-    this.results.set(resultsKey(session, results), { session, highest })
-    return results
+    this.resultRecords.set(resultsKey(session, results), { session, highest })
   }
 
   /** Notes that the effect's record must be deleted. An effect that is newer than the last save has no record. */
   effectPerformed(id: number): void {
-    if (id <= this.lastEffect) this.performed.push(id)
+    if (id <= this.lastSavedEffect) this.performedEffects.push(id)
   }
 
-  /** Returns the records that have changed since the last call. Undefined deletes a record. */
+  /** Returns the records that have changed since the last call. An undefined value means that the record is deleted. */
   changes(state: MachineState): Map<string, string | undefined> {
     const unsaved = state.headWith(state.sessions.takeUnsaved(), this.unsavedEffects(state))
     const changes: Map<string, string | undefined> = recordsOf(unsaved)
 
-    for (const id of this.performed.splice(0)) changes.set(effectKey(id), undefined)
-    this.lastEffect = unsaved.lastEffect
+    for (const id of this.performedEffects.splice(0)) changes.set(effectKey(id), undefined)
+    this.lastSavedEffect = unsaved.lastEffect
 
-    for (const { number, outcomes } of unsaved.sessions) if (outcomes.length > 0) this.track(number, outcomes)
+    for (const { number, outcomes } of unsaved.sessions) if (outcomes.length > 0) this.trackResults(number, outcomes)
+    this.deleteObsoleteResults(unsaved.sessions, changes)
 
-    // A record is obsolete once its session has expired, or no longer waits for any of its results.
-    const lowest = new Map(unsaved.sessions.map((session) => [session.number, session.lowest]))
-    for (const [key, { session, highest }] of this.results) {
-      if (highest >= (lowest.get(session) ?? Infinity)) continue
-
-      this.results.delete(key)
-      changes.set(key, undefined)
-    }
-
+    // Add the pages that have changed.
     state.system.takeUnsaved(changes)
     return changes
   }
 
+  /** Deletes each record of results whose session has expired, or no longer waits for any result in it. */
+  private deleteObsoleteResults(sessions: Head['sessions'], changes: Map<string, string | undefined>): void {
+    const lowestBySession = new Map(sessions.map((session) => [session.number, session.lowest]))
+
+    for (const [key, { session, highest }] of this.resultRecords) {
+      const lowest = lowestBySession.get(session)
+      const isNeeded = lowest !== undefined && highest >= lowest
+      if (isNeeded) continue
+
+      this.resultRecords.delete(key)
+      changes.set(key, undefined)
+    }
+  }
+
+  /** The pending effects that are newer than the last save, with their IDs. */
   private unsavedEffects({ effects, lastEffect }: MachineState): [number, unknown][] {
-    // After a restore the IDs jump, and there are too many to try each one.
-    if (lastEffect - this.lastEffect > effects.size) return [...effects].filter(([id]) => id > this.lastEffect)
+    // Search whichever is smaller: the pending effects, or the range of new IDs. That range is usually short, but it is
+    // huge after a restore from a backup, which makes the IDs jump.
+    const newIds = lastEffect - this.lastSavedEffect
+    if (newIds > effects.size) return [...effects].filter(([id]) => id > this.lastSavedEffect)
 
     const unsaved: [number, unknown][] = []
-    for (let id = this.lastEffect + 1; id <= lastEffect; id++) if (effects.has(id)) unsaved.push([id, effects.get(id)])
+    for (let id = this.lastSavedEffect + 1; id <= lastEffect; id++)
+      if (effects.has(id)) unsaved.push([id, effects.get(id)])
     return unsaved
   }
 }
 
-function byNumber([a]: readonly [number, unknown], [b]: readonly [number, unknown]): number {
+function byFirstItem([a]: readonly [number, unknown], [b]: readonly [number, unknown]): number {
   return a - b
 }

@@ -6,6 +6,7 @@ import { StorageFailure, type StorageMachine } from './storage.ts'
 /** A checksum of the source of each version of a machine. */
 export type CodeSums = Readonly<Record<number, number>>
 
+/** What to do if a member's code can migrate the cluster's version, but cannot run its commands. */
 const migrationAdvice =
   'Start it with the previous code, wait until it is ready, and close all members before you deploy this code. To ' +
   "upgrade one member at a time, or if the others have already migrated, add `rollout` or pass that version's " +
@@ -15,6 +16,8 @@ const migrationAdvice =
  * Describes the user's machine as this process runs it, and checks whether it can continue from a log entry or a
  * snapshot. A machine has numbered _versions_, of which the cluster runs one at a time. A version's _kind_ names the
  * format of its state, such as `sqlite` or `collections`.
+ *
+ * Version 0 is a machine that does not declare a version. Its kind is always `plain`: the state is one immutable value.
  */
 export class MachineCode {
   readonly machine: StorageMachine<unknown, unknown, unknown, unknown>
@@ -46,31 +49,43 @@ export class MachineCode {
     }
   }
 
-  /** Throws a `StorageFailure` unless this code can continue from the state with this head. */
-  checkUsable({ version = 0, commands, kind }: Head): void {
-    // A state of version 0 does not name its kind. It is always _plain_: one immutable value, as a `Machine` has.
-    const isPlain = version === 0 && commands > 0
-    this.checkKind('the snapshot', version, isPlain ? plainKind : kind)
+  /** Throws a `StorageFailure` unless this code can continue from a stored state, which `head` describes. */
+  checkUsable(head: Head): void {
+    const { version = 0, commands, kind } = head
+    const hasData = commands > 0
+
+    // A state of version 0 does not name its kind.
+    this.checkKind('the snapshot', version, version === 0 && hasData ? plainKind : kind)
     if (this.canMigrate(version)) return
 
-    // Code must support the version of a state that has data. Before the first command there is none, so any code will
-    // do that is not older than the state.
-    const isUnsupported = commands > 0 ? !this.versions.includes(version) : this.isOlderThan(version)
+    // Code must support the version of a state that has data. Without data, any code will do that is not older.
+    const isUnsupported = hasData ? !this.versions.includes(version) : this.isOlderThan(version)
     if (isUnsupported) throw this.unsupported(version)
   }
 
   /**
-   * Throws a `StorageFailure` if `what`, such as "the log", holds another kind of state than this code has for `version`.
-   * An undefined kind passes. So does a version that the code lacks, if any of its versions has that kind, because the
-   * missing version is then the better explanation.
+   * Throws a `StorageFailure` if `what`, such as "the log", holds another kind of state than this code expects for
+   * `version`. If the stored `kind` is undefined, there is nothing to check.
    */
   checkKind(what: string, version: number, kind: string | undefined): void {
-    const kinds = [...this.kinds.values()]
-    const expected = this.kinds.get(version) ?? kinds.findLast((known) => known === kind) ?? kinds.at(-1)
-    if (kind === undefined || expected === undefined || expected === kind) return
+    if (kind === undefined) return
 
-    const also = this.kinds.has(version) ? '' : `. Also, ${this.unsupported(version).message}`
-    throw new StorageFailure(wrongKindMessage(what, kind, expected) + also, { code: 'incompatible' })
+    const expected = this.expectedKind(version, kind)
+    if (expected === undefined || expected === kind) return
+
+    const versionProblem = this.kinds.has(version) ? '' : `. Also, ${this.unsupported(version).message}`
+    throw new StorageFailure(wrongKindMessage(what, kind, expected) + versionProblem, { code: 'incompatible' })
+  }
+
+  /** The kind that a state of this version should have. Undefined only if the code has no versions at all. */
+  private expectedKind(version: number, storedKind: string): string | undefined {
+    const ownKind = this.kinds.get(version)
+    if (ownKind !== undefined) return ownKind
+
+    // This code lacks the version. If any of its versions has the stored kind, accept the kind, so that the caller
+    // reports the missing version, which explains the problem better. Otherwise compare with the newest version.
+    const kinds = [...this.kinds.values()]
+    return kinds.includes(storedKind) ? storedKind : kinds.at(-1)
   }
 
   /** Whether this code can load and migrate a state of this version, even if it cannot run that version's commands. */
@@ -80,7 +95,7 @@ export class MachineCode {
 
   /** Whether all versions of this code are older than `version`. */
   isOlderThan(version: number): boolean {
-    return this.versions.every((known) => known < version)
+    return this.versions.every((supported) => supported < version)
   }
 
   /** Explains why this code cannot run the state or the commands of `version`. */
@@ -91,31 +106,33 @@ export class MachineCode {
   private whyUnsupported(version: number): string {
     if (this.isOlderThan(version))
       return (
-        `the cluster has switched to version ${version} of the state machine, but ${this.support}. A cluster cannot be ` +
+        `the cluster has switched to version ${version} of the state machine, but ${this.supportedVersionsText}. A cluster cannot be ` +
         `downgraded: start this member with code that supports version ${version}`
       )
 
     const name = version === 0 ? 'version 0 (a machine without `version`)' : `version ${version}`
     if (this.canMigrate(version))
       return (
-        `this member must still apply commands of ${name} of the state machine, but ${this.support}. Its data is ` +
+        `this member must still apply commands of ${name} of the state machine, but ${this.supportedVersionsText}. Its data is ` +
         `unchanged. ${migrationAdvice}`
       )
 
     return (
-      `this member must read a snapshot or commands of ${name} of the state machine, but ${this.support}. Pass that ` +
+      `this member must read a snapshot or commands of ${name} of the state machine, but ${this.supportedVersionsText}. Pass that ` +
       "version's definition as `previous`"
     )
   }
 
-  /** Explains why this code cannot take part while these members run a version that it can only migrate. */
+  /**
+   * The message for a member whose code can only migrate `version`, while these other members still run that version.
+   */
   besideOldCode(version: number, members: readonly string[]): string {
     const running = `version ${version} of the state machine still runs on ${members.join(', ')}`
-    return `${running}, but ${this.support}. ${migrationAdvice}`
+    return `${running}, but ${this.supportedVersionsText}. ${migrationAdvice}`
   }
 
   /** The part of a message that lists the supported versions. */
-  private get support(): string {
+  private get supportedVersionsText(): string {
     const { versions } = this
     return `this code supports only ${versions.length === 1 ? 'version' : 'versions'} ${versions.join(', ')}`
   }

@@ -2,9 +2,16 @@
  * The replicated state of `replicate()`, and what each operation in the log does to it. `ReplicatedMachine` calls
  * `MachineState.perform` for every operation, in log order and on every member, so all of this is deterministic.
  *
- * A _command_ runs the user's code against the storage. The change is tentative until it is committed, and is rolled
- * back if the code throws. The _guard_ has the last word on that, and may postpone the command until members have
- * voted. A _run_ is a command that only the leader has executed, so members replay its writes. See runs/README.md.
+ * Terms:
+ * - A _command_ runs the user's code against the _storage_, which holds the user's data. The change is tentative until
+ *   it is committed, and is rolled back if the code throws. A command may request _effects_, which are outside work.
+ * - The _guard_ has the last word on whether a command is applied or rejected, so that all members agree even after the
+ *   code has changed. It may postpone a command until the members have voted on it, or halt the member.
+ * - A _run_ is a command that only the leader has executed. The log holds its writes, which every member replays.
+ * - The _version_ is that of the user's machine. Version 0 is a machine that declares none.
+ * - The _cluster level_ says which behaviors of Synod itself are enabled. It rises once all members support more.
+ * - A command is _strict_ unless it has the format of the earliest releases, which allow only JSON and check for fewer
+ *   mistakes.
  *
  * @module
  */
@@ -12,22 +19,22 @@ import { present, type Index } from '../core/index.ts'
 import { Deduplicator } from './deduplicator.ts'
 import { addReport, type DigestSchedule } from './digests/digests.ts'
 import { extraSumsKeeperOf } from './digests/extra-sums.ts'
-import type { Guard, Place } from './guard.ts'
+import type { Place } from './guard.ts'
 import { handlersOf } from './handlers.ts'
 import type { Head } from './log/head.ts'
 import { newestLevel, rulesAt, unknownLevelMessage, usualCommandRules } from './log/levels.ts'
 import type { CommandRules, Rules } from './log/levels.ts'
-import type { CallIdentity, CommandOperation, InputsOperation, Operation } from './log/operations.ts'
+import type { CallIdentity, CommandOperation, Operation } from './log/operations.ts'
 import type { Requested, RunOperation } from './log/operations.ts'
 import type { MachineCode } from './machine-code.ts'
-import type { MachineObserver } from './observer.ts'
 import { recorderOf, type WriteRecorder } from './runs/write-recorder.ts'
 import { Sessions, type Outcome, type Thrown } from './sessions.ts'
 import { admit } from './signed/admission.ts'
 import { readCommandBatch } from './signed/batch.ts'
-import { SignedBatches, type VerifyBatch } from './signed/signed-batches.ts'
-import { StorageFailure, type CommandContext, type Storage, type StorageOptions } from './storage.ts'
-import { clockMax, systemLimits, type SystemLimits } from './system/limits.ts'
+import { SignedBatches } from './signed/signed-batches.ts'
+import type { CommandInputs, Entry, StateParts } from './state-parts.ts'
+import { StorageFailure, type CommandContext, type Storage } from './storage.ts'
+import { clockMax, systemLimits } from './system/limits.ts'
 import { parseOutcome } from './system/outcome-text.ts'
 import { commitRequests, Requests } from './system/requests.ts'
 import { SystemState } from './system/system-state.ts'
@@ -37,42 +44,11 @@ import { bareThrown, rejectionOf, thrownOf } from './thrown.ts'
 import { randomOf, Transaction } from './transaction.ts'
 import { decodeValue } from './values.ts'
 
-/**
- * What the platform's clock and random functions return during the command with this number. The time and the seed are
- * undefined in an entry from a release that did not put them into the log.
- */
-export interface CommandInputs {
-  readonly command: number
-  readonly time: number | undefined
-  readonly seed: string | undefined
-}
-
-export interface StateParts {
-  readonly code: MachineCode
-  readonly options: StorageOptions
-  readonly guard?: Guard
-  readonly observer?: MachineObserver
-  /** Seeds the hash that indexes timers and keys in memory. It need not be the same on all members. */
-  readonly indexSeed?: number
-  readonly limits?: SystemLimits | undefined
-  /** Needed with a Byzantine engine, if clients may sign their commands. */
-  readonly verifyBatch?: VerifyBatch | undefined
-  /** Wraps each call of `apply` or a migration, so that the platform's clock and random functions return `inputs`. */
-  readonly withInputs?: (inputs: CommandInputs, change: () => unknown) => unknown
-}
-
-/** The log entry to which an operation belongs. */
-export interface Entry {
-  readonly index: Index
-  /** How many of its operations have been performed. */
-  done: number
-  /** The time and the random seed that the entry's first operation has given for its commands, if any. */
-  inputs: InputsOperation | undefined
-}
-
-/** After a restore, effect IDs jump to the time in milliseconds times this. See `enterLineage`. */
+/** After a restore from a backup, effect IDs jump to the time in milliseconds times this. See `enterLineage`. */
 const effectIdsPerMs = 1000
-/** The highest ID to which they jump. It leaves 10¹⁵ safe integers, even if a clock is far ahead. */
+/**
+ * The highest ID to which they jump. Even if a clock is far ahead, that leaves 10¹⁵ safe integers for later effects.
+ */
 const effectJumpMax = 8e15
 
 const noRecorderMessage =
@@ -82,7 +58,7 @@ const noRecorderMessage =
 /** The operation has changed nothing, and must be performed again once the guard stops waiting. */
 export class Postponed extends Error {}
 
-/** A caller's command, or a timer's. */
+/** A command to apply, which comes from a caller or from a timer. */
 type GivenCommand = Pick<CommandOperation, 'text' | 'time'> & CommandRules
 
 /** The replicated state, which is the user's storage with sessions, effects and a version, and its operations. */
@@ -93,14 +69,17 @@ export class MachineState {
   version = 0
   /** The time of the latest command that was applied. */
   clock = 0
-  /** The cluster level. */
+  /** The cluster level, which selects `rules`. */
   level = 0
   sessions: Sessions = new Sessions()
   /** Effects that are not yet performed, by ID. */
   effects: Map<number, unknown> = new Map()
   /** The ID of the newest effect. */
   lastEffect = 0
-  /** Names the cluster's history since its last restore or recovery. */
+  /**
+   * Identifies the cluster's history. It changes when the cluster is restored from a backup, or recovered from one
+   * member.
+   */
   lineage: string | undefined
   /** When members next compare checksums of their states, and the checksums that they have reported. */
   schedule: DigestSchedule = { next: 1, reports: [] }
@@ -111,10 +90,10 @@ export class MachineState {
   readonly deduplicator: Deduplicator
   readonly signedBatches: SignedBatches
   readonly storage: Storage<unknown, unknown, unknown, unknown>
-  /** The rules of the cluster level and of the current command. The storage reads them from this same object. */
+  /** The rules of the cluster level, and those of the current command. The storage reads them from this same object. */
   readonly inForce: { cluster: Rules; command: CommandRules } = { cluster: rulesAt(0), command: usualCommandRules }
   private readonly parts: StateParts
-  /** The stamp of the last run, unless something else has changed the state since. */
+  /** The `stamp` after the last run. Undefined if something else has changed the state since. */
   private lastRun: number | undefined
   /** What the last command has thrown on this member. Unlike its outcome, that has a stack trace. */
   private lastError: unknown
@@ -193,9 +172,11 @@ export class MachineState {
         this.sessions.open(operation.member, operation.opening)
         return undefined
       case 'inputs':
+        // The time and the random seed for the entry's commands. They count only as its first operation.
         if (entry.done === 0) entry.inputs = operation
         if (operation.lineage !== undefined) this.enterLineage(operation.lineage, operation.time)
         return undefined
+      // A command as the caller gave it, which every member executes.
       case 'command':
         return this.deduplicator.once(entry.index, operation, operation.text, () => this.applyCommand(entry, operation))
       case 'run':
@@ -213,6 +194,7 @@ export class MachineState {
       case 'attemptTimers':
         for (const name of operation.names) this.system.timers.attempt(name, operation.executor)
         return undefined
+      // `isAmongDialects` is set if the members' libraries, such as SQLite, were known to behave differently.
       case 'fire':
         this.fireTimer(entry, operation.time, operation.isAmongDialects)
         return undefined
@@ -225,12 +207,15 @@ export class MachineState {
       case 'dropTimers':
         return this.changeTimers(entry, operation)
       case 'retainKeys':
+        // Sets for how long idempotency keys are kept.
         this.system.keys.retain(operation.retention, Math.max(this.clock, operation.time))
         return undefined
       case 'performed':
+        // The leader reports that it has performed this effect.
         this.effects.delete(operation.effect)
         return undefined
       case 'digest':
+        // A member reports the checksum of its state.
         addReport(this.schedule, operation.digest, this.commands)
         return undefined
       case 'upgrade':
@@ -240,6 +225,7 @@ export class MachineState {
         if (operation.level > this.level) this.raiseLevel(entry, operation.level)
         return undefined
       case 'compare':
+        // The members are about to compare their contents. A storage's incremental checksum may have to start afresh.
         if (operation.resetsSum) extraSumsKeeperOf(this.storage)?.resetRunningSum()
         return undefined
       // These change no state. The first three are messages between members, which are read elsewhere.
@@ -254,8 +240,9 @@ export class MachineState {
   private raiseLevel({ index }: Entry, level: number): void {
     if (level > newestLevel) throw new StorageFailure(unknownLevelMessage(level), { code: 'incompatible' })
 
-    // A raise takes a command number and passes through the guard, as a migration does. To a build of 0.1.0 it looks like
-    // a migration, at which that build must stop. It would skip the raise if the number belonged to a rejected command.
+    // Members of release 0.1.0 must stop here. To them a raise looks like a migration that they lack, and they stop at
+    // one only if its command number was not rejected. So a raise takes its own number, as a migration does, and tells
+    // the guard that it has succeeded. Before the first command, migrations take no number.
     if (this.commands > 0) {
       this.commands++
       this.parts.guard?.outcomeOf(this.commands, () => undefined, { index, version: this.version })
@@ -267,20 +254,25 @@ export class MachineState {
   }
 
   /**
-   * Notices that the cluster was restored, and lets the effect IDs jump to a range that was never used. The history that
-   * the restore has lost may have used any number of IDs. But it cannot have reached `time * effectIdsPerMs`, because no
-   * cluster requests that many effects in a millisecond.
+   * Handles a new lineage, which means that the cluster was restored from a backup. The history that was lost may have
+   * used any number of effect IDs, and those must not be used again. So the IDs jump to `time * effectIdsPerMs`. The
+   * lost history cannot have got that far, because no cluster requests that many effects in a millisecond.
    */
   private enterLineage(lineage: string, time: number): void {
+    // Byzantine engines have no effects.
     if (lineage === this.lineage || this.parts.options.isByzantine) return
 
     this.lineage = lineage
     this.lastEffect = Math.max(this.lastEffect, Math.min(time * effectIdsPerMs, effectJumpMax))
   }
 
+  /** The time and the random seed that the user's code sees in `Date.now`, `Math.random` and the like. */
   private inputsAt({ inputs }: Entry, { version, now }: Transaction): CommandInputs {
-    // A Byzantine member must not make the others diverge by omitting the seed, which it could choose anyway.
+    // Without a seed, each member would use its own random numbers. A Byzantine member could omit the seed to make the
+    // others diverge, so they use an empty one. That gives it no new power, since it could choose any seed.
     const seed = inputs?.seed ?? (this.parts.options.isByzantine ? '' : undefined)
+
+    // A machine with a version has a time for each command. Otherwise only the entry has one.
     const usesCommandTime = version > 0 && seed !== undefined
     return { command: this.commands, time: usesCommandTime ? now : inputs?.time, seed }
   }
@@ -291,13 +283,15 @@ export class MachineState {
   }
 
   /**
-   * Counts an outcome that needed no user code, such as the stored outcome of a repeated call, as a command. A majority
-   * then confirms a repeated rejection like the first one. Returns the outcome, unless the guard overrules it.
+   * Finishes a call whose outcome needed no user code, such as a retry that gets a stored outcome. It still counts as a
+   * command and passes through the guard, so that a majority confirms a repeated rejection like the first one. Returns
+   * the outcome, unless the guard overrules it.
    */
   conclude(index: Index, outcome: Outcome): Outcome {
     const { guard } = this.parts
 
-    // A rejection from the log is the same under any code, so members with new code must not withhold their votes on it.
+    // A rejection that the log itself records is the same under any code, so the guard is not told of it and holds no
+    // vote.
     const needsVotes = outcome.type === 'thrown' && outcome.isLogged !== true
     const attempt = (): Thrown | undefined => (needsVotes ? outcome : undefined)
 
@@ -314,7 +308,8 @@ export class MachineState {
     const timer = timers.pending.first()
     if (timer === undefined || timer.time > Math.max(this.clock, time)) return
 
-    // The command may set a timer with the same name again.
+    // Request the timer's removal before its command runs, so that the command can set a timer with the same name
+    // again.
     const requests = new Requests(this.system, this.rules)
     requests.cancel(timer.name)
 
@@ -322,7 +317,10 @@ export class MachineState {
     if (outcome.type === 'thrown') this.failTimer(timer, time, outcome)
   }
 
-  /** Removes a timer whose command was rejected from the pending ones. Under the rule `keptTimers`, it is kept as failed. */
+  /**
+   * Removes a timer whose command was rejected. If the cluster's rules allow it, the timer is kept in a list of failed
+   * ones.
+   */
   private failTimer(timer: TimedRow, time: number, outcome: Thrown): void {
     const { observer, guard } = this.parts
     const { timers } = this.system
@@ -330,6 +328,7 @@ export class MachineState {
 
     if (this.rules.keptTimers) {
       const failedAt = Math.min(Math.max(this.clock, time), clockMax)
+      // `fail` returns the older failed timers that it has dropped to make room.
       for (const { name } of timers.fail(timer, failedAt, outcome)) observer?.timerDropped?.(name)
     } else {
       timers.pending.deleteFirst()
@@ -345,16 +344,17 @@ export class MachineState {
     const outcome: Outcome = { type: 'answer', answer: affected.map(({ name }) => name) }
     if (affected.length === 0) return outcome
 
-    // It changes the digest, so it counts as a command.
-    const concluded = this.conclude(entry.index, outcome)
-    if (concluded === outcome) timers.change(change, affected)
-    return concluded
+    // This changes the state's checksum, which members compare by command number. So it must count as a command.
+    const finalOutcome = this.conclude(entry.index, outcome)
+    if (finalOutcome === outcome) timers.change(change, affected)
+    return finalOutcome
   }
 
+  /** Runs a command. `requests` holds changes to timers that take effect together with it. */
   private applyCommand(entry: Entry, given: GivenCommand, requests?: Requests): Outcome {
     if (!this.isSupported) throw this.parts.code.unsupported(this.version)
 
-    // Only a machine without a version has commands that are not strict.
+    // Only version 0 has commands that are not strict. Any that is still in flight after an upgrade is made strict.
     const rules = given.isStrict || this.version === 0 ? given : { ...given, isStrict: true }
     this.inForce.command = rules
 
@@ -371,7 +371,8 @@ export class MachineState {
 
     const outcomes = this.signedBatches.apply(readCommandBatch(text), applyCommand)
 
-    // A guard that has stopped the member rejects every further command, which the other members may well apply.
+    // After the guard has halted this member, its outcomes are rejections that the others may not share. Do not report
+    // them.
     if (outcomes === undefined || this.parts.guard?.hasStopped === true) return
     this.parts.observer?.batchApplied?.(text, outcomes)
   }
@@ -386,43 +387,56 @@ export class MachineState {
     this.inForce.command = usualCommandRules
 
     return this.runUserCode(entry, transaction, (context) => {
+      // The command comes straight from a client, so `admit` first checks that clients may call it with this input.
       const { name, input } = admit(handlersOf(code.machine)?.at(this.version), 'commands', decodeValue(text))
       return this.storage.apply(input === undefined ? [name] : [name, input], context)
     })
   }
 
-  /** Applies what a command did on the leader, unless it ran on another state, or its call or timer has an outcome. */
+  /** Applies what a command did on the leader. The run is ignored unless the leader ran it on exactly this state. */
   private performRun(entry: Entry, run: RunOperation): void {
-    const { subject } = run
     if (run.basis !== this.stamp || run.version !== this.version) return
 
-    if (subject.type === 'call') {
-      if (!this.isNew(subject)) return
+    const { subject } = run
+    if (subject.type === 'call') this.performCallRun(entry, run, subject)
+    else this.performTimerRun(entry, run, subject)
+  }
 
-      // The empty text stands for the command, which is needed only to compare a repeated call with the first one.
-      const outcome = this.deduplicator.once(entry.index, subject, '', () => this.replay(entry, run))
-      this.parts.observer?.concluded?.(subject, outcome)
-      return
-    }
+  /** Applies the run of a caller's command, unless an earlier attempt has given that call an outcome. */
+  private performCallRun(entry: Entry, run: RunOperation, subject: CallIdentity): void {
+    if (!this.isNew(subject)) return
 
-    // The timer may have been cancelled or replaced since the leader ran it.
+    // A run does not include the command's text. That is needed only to recognize a repeated call, and this one is new.
+    const commandText = ''
+    const outcome = this.deduplicator.once(entry.index, subject, commandText, () => this.replayRun(entry, run))
+    this.parts.observer?.concluded?.(subject, outcome)
+  }
+
+  /** Applies the run of a timer's command, unless the timer has been cancelled or replaced since the leader ran it. */
+  private performTimerRun(
+    entry: Entry,
+    run: RunOperation,
+    subject: Exclude<RunOperation['subject'], CallIdentity>,
+  ): void {
     const timer = this.system.timers.pending.get(subject.name)
     if (timer?.time !== subject.time || sumOfTimer(timer) !== subject.sum) return
 
-    const outcome = this.replay(entry, run)
+    const outcome = this.replayRun(entry, run)
     if (outcome.type === 'thrown') this.failTimer(timer, run.time, outcome)
   }
 
-  private replay(entry: Entry, run: RunOperation): Outcome {
+  /** Replays a run's writes, and returns the outcome that the command had on the leader. */
+  private replayRun(entry: Entry, run: RunOperation): Outcome {
     const { recorder } = this
     if (!this.isSupported) throw this.parts.code.unsupported(this.version)
     if (recorder === undefined) throw new StorageFailure(noRecorderMessage, { code: 'incompatible' })
 
-    // The writes fail only if this state or its library differs from the leader's. The members then vote as on a command.
+    // Replaying fails only if this member's state or library differs from the leader's. The guard then has the members
+    // vote.
     const inputs = { now: run.time, random: randomOf(run.stamp, run.time) }
     const place = { index: entry.index, version: this.version }
     this.inForce.command = usualCommandRules
-    const failure = this.attempt(place, () => recorder.replay(run.writes, inputs))
+    const failure = this.attemptChange(place, () => recorder.replay(run.writes, inputs))
     if (failure !== undefined) return failure
 
     const outcome = parseOutcome(run.outcome)
@@ -433,18 +447,21 @@ export class MachineState {
     return outcome
   }
 
-  /** Reports the outcome that a call already has, or its refusal. It never runs the command. */
+  /**
+   * Handles a retried call of a machine whose commands run on the leader: reports its stored outcome, or its refusal.
+   */
   private repeatOutcome(entry: Entry, command: CommandOperation): void {
     if (this.isNew(command)) return
 
+    // `once` needs a function that runs the command, but will not call it. If it did, `present` would fail.
     const apply = (): Outcome => present<Outcome>(undefined, 'a call that is not new has an outcome')
     const outcome = this.deduplicator.once(entry.index, command, command.text, apply)
     this.parts.observer?.concluded?.(command, outcome)
   }
 
   /**
-   * Switches to a later version of the user's machine. A migration is guarded like a command, so one that has failed is
-   * not revived by a replay with fixed code.
+   * Switches to a later version of the user's machine, whose state has the format `kind`. A migration is guarded like a
+   * command. If it has failed once, it fails in every replay too, even after its code has been fixed.
    */
   private upgrade(entry: Entry, version: number, time: number, kind: string): void {
     const { code, guard, observer } = this.parts
@@ -452,7 +469,7 @@ export class MachineState {
     const hasFailed = this.commands > 0 && guard?.isRejected(this.commands + 1) === true
     if (!hasFailed) code.checkKind('the log', version, kind)
     if (this.commands === 0) {
-      this.beginAt(version, time)
+      this.startEmptyAt(version, time)
       return
     }
 
@@ -461,6 +478,7 @@ export class MachineState {
 
     const transaction = this.beginTransaction(entry, version, time, true)
     const outcome = this.runUserCode(entry, transaction, (context) => {
+      // Only a migration that has failed before can be unknown here.
       if (!isKnown) throw new Error(`the migration to version ${version} has failed`)
 
       try {
@@ -477,7 +495,10 @@ export class MachineState {
     observer?.migrated(version)
   }
 
-  /** Migrates a trial copy, which belongs to no log, to the newest version. Returns the error if that fails. */
+  /**
+   * Tests the migration to the newest version, on a copy of the state that belongs to no log. Returns its error, if
+   * any.
+   */
   tryMigration(time: number): Thrown | undefined {
     const version = Math.max(...this.parts.code.versions)
     const entry = { index: 0, done: 0, inputs: undefined }
@@ -487,13 +508,16 @@ export class MachineState {
     return outcome.type === 'thrown' ? outcome : undefined
   }
 
-  /** A cluster without commands has nothing to migrate, so its members need not know any earlier version. */
-  private beginAt(version: number, time: number): void {
+  /**
+   * Upgrades a cluster that has had no command. There is nothing to migrate, so no earlier version's code is needed.
+   */
+  private startEmptyAt(version: number, time: number): void {
     const { code, observer } = this.parts
     if (code.isOlderThan(version)) throw code.unsupported(version)
 
     this.setVersion(version)
     this.clock = Math.min(time, clockMax)
+    // This code may be newer than that version. It then waits for a further upgrade.
     if (!this.isSupported) return
 
     this.storage.reset(version)
@@ -506,6 +530,7 @@ export class MachineState {
     time: number | undefined,
     isStrict: boolean,
   ): Transaction {
+    // The time never goes backward, and a command without a time keeps the current one.
     const now = Math.max(this.clock, Math.min(time ?? 0, clockMax))
     return new Transaction(this, index, version, now, isStrict)
   }
@@ -519,7 +544,7 @@ export class MachineState {
     const { withInputs } = this.parts
 
     let answer: unknown
-    const thrown = this.attempt(transaction, () => {
+    const thrown = this.attemptChange(transaction, () => {
       const context = transaction.contextFor(this.commands)
       try {
         if (withInputs === undefined) answer = change(context)
@@ -535,15 +560,18 @@ export class MachineState {
   }
 
   /**
-   * Makes a tentative change of the storage as the next command. If that is rejected, it is rolled back, and the error is
-   * returned. Otherwise this returns undefined, and the caller must commit or roll back. Throws `Postponed` if the guard
-   * waits for votes.
+   * Makes a tentative change to the storage as the next command, and lets the guard decide on it.
+   *
+   * - If the command is accepted, this returns undefined, and the caller must commit or roll back.
+   * - If it is rejected, the change is rolled back, and this returns the error.
+   * - If the members must vote first, the change is rolled back, and this throws `Postponed`.
    */
-  private attempt(place: Place, change: () => void): Thrown | undefined {
+  private attemptChange(place: Place, change: () => void): Thrown | undefined {
     const { guard, observer } = this.parts
     this.commands++
     this.lastError = undefined
 
+    // The guard does not attempt a command that it knows to be rejected. There is then nothing to roll back.
     let isAttempted = false
     const attempt = (): Thrown | undefined => {
       isAttempted = true
@@ -555,6 +583,7 @@ export class MachineState {
 
         this.lastError = error
         observer?.thrown(error)
+        // The error's code and data are stored only once the cluster's rules allow it.
         return this.rules.errorDetails ? thrownOf(error) : bareThrown(error)
       }
     }
@@ -583,7 +612,9 @@ export class MachineState {
     if (isChanged) observer?.changed()
   }
 
-  /** Returns what a snapshot or a save stores beside the user's state, with the given sessions and effects. */
+  /**
+   * Returns the "head", which is Synod's own part of a stored state. The caller chooses the sessions and effects in it.
+   */
   headWith(sessions: Head['sessions'], effects: Head['effects']): Head {
     const { commands, lastEffect, schedule, version, clock, kind, level, lineage, lastRun } = this
     const keyRetention = this.system.keys.retention

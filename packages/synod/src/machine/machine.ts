@@ -29,8 +29,12 @@ export interface Machine<State, Command, Result, Piece = unknown> {
 }
 
 /**
- * Makes a type error of an `apply` that is async, or whose next state is missing, is of another kind than `State`, or has
- * an unknown field. It does not require more, because TypeScript widens the literals in an inferred result.
+ * Turns common mistakes in `apply` into type errors: it is async, or its next state is missing, is of another kind than
+ * `State`, or has an unknown field. `Machine` intersects the result of `apply` with this type, which is `unknown` if
+ * there is no mistake, and otherwise an object type that no result matches.
+ *
+ * Simply requiring the next state to be a `State` would reject correct machines, because TypeScript widens the literals
+ * in an inferred result, such as `'open'` to `string`. If `State` or `Result` is unknown or any, nothing is checked.
  */
 export type CheckedResult<State, Result> = Unless<
   unknown extends State | Result
@@ -39,8 +43,12 @@ export type CheckedResult<State, Result> = Unless<
 >
 
 /**
- * Any value if there is no mistake. A plain conditional type would reject all generic machines, but TypeScript resolves
- * this lookup to its first branch while `Mistake` depends on a type parameter.
+ * Means `[Mistake] extends [never] ? unknown : { mistake: Mistake }`, so that the compiler's error shows the mistake.
+ *
+ * That plain form would reject every generic machine, because TypeScript cannot resolve it while `Mistake` depends on a
+ * type parameter. So the condition only chooses a key, which is looked up in a table: `none` gives unknown, and any
+ * other key gives the mistake. While the condition is unresolved, TypeScript takes the first key, so generic machines
+ * pass.
  */
 type Unless<Mistake> = (Record<string, { mistake: Mistake }> & { none: unknown })[[Mistake] extends [never]
   ? 'none'
@@ -52,13 +60,16 @@ type MistakeIn<Next, State> =
   Next extends PromiseLike<unknown>
     ? 'apply must not be async'
     : KindOf<Next> extends KindOf<State>
-      ? [FieldsOf<State>] extends [never]
+      ? // The kind is right, so check the fields, if the state has any. The message is never if no field is unknown.
+        [FieldsOf<State>] extends [never]
         ? never
         : `the state has no field named ${Exclude<NamedFieldsOf<Next>, FieldsOf<State>>}`
-      : [KindOf<State>] extends ['null' | 'undefined']
+      : // The kind differs. That is fine only if `initial` returns null or undefined, which says nothing about later states.
+        [KindOf<State>] extends ['null' | 'undefined']
         ? never
         : `the next state must not be ${KindOf<Next>}`
 
+/** The rough kind of a value, in the words of an error message. */
 type KindOf<Value> = Value extends readonly unknown[]
   ? 'an array'
   : Value extends object
@@ -69,10 +80,10 @@ type KindOf<Value> = Value extends readonly unknown[]
         ? 'a primitive'
         : 'undefined'
 
-/** The names of an object's fields, or `string` for a dictionary. */
+/** The names of an object's fields: `string` for a dictionary, and never for a collection or a primitive. */
 type FieldsOf<Value> = Value extends Iterable<unknown> ? never : Value extends object ? keyof Value & string : never
 
-/** A computed key gives an object the type of a dictionary, so its fields cannot be checked. */
+/** Like `FieldsOf`, but never for a dictionary. An object with a computed key has that type, and cannot be checked. */
 type NamedFieldsOf<Value> = string extends FieldsOf<Value> ? never : FieldsOf<Value>
 
 /** The result of `reply`. */

@@ -7,36 +7,55 @@ import type { Outcome } from './sessions.ts'
  * handling an event, so they must not call back into the member.
  */
 export interface MachineObserver {
+  // The state
+
   /** Called when a command or a snapshot has changed the state. */
   changed(): void
-  /** Called after each step in which operations were performed. A step ends with its entry, or earlier. */
-  applied?(): void
   /** Called when a snapshot has replaced the state. */
   replaced?(): void
-  /** Called when `apply` throws, either to reject a command or because of a bug. */
+  /** Called when the machine has finished applying a log entry, or has paused in the middle of a long one. */
+  applied?(): void
+
+  // Commands and queries
+
+  /** Called when the user's `apply` throws, either to reject a command or because of a bug. */
   thrown(error: unknown): void
-  /** Called when the cluster has switched to a version, or with the error if the migration has thrown here. */
-  migrated(version: number, failure?: { readonly error: unknown }): void
-  /**
-   * Called when the state has reached a version above 0, through the log, a snapshot or the storage's files. `kind` is
-   * the format of its state, such as `sqlite`.
-   */
-  reachedKind(kind: string): void
-  /** Called when this member applies an operation that raises the cluster level. */
-  raised?(level: number): void
-  /**
-   * With `execution: 'leader'`, called when a call has got its outcome: from the leader's run of its command, or from an
-   * earlier attempt. The outcome is undefined if the call's session has expired.
-   */
-  concluded?(call: CallIdentity, outcome: Outcome | undefined): void
-  /** Called when a signed batch was applied, with the outcomes of its commands. */
-  batchApplied?(text: string, outcomes: readonly string[]): void
-  /** Called at a batch of queries, which may read the state now. */
-  queriesOrdered?(text: string, index: Index): void
   /** Called when a command has emitted events. */
   emitted?(): void
-  /** Called when a timer's command is rejected. Under the rule `keptTimers`, the timer is kept as failed. */
+  /**
+   * Only for a machine whose commands run on the leader alone (`execution: 'leader'`). Called when a call's outcome is
+   * known, whether the leader has just run the command or the call was a retry. The outcome is undefined if the session
+   * of the member that proposed the call has expired.
+   */
+  concluded?(call: CallIdentity, outcome: Outcome | undefined): void
+  /**
+   * Called when a batch of commands that a client has signed was applied. The batch and its outcomes are encoded as
+   * text.
+   */
+  batchApplied?(text: string, outcomes: readonly string[]): void
+  /** Called when the log reaches a client's batch of queries, encoded in `text`. They may read the state now. */
+  queriesOrdered?(text: string, index: Index): void
+
+  // Timers
+
+  /** Called when the command that a timer has fired is rejected. */
   timerRejected?(name: string, command: unknown, error: Rejected): void
-  /** Called when a failed timer is dropped, because there are too many. */
+  /**
+   * Timers whose commands were rejected are kept as "failed". Called when one is dropped, because there are too many.
+   */
   timerDropped?(name: string): void
+
+  // Upgrades
+
+  /**
+   * Called after a migration to this version of the user's machine. `failure` is set if it has thrown on this member.
+   */
+  migrated(version: number, failure?: { readonly error: unknown }): void
+  /**
+   * Reports the format of the state, such as `sqlite`. Called whenever the state gets a version, from the log, a
+   * snapshot or the storage's files. It is not called for version 0, which is a machine that declares no version.
+   */
+  reachedKind(kind: string): void
+  /** Called when the cluster level rises, which enables the behaviors of a newer release of Synod on all members. */
+  raised?(level: number): void
 }

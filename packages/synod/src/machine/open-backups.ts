@@ -1,29 +1,32 @@
 import type { SnapshotSource } from '../core/index.ts'
 
 /**
- * The snapshots that are being read for backups. A member closes its own snapshot before it replaces or closes its
- * storage, but does not know of these. `ReplicatedMachine` therefore interrupts them at those times.
+ * Tracks the snapshots that are being read for backups. Reading one takes a while, and meanwhile the member may replace
+ * or close the storage that it comes from. Before doing that, it calls `interrupt`, so that those backups fail cleanly.
  */
 export class OpenBackups {
   /** One function for each open backup, which closes it and makes its next read throw. */
-  private readonly interrupts = new Set<(reason: string) => void>()
+  private readonly interrupters = new Set<(reason: string) => void>()
 
-  /** Returns a source that throws once it was interrupted. */
+  /** Starts to track a backup. Returns a wrapper, which must be read and closed in place of `source`. */
   add(source: SnapshotSource): SnapshotSource {
-    let failure: Error | undefined
+    let interruption: Error | undefined
+
+    // Both the reader and an interruption close the backup, but the source must be closed only once.
     const close = (): void => {
-      const wasOpen = this.interrupts.delete(interrupt)
+      const wasOpen = this.interrupters.delete(interruptThisBackup)
       if (wasOpen) source.close()
     }
-    const interrupt = (reason: string): void => {
-      failure = new Error(reason)
+    const interruptThisBackup = (reason: string): void => {
+      interruption = new Error(reason)
       close()
     }
-    this.interrupts.add(interrupt)
+    this.interrupters.add(interruptThisBackup)
 
     return {
+      // `isBorrowed` tells the source that it may reuse the chunk's memory.
       next: (isBorrowed) => {
-        if (failure !== undefined) throw failure
+        if (interruption !== undefined) throw interruption
         return source.next(isBorrowed)
       },
       close,
@@ -32,6 +35,6 @@ export class OpenBackups {
 
   /** Fails all open backups with this message. */
   interrupt(reason: string): void {
-    for (const interrupt of this.interrupts) interrupt(reason)
+    for (const interruptBackup of this.interrupters) interruptBackup(reason)
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Streams a sequence of texts, called _pieces_, as part of a snapshot. Each piece is framed by its length, and the
- * frames are cut into chunks without regard to their boundaries. Pieces hold a plain machine's state, and the system's
- * pages.
+ * Streams a sequence of texts, called _pieces_, as part of a snapshot.
+ *
+ * Each piece is written as a _frame_: its length in bytes, and then its UTF-8. An empty frame marks the end. The
+ * resulting bytes are cut into _chunks_ of limited size, so a chunk may hold many frames, or only a part of one.
  *
  * @module
  */
@@ -22,12 +23,12 @@ export const chunkBytesMax: number = 256 * 1024
 /** A frame begins with the length of its text in bytes, as a u32. */
 const lengthBytes = 4
 
-/** Writes a sequence of JSON texts, each behind its length in bytes (u32), and a length of 0 at the end. */
+/** Turns a sequence of texts into chunks. It takes only as many texts as it needs for the next chunk. */
 export class PieceSource implements SnapshotSource {
   private readonly texts: Iterator<string>
   /** The bytes that the previous chunk had no space for. */
-  private pending: Uint8Array = new Uint8Array(0)
-  private ended = false
+  private leftover: Uint8Array = new Uint8Array(0)
+  private hasEnded = false
 
   constructor(texts: Iterator<string>) {
     this.texts = texts
@@ -35,19 +36,21 @@ export class PieceSource implements SnapshotSource {
 
   /** Returns the next chunk, or undefined after the last one. */
   next(): Uint8Array | undefined {
-    const parts = [this.pending]
-    let length = this.pending.length
-    while (!this.ended && length < chunkBytesMax) {
+    const parts = [this.leftover]
+    let length = this.leftover.length
+    while (!this.hasEnded && length < chunkBytesMax) {
       const { done, value } = this.texts.next()
-      this.ended = done === true
+      this.hasEnded = done === true
 
-      const part = framed(this.ended ? '' : value)
+      // After the last text, add the empty frame that marks the end.
+      const part = framed(this.hasEnded ? '' : value)
       parts.push(part)
       length += part.length
     }
 
-    const bytes = parts.length === 1 ? this.pending : joinBytes(parts)
-    this.pending = bytes.subarray(chunkBytesMax)
+    // If nothing was added to the leftover bytes, they need no copy.
+    const bytes = parts.length === 1 ? this.leftover : joinBytes(parts)
+    this.leftover = bytes.subarray(chunkBytesMax)
     return bytes.length === 0 ? undefined : bytes.subarray(0, chunkBytesMax)
   }
 
@@ -59,73 +62,86 @@ export class PieceSource implements SnapshotSource {
 /** Returns the text's frame: its length in bytes, and then its UTF-8. */
 export function framed(text: string): Uint8Array {
   const bytes = encodeUtf8(text)
-  const whole = new Uint8Array(lengthBytes + bytes.length)
-  new DataView(whole.buffer).setUint32(0, bytes.length, true)
-  whole.set(bytes, lengthBytes)
-  return whole
+  const frame = new Uint8Array(lengthBytes + bytes.length)
+  // `true` selects little-endian byte order.
+  new DataView(frame.buffer).setUint32(0, bytes.length, true)
+  frame.set(bytes, lengthBytes)
+  return frame
 }
 
-/** Splits bytes that arrive in any parts into the texts that `framed` has written. */
+/** Reassembles the texts that `framed` has written, from chunks that may begin and end anywhere. */
 export class FrameReader {
+  /** The bytes that have not been read yet, in order. */
   private parts: Uint8Array[] = []
-  private length = 0
+  private unreadBytes = 0
 
+  /** Copies the bytes, so that the caller may reuse its buffer. */
   add(bytes: Uint8Array): void {
     this.parts.push(new Uint8Array(bytes))
-    this.length += bytes.length
+    this.unreadBytes += bytes.length
   }
 
   /** Returns the next text, or undefined if not all of it has arrived yet. */
   next(): string | undefined {
-    if (this.length < lengthBytes) return undefined
+    if (this.unreadBytes < lengthBytes) return undefined
 
-    const end = lengthBytes + new Reader(this.peek(lengthBytes)).u32()
-    if (this.length < end) return undefined
+    const textBytes = new Reader(this.peek(lengthBytes)).u32()
+    const frameEnd = lengthBytes + textBytes
+    if (this.unreadBytes < frameEnd) return undefined
 
-    const bytes = this.peek(end)
-    this.parts[0] = bytes.subarray(end)
-    this.length -= end
-    return decodeUtf8(bytes.subarray(lengthBytes, end))
+    // After `peek`, the first part holds the whole frame. Keep only what follows the frame.
+    const bytes = this.peek(frameEnd)
+    this.parts[0] = bytes.subarray(frameEnd)
+    this.unreadBytes -= frameEnd
+    return decodeUtf8(bytes.subarray(lengthBytes, frameEnd))
   }
 
-  /** Returns at least this many of the unread bytes. A long text arrives in many parts, which are joined once. */
-  peek(count: number = this.length): Uint8Array {
+  /**
+   * Returns at least `count` of the unread bytes in one array, without consuming them. By default it returns all. The
+   * parts are joined only if the first is too short, so a long text is copied once and not with each chunk.
+   */
+  peek(count: number = this.unreadBytes): Uint8Array {
     if ((this.parts[0]?.length ?? 0) < count) this.parts = [joinBytes(this.parts)]
     return this.parts[0] ?? new Uint8Array(0)
   }
 }
 
-/** Takes the bytes of a `PieceSource`. `done` gets the values once they are complete. Any call may throw `Malformed`. */
+/**
+ * Reads the chunks of a `PieceSource` whose texts are encoded values, and passes all the values to `onComplete` at the
+ * end. Any call may throw `Malformed`.
+ */
 export class PieceSink implements SnapshotSink {
-  private readonly done: (pieces: readonly unknown[]) => void
+  private readonly onComplete: (pieces: readonly unknown[]) => void
   private readonly frames = new FrameReader()
-  private readonly values: unknown[] = []
+  private readonly pieces: unknown[] = []
   /** Whether the empty text that marks the end has arrived. */
-  private ended = false
+  private hasEnded = false
 
-  constructor(done: (pieces: readonly unknown[]) => void) {
-    this.done = done
+  constructor(onComplete: (pieces: readonly unknown[]) => void) {
+    this.onComplete = onComplete
   }
 
   write(bytes: Uint8Array): void {
     this.frames.add(bytes)
     explainDamage('the state machine', () => {
       for (let text = this.frames.next(); text !== undefined; text = this.frames.next()) {
-        if (text === '') this.ended = true
-        else this.values.push(decodeValue(text))
+        if (text === '') this.hasEnded = true
+        else this.pieces.push(decodeValue(text))
       }
     })
   }
 
   finish(): void {
-    if (!this.ended || this.frames.peek().length > 0)
-      throw new Malformed('the snapshot of the state machine has no end')
+    const hasPartialFrame = this.frames.peek().length > 0
+    if (!this.hasEnded || hasPartialFrame) throw new Malformed('the snapshot of the state machine has no end')
 
-    this.done(this.values)
+    this.onComplete(this.pieces)
   }
 }
 
-/** Runs a step that reads the snapshot of `what`, and names that snapshot if it is `Malformed`. */
+/**
+ * Runs a step that reads the snapshot of `what`. If it throws `Malformed`, the message then says which snapshot it was.
+ */
 export function explainDamage(what: string, step: () => void): void {
   try {
     step()

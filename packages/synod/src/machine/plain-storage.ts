@@ -1,7 +1,9 @@
 /**
- * Adapts the simplest kind of machine, whose `apply` returns a new immutable state, to the `Storage` interface that
- * `MachineState` drives. `PlainMachine` lists the versions of the user's code, and `PlainStorage` holds one member's
- * state.
+ * The simplest kind of machine is a _plain_ one, whose `apply` returns a new immutable state. This file adapts it to
+ * the `Storage` interface, through which a member drives every kind of machine. `PlainMachine` lists the versions of
+ * the user's code, and `PlainStorage` holds one member's state.
+ *
+ * Version 0 is a machine that declares no version. Later versions are defined with `versioned`.
  *
  * @module
  */
@@ -18,15 +20,15 @@ import { deferringErrors } from './snapshot.ts'
 import { checkResult, checkSynchronous, seal, shapeOf, type Shape } from './state-checks.ts'
 import type { CommandContext, DigestSource, Storage, StorageMachine, StorageOptions } from './storage.ts'
 
-/** The kind of a `Machine`, and of a result of `versioned`. */
+/** The name under which stored data identifies the state of a plain machine. */
 export const plainKind = 'plain'
 
-/** One version of a machine whose state is an immutable value. Version 0 is a `Machine`, and gets no context. */
+/** One version of a plain machine. */
 export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'apply'> {
   readonly version: number
-  /** The text of the user's `apply` and `migrate`. */
+  /** The text of the user's `apply` and `migrate`, from which a member notices that its code has changed. */
   readonly source: string
-  /** The text of the user's `migrate`, which members compare before they switch. */
+  /** The text of the user's `migrate`, which members compare before they switch to this version. */
   readonly migration: string
   apply(state: unknown, command: unknown, context: CommandContext<unknown>): unknown
   /** Converts the state of the previous version. Without it, the state stays as it is. */
@@ -37,6 +39,7 @@ export interface Definition extends Omit<Machine<unknown, unknown, unknown>, 'ap
 export class PlainMachine implements StorageMachine<unknown, unknown, unknown, unknown> {
   readonly definitions: readonly Definition[]
   readonly versions: readonly number[]
+  /** The named commands and queries of the newest version, if it declares those instead of `apply`. */
   readonly handlers: Handlers | undefined
 
   constructor(definitions: readonly Definition[], handlers?: Handlers) {
@@ -57,6 +60,7 @@ export class PlainMachine implements StorageMachine<unknown, unknown, unknown, u
     return plainKind
   }
 
+  /** Outside a cluster there are no agreed `rules`, so `standaloneRules` apply. */
   open({ checksum, rules = standaloneRules }: StorageOptions): PlainStorage {
     return new PlainStorage(this.definitions, checksum, rules)
   }
@@ -67,7 +71,7 @@ export type AnyMachine<State, Command, Result, Piece = unknown, Effect = never> 
   | Machine<State, Command, Result, Piece>
   | StorageMachine<State, Command, Result, Effect>
 
-/** Adapts a `Machine` as version 0, and returns any other kind as it is. */
+/** Wraps a `Machine`, which is recognized by its `initial` method, as version 0. Returns any other kind as it is. */
 export function storageMachineOf(
   machine: AnyMachine<unknown, never, unknown, unknown, unknown>,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
@@ -85,7 +89,8 @@ export function definitionOf(
     source: sourceText(machine),
     migration: migrationText(machine),
     initial: machine.initial.bind(machine),
-    // A `Machine` must not see the context, so it gets exactly two arguments.
+    // The `apply` of version 0 takes no context, so it gets exactly two arguments. The types require three, which
+    // `Reflect.apply` avoids.
     apply: version === 0 ? (state, command) => Reflect.apply(apply, undefined, [state, command]) : apply,
     ...(machine.migrate && { migrate: machine.migrate.bind(machine) }),
     ...(machine.snapshot && { snapshot: machine.snapshot.bind(machine) }),
@@ -107,17 +112,23 @@ export function migrationText({ migrate }: { readonly migrate?: unknown }): stri
  * Keeps an immutable state in memory. A command computes `next`, a commit makes that the state, and a rollback forgets
  * it.
  *
- * A _strict_ command, which is the usual kind, gets a frozen state and is checked for common mistakes. The
- * commands of the earliest builds are replayed without those checks.
+ * The state must survive a snapshot unchanged. Either the machine has its own `snapshot` format, or the state must be
+ * plain JSON. To _seal_ a state is to freeze it and, if it must be JSON, to check that it is.
+ *
+ * The usual kind of command is _strict_: it gets a sealed state, and its result is checked for common mistakes. A log
+ * may also hold lenient commands from the earliest releases, which must be replayed as they ran then, without those
+ * checks.
  */
 export class PlainStorage implements Storage<unknown, unknown, unknown, unknown> {
   state: unknown
   /** The state after the tentative change. */
   next: unknown
+  /** The version that `state` has. */
   private definition: Definition
+  /** The version that `next` has. It differs from `definition` only during a migration. */
   private nextDefinition: Definition
-  /** Whether the state is frozen, and has nothing that a snapshot would change. */
   private isSealed = false
+  /** A cache for `shape`. */
   private readonly shapes = new Map<Definition, Shape>()
   private readonly definitions: readonly Definition[]
   private readonly checksum: Checksum
@@ -132,7 +143,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     this.reset(this.definition.version)
   }
 
-  /** Whether the machine has its own `snapshot`, whose format may change while the state stays the same. */
+  /** Whether the machine has its own `snapshot` function. If not, its state is stored as JSON. */
   get hasSnapshotFormat(): boolean {
     return this.definition.snapshot !== undefined
   }
@@ -144,48 +155,55 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     const result = this.definition.apply(this.state, command, context)
     if (isStrict) checkResult(result, this.state, this.shape)
 
+    // `apply` returns either the next state, or a `Reply` with that state, a separate answer, and effects.
     const isReply = result instanceof Reply
     if (isReply) for (const effect of result.effects) context.effect(effect)
     this.next = isReply ? result.state : result
 
-    // Check that a snapshot can store the new state. A strict command's state is also frozen, and `seal` does both.
-    if (!isStrict) this.checkState(this.next)
-    else if (this.hasSnapshotFormat) freeze(this.next)
-    else seal(this.next, this.state)
+    if (isStrict) this.sealState(this.next, this.state)
+    else this.checkPlain(this.next)
 
     return isReply ? result.answer : result
   }
 
-  /** The outline of the version's initial state, with which `checkResult` notices swapped arguments of `reply`. */
+  /** Seals a state. The parts that it shares with the sealed state `before` need no second check. */
+  private sealState(state: unknown, before?: unknown): void {
+    if (this.hasSnapshotFormat) freeze(state)
+    else seal(state, before)
+  }
+
+  /** The fields of the initial state. With them, `checkResult` notices a `reply` that has the state as its answer. */
   private get shape(): Shape {
     const { shapes, definition } = this
     if (!shapes.has(definition)) shapes.set(definition, shapeOf(definition.initial()))
     return shapes.get(definition)
   }
 
-  /**
-   * Seals the state before a strict command, or unseals it before a lenient one. A JSON state is copied at each such
-   * switch. It is then the same here as on a member that has just restored it from a snapshot, so both accept the same
-   * commands.
-   */
+  /** Seals the state before a strict command, or unseals it before a lenient one. */
   private setSealed(isSealed: boolean): void {
     if (isSealed === this.isSealed) return
 
     this.isSealed = isSealed
+
+    // Replace a JSON state with a copy, which is not frozen. The copy is also exactly what a member has after restoring
+    // the state from a snapshot, so both members accept the same commands.
     if (!this.hasSnapshotFormat) this.next = this.state = JSON.parse(JSON.stringify(this.state))
 
-    if (isSealed && this.hasSnapshotFormat) freeze(this.state)
-    else if (isSealed) seal(this.state, undefined)
+    if (isSealed) this.sealState(this.state)
   }
 
-  /** A state that is not plain JSON could be neither compared nor stored, and would halt every member. */
-  private checkState(state: unknown): void {
+  /**
+   * Throws if the state must be JSON and is not, because it could be neither compared nor stored. `isPlainAfter` is the
+   * fast check, and `plainText` then throws an error that says what is wrong.
+   */
+  private checkPlain(state: unknown): void {
     if (this.definition.snapshot === undefined && !isPlainAfter(state, this.state)) plainText(state, 'state')
   }
 
   migrate(version: number, context: CommandContext<unknown>): void {
     this.setSealed(true)
 
+    // Run the migration of each version after the current one, up to `version`.
     for (const definition of this.definitions) {
       if (definition.version <= this.definition.version || definition.version > version) continue
       if (definition.migrate !== undefined) this.next = definition.migrate(this.next, context)
@@ -195,17 +213,20 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
     checkSynchronous(this.next, 'migrate')
     if (this.next === undefined) throw new TypeError('`migrate` must return the new state')
 
-    // A state that the new version cannot store must fail now, while the old one can still continue.
-    const texts = this.pieces(this.nextDefinition, this.next, plainText)
-    while (texts.next().done !== true);
+    // A state that the new version cannot store must fail now, while the old version can still continue. So serialize
+    // all of it, and discard the result.
+    const texts = this.serialize(this.nextDefinition, this.next, plainText)
+    let isDone = false
+    while (!isDone) isDone = texts.next().done === true
   }
 
   /** Keeps the tentative change. Returns false if the state is still the same value. */
   commit(): boolean {
     const isChanged = this.next !== this.state
     this.state = this.next
-    // After a migration, the state must be sealed again by the rules of the new version.
-    this.isSealed &&= this.definition === this.nextDefinition
+
+    // After a migration, the state must be sealed again, because the new version may store it in another way.
+    if (this.definition !== this.nextDefinition) this.isSealed = false
     this.definition = this.nextDefinition
     return isChanged
   }
@@ -216,7 +237,7 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   reset(version: number): void {
-    const definition = this.definitionOf(version)
+    const definition = this.definitionAt(version)
     const state = definition.initial()
     // This is called only to throw if the initial state is not plain JSON.
     if (definition.snapshot === undefined) plainText(state, 'state')
@@ -225,23 +246,26 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
 
   digest(): DigestSource {
     const { definition, state } = this
+    // Members with equal states may write different snapshots, if the machine's own format has changed between their
+    // builds. So in that case the state's content gets a checksum too.
     const content = this.hasSnapshotFormat ? contentOf(state) : undefined
-    return new DigestWork(this.pieces(definition, state, canonicalText), content, this.checksum)
+    return new DigestWork(this.serialize(definition, state, canonicalText), content, this.checksum)
   }
 
   snapshot(): SnapshotSource {
-    return new PieceSource(this.pieces(this.definition, this.state, plainText))
+    return new PieceSource(this.serialize(this.definition, this.state, plainText))
   }
 
   install(version: number): SnapshotSink {
-    const definition = this.definitionOf(version)
+    const definition = this.definitionAt(version)
     const sink = new PieceSink((pieces) => this.replace(definition, restoreState(definition, pieces)))
+    // A member expects errors about a damaged snapshot only from `finish`.
     return deferringErrors(sink)
   }
 
   close(): void {}
 
-  private definitionOf(version: number): Definition {
+  private definitionAt(version: number): Definition {
     const found = this.definitions.find((definition) => definition.version === version)
     return present(found, `the machine supports version ${version}`)
   }
@@ -255,21 +279,24 @@ export class PlainStorage implements Storage<unknown, unknown, unknown, unknown>
   }
 
   /**
-   * Serializes a state in pieces with `write`. Without `snapshot`, the whole state is serialized now, so that even a
-   * machine that mutates its state cannot corrupt the result.
+   * Serializes a state as a sequence of texts. With the machine's own `snapshot`, that happens bit by bit, as the texts
+   * are read. Without it, the whole state is serialized now, so that even a machine that mutates its state cannot
+   * corrupt it.
    */
-  private pieces(definition: Definition, state: unknown, write: Write): Iterator<string> {
+  private serialize(definition: Definition, state: unknown, write: Serializer): Iterator<string> {
     if (definition.snapshot === undefined) return [write(state, 'state')].values()
     return writePieces(definition.snapshot(state), write)
   }
 }
 
-type Write = (piece: unknown, what: string) => string
+/** Converts a value to text. `what` names the value in an error message. */
+type Serializer = (piece: unknown, what: string) => string
 
-function* writePieces(pieces: Iterable<unknown>, write: Write): Generator<string, undefined> {
+function* writePieces(pieces: Iterable<unknown>, write: Serializer): Generator<string, undefined> {
   for (const piece of pieces) yield write(piece, 'a piece of the snapshot')
 }
 
+/** Rebuilds a state from the pieces of a snapshot. Without the machine's own format, the only piece is the state. */
 function restoreState(definition: Definition, pieces: readonly unknown[]): unknown {
   if (definition.restore !== undefined) return definition.restore(pieces)
   if (pieces.length !== 1)

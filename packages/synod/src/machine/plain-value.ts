@@ -7,8 +7,10 @@
 import { isPlainObject } from '../core/index.ts'
 
 /**
- * JSON would lose or change part of the value, and the message gives its path. The message can become a command's
- * outcome, which is stored in snapshots, so all releases must use the same texts. Do not reword them.
+ * Thrown if JSON would lose or change a part of a value. The message gives the path to that part.
+ *
+ * Do not reword these messages. One can become a command's outcome, which is stored in snapshots, so all releases must
+ * use the same texts.
  */
 export class NotPlain extends TypeError {
   override readonly name = 'NotPlain'
@@ -18,13 +20,14 @@ const depthMax = 1000
 
 /**
  * Serializes the value as JSON with sorted keys, so that equal values give equal strings. Throws `NotPlain` for a Map,
- * a Date, NaN or anything else that JSON would change. Fields that are undefined count as absent.
+ * a Date, NaN or anything else that JSON would change. Fields that are undefined count as absent. `what` names the
+ * value in the error's message.
  */
 export function canonicalText(value: unknown, what: string): string {
-  return textOf(value, what, 0)
+  return canonicalTextAt(value, what, 0)
 }
 
-function textOf(value: unknown, path: string, depth: number): string {
+function canonicalTextAt(value: unknown, path: string, depth: number): string {
   switch (typeof value) {
     case 'string':
       return JSON.stringify(value)
@@ -38,18 +41,20 @@ function textOf(value: unknown, path: string, depth: number): string {
       if (depth > depthMax) throw new NotPlain(`${path} is nested too deep, or contains itself`)
       return Array.isArray(value) ? textOfList(value, path, depth) : textOfObject(value, path, depth)
     case 'undefined':
+      throw new NotPlain(`${path} is undefined, which JSON cannot carry`)
     case 'bigint':
     case 'symbol':
     case 'function':
-      throw new NotPlain(
-        `${path} is ${typeof value === 'undefined' ? '' : 'a '}${typeof value}, which JSON cannot carry`,
-      )
+      throw new NotPlain(`${path} is a ${typeof value}, which JSON cannot carry`)
   }
 }
 
 function textOfList(list: readonly unknown[], path: string, depth: number): string {
   let text = '['
-  for (let i = 0; i < list.length; i++) text += `${i === 0 ? '' : ','}${textOf(list[i], `${path}[${i}]`, depth + 1)}`
+  for (let i = 0; i < list.length; i++) {
+    if (i > 0) text += ','
+    text += canonicalTextAt(list[i], `${path}[${i}]`, depth + 1)
+  }
   return `${text}]`
 }
 
@@ -63,14 +68,17 @@ function textOfObject(value: object, path: string, depth: number): string {
   for (const name of Object.keys(value).toSorted()) {
     const field = value[name]
     if (field === undefined) continue
-    text += `${text === '' ? '' : ','}${JSON.stringify(name)}:${textOf(field, `${path}.${name}`, depth + 1)}`
+
+    if (text !== '') text += ','
+    text += `${JSON.stringify(name)}:${canonicalTextAt(field, `${path}.${name}`, depth + 1)}`
   }
   return `{${text}}`
 }
 
 /** Serializes the value as JSON without reordering its keys. Throws `NotPlain`. */
 export function plainText(value: unknown, what: string): string {
-  // `canonicalText` is called only for its error, because serializing twice would cost more than this check.
+  // Check the value without serializing it, which is cheaper. If it is not plain, `canonicalText` throws the exact
+  // error.
   if (!isShortPlain(value, Infinity)) canonicalText(value, what)
   return JSON.stringify(value)
 }
@@ -79,44 +87,57 @@ export function plainText(value: unknown, what: string): string {
  * Whether the value is plain, and its JSON has at most about `lengthMax` characters. It stops once that is exceeded.
  */
 export function isShortPlain(value: unknown, lengthMax: number): boolean {
-  return budgetAfter(value, lengthMax, 0) >= 0
+  return budgetLeftAfter(value, lengthMax, 0) >= 0
 }
 
+/** The budget that is left after a value that is not plain. Like any negative budget, it ends the check. */
+const notPlain = -1
+
+/** The rough lengths of things in JSON, in characters. A field has a quoted name, a colon and a comma. */
+const quotesLength = 2
+const bracketsLength = 2
+const commaLength = 1
+const fieldPunctuationLength = 4
+const nullLength = 4
+const booleanLength = 5
+const numberLength = 8
+
 /**
- * Returns the budget that remains after the value. It is negative if the value is too long or not plain. The costs are
- * rough lengths in JSON, including quotes, brackets and commas.
+ * Subtracts the value's rough length from a budget of characters. The result is negative if it is too long or not
+ * plain.
  */
-function budgetAfter(value: unknown, budget: number, depth: number): number {
+function budgetLeftAfter(value: unknown, budget: number, depth: number): number {
   switch (typeof value) {
     case 'string':
-      return budget - value.length - 2
+      return budget - value.length - quotesLength
     case 'boolean':
-      return budget - 5
+      return budget - booleanLength
     case 'number':
-      return Number.isFinite(value) ? budget - 8 : -1
+      return Number.isFinite(value) ? budget - numberLength : notPlain
     case 'object':
-      return value === null ? budget - 4 : budgetInside(value, budget - 2, depth + 1)
+      return value === null ? budget - nullLength : budgetLeftAfterContents(value, budget - bracketsLength, depth + 1)
     case 'undefined':
     case 'bigint':
     case 'symbol':
     case 'function':
-      return -1
+      return notPlain
   }
 }
 
-function budgetInside(value: object, budget: number, depth: number): number {
-  if (depth > depthMax) return -1
+function budgetLeftAfterContents(value: object, budget: number, depth: number): number {
+  if (depth > depthMax) return notPlain
 
   let left = budget
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length && left >= 0; i++) left = budgetAfter(value[i], left - 1, depth)
+    for (let i = 0; i < value.length && left >= 0; i++) left = budgetLeftAfter(value[i], left - commaLength, depth)
     return left
   }
 
-  if (!isPlainObject(value)) return -1
+  if (!isPlainObject(value)) return notPlain
   for (const name of Object.keys(value)) {
     if (left < 0) return left
-    if (value[name] !== undefined) left = budgetAfter(value[name], left - name.length - 4, depth)
+    if (value[name] !== undefined)
+      left = budgetLeftAfter(value[name], left - name.length - fieldPunctuationLength, depth)
   }
   return left
 }
@@ -125,44 +146,45 @@ function budgetInside(value: object, budget: number, depth: number): number {
 const frozenLengthMax = 1000
 
 /**
- * Whether a value that was derived from the plain value `before` is plain. Shared parts are skipped, so the check takes
- * about as long as creating the value did. In an array, one range may have been removed or inserted.
+ * Whether a value is plain, given that it was derived from the plain value `before`. An immutable update shares most of
+ * its parts with the old value. Those are skipped, so the check takes about as long as the update did.
  *
- * With `seal`, it also refuses undefined fields and -0, which a snapshot would not restore exactly, and freezes the new
- * parts.
+ * With `isSealing`, it also freezes the new parts, and refuses undefined fields and -0, which a snapshot would not
+ * restore exactly.
  */
-export function isPlainAfter(value: unknown, before: unknown, seal = false, depth = 0): boolean {
-  if (seal && (value === undefined || Object.is(value, -0))) return false
+export function isPlainAfter(value: unknown, before: unknown, isSealing = false, depth = 0): boolean {
+  if (isSealing && (value === undefined || Object.is(value, -0))) return false
   if (value === before) return true
   if (typeof value !== 'object' || value === null) return isShortPlain(value, Infinity)
   if (depth > depthMax) return false
 
-  if (Array.isArray(value)) return isPlainArrayAfter(value, before, seal, depth)
+  if (Array.isArray(value)) return isPlainArrayAfter(value, before, isSealing, depth)
   if (!isPlainObject(value)) return false
 
   const old = (typeof before === 'object' && before !== null ? before : {}) as Readonly<Record<string, unknown>>
   for (const name of Object.keys(value)) {
     const field = value[name]
-    if (field === undefined && !seal) continue
-    if (!isPlainAfter(field, old[name], seal, depth + 1)) return false
+    if (field === undefined && !isSealing) continue
+    if (!isPlainAfter(field, old[name], isSealing, depth + 1)) return false
   }
 
-  if (seal) Object.freeze(value)
+  if (isSealing) Object.freeze(value)
   return true
 }
 
-function isPlainArrayAfter(value: readonly unknown[], before: unknown, seal: boolean, depth: number): boolean {
+function isPlainArrayAfter(value: readonly unknown[], before: unknown, isSealing: boolean, depth: number): boolean {
   const old: readonly unknown[] = Array.isArray(before) ? before : []
 
-  // An element before the removed or inserted range has its old index. One after the range has moved by this much.
-  const moved = old.length - value.length
+  // Look for each element in two places. If one range of elements was removed or inserted, those before the range still
+  // have their old index, and those after it have all shifted by the change in length.
+  const shift = old.length - value.length
   for (let i = 0; i < value.length; i++) {
     const item = value[i]
     if (item === undefined) return false
-    if (Object.is(item, old[i + moved])) continue
-    if (!isPlainAfter(item, old[i], seal, depth + 1)) return false
+    if (Object.is(item, old[i + shift])) continue
+    if (!isPlainAfter(item, old[i], isSealing, depth + 1)) return false
   }
 
-  if (seal && value.length <= frozenLengthMax) Object.freeze(value)
+  if (isSealing && value.length <= frozenLengthMax) Object.freeze(value)
   return true
 }

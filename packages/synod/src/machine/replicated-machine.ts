@@ -1,7 +1,14 @@
 /**
  * The state machine that a member of `replicate()` runs. The member passes it each committed log entry, and asks it for
  * snapshots. An entry is a list of operations, which `MachineState` performs. A long entry is applied in several
- * _steps_, so that the member can serve its peers in between, or wait for the storage or for the other members' votes.
+ * _steps_, so that the member can serve its peers in between, or wait for the storage or for a vote.
+ *
+ * Terms:
+ * - The _storage_ holds the user's data. It may keep its own files, from which the member then restarts.
+ * - The _head_ is Synod's own part of the state: counters, each member's session, and pending effects.
+ * - The _system state_ holds timers, idempotency keys, events and clients. It is stored in texts called _pages_.
+ * - The _guard_ ensures that all members apply and reject the same commands, even after the code has changed. It may
+ *   make the machine wait while the members vote on a command, and it may halt the member.
  *
  * @module
  */
@@ -18,7 +25,7 @@ import type {
 } from '../core/index.ts'
 import { databaseStorageOf } from './database-storage.ts'
 import { HeadRecords, recordsOf } from './head-records.ts'
-import { MachineState, Postponed, type Entry, type StateParts } from './machine-state.ts'
+import { MachineState, Postponed } from './machine-state.ts'
 import { readEntry } from './log/codec.ts'
 import type { Head } from './log/head.ts'
 import type { Operation } from './log/operations.ts'
@@ -29,6 +36,7 @@ import { Speculation, type SpeculationParts } from './runs/speculation.ts'
 import { isRecording } from './runs/write-recorder.ts'
 import type { Outcome } from './sessions.ts'
 import { deferringErrors, MachineSink, MachineSnapshot } from './snapshot.ts'
+import type { Entry, StateParts } from './state-parts.ts'
 import { StorageFailure, type StorageFiles, type StorageProgress } from './storage.ts'
 import { SystemState } from './system/system-state.ts'
 
@@ -46,6 +54,7 @@ export interface MachineContext {
   failed(error: Failure): void
 }
 
+/** Checks the entries of a log that members may have forged. */
 export interface EntryFilter {
   /** Returns the entry's operations, or undefined if it is skipped. The result must be the same on all members. */
   admit(index: Index, entry: Uint8Array, state: MachineState): readonly Operation[] | undefined
@@ -54,7 +63,7 @@ export interface EntryFilter {
 export interface MachineParts extends StateParts {
   /** Stops the member. The machine applies nothing afterwards. */
   readonly halt: (reason: Halt) => void
-  /** Runs a callback of the storage inside the member, or drops it if the member has stopped. */
+  /** Runs a storage's callback as one of the member's own events, or drops it if the member has stopped. */
   readonly enter: (call: () => void) => void
   /**
    * Normally the constructor loads all saved timers and keys. With this option, its caller must instead call `loadMore`
@@ -62,17 +71,19 @@ export interface MachineParts extends StateParts {
    */
   readonly loadsInSteps?: boolean | undefined
   /**
-   * Wraps each step and passes on its result. It can set up the platform's clock and random functions once for the step,
-   * so that `withInputs` need not do it for each command.
+   * Wraps each step and passes on its result. Commands must see a deterministic clock and random numbers. This can
+   * replace the platform's functions once for a whole step, which is cheaper than doing so for each command.
    */
   readonly aroundStep?: (step: () => boolean) => boolean
   /** Checks each entry before it is applied. By default, all are accepted. */
   readonly filter?: EntryFilter | undefined
 }
 
+/** The entry that is being applied. */
 interface InEntry extends Entry {
   readonly type: 'inEntry'
   readonly operations: readonly Operation[]
+  /** The context of each operation, by position, if this member has proposed the entry. */
   readonly contexts: readonly MachineContext[] | undefined
 }
 
@@ -82,6 +93,7 @@ type Stage = InEntry | { readonly type: 'idle' | 'failed' | 'closed' }
 /** Connects a `MachineState` to a member: applies entries in steps, and saves, copies and replaces the state. */
 export class ReplicatedMachine implements StateMachine<MachineContext> {
   readonly state: MachineState
+  /** Computes the checksums with which members compare their states. */
   readonly digests: OwnDigests
   /** Set if the storage keeps its own files. */
   readonly stored: StoredState | undefined
@@ -90,7 +102,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   /** The last entry in which this process has run a command or a migration. */
   lastCommandIndex: Index = 0
   private readonly parts: MachineParts
-  /** What the storage's own files contain. */
+  /** What the storage's own files contain: the last log index, and the records that hold the head. */
   private readonly saved = { index: 0, records: new HeadRecords() }
   private readonly backups = new OpenBackups()
   private stage: Stage = { type: 'idle' }
@@ -118,7 +130,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Continues from the state in the storage's files. */
   private resume(files: StorageFiles): StoredState {
-    const { saved, state, parts } = this
+    const { state, parts } = this
 
     const progress = files.saved()
     if (progress !== undefined) {
@@ -126,19 +138,27 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
       parts.code.checkUsable(head)
       state.replace(head, state.system)
       this.loading = state.system.loadRecords(progress.records)
-      if (parts.loadsInSteps !== true) while (this.loadMore());
+      let hasMoreToLoad = parts.loadsInSteps !== true
+      while (hasMoreToLoad) hasMoreToLoad = this.loadMore()
 
-      // A migration's text had other line ends when it ran, so a new member that replayed it would differ. It must get a
-      // copy of this state instead of the log. A snapshot can be taken only after one more entry.
+      // A migration's text had different line endings when it ran, so a new member that replayed it would end up with a
+      // different database. Replace the log with a snapshot, so that new members get a copy of this state instead. A
+      // snapshot can be taken only after one more entry.
       if (databaseStorageOf(state.storage)?.hasOtherLineEnds === true) this.requestSnapshot(progress.index + 1)
     }
 
+    return this.storedStateFor(files)
+  }
+
+  /** The interface through which the member saves the state to the storage's files, and makes them durable. */
+  private storedStateFor(files: StorageFiles): StoredState {
+    const { saved, state, parts } = this
     return {
       get index() {
         return saved.index
       },
       save: (index) =>
-        this.guarded(() => {
+        this.haltOnFailure(() => {
           parts.guard?.snapshotAt(state.commands)
           this.hasSaved = true
           files.save(index, saved.records.changes(state))
@@ -148,14 +168,15 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     }
   }
 
+  /** Notes what the storage's files contain, and returns the head that is in their records. */
   private readSaved({ index, records }: StorageProgress): Head {
     this.saved.index = index
-    return unlessCorrupt(() => this.saved.records.read(records))
+    return treatMalformedAsCorrupt(() => this.saved.records.read(records))
   }
 
   /** Indexes some of the saved timers and keys. Returns true if more are left. */
   loadMore(): boolean {
-    const isDone = unlessCorrupt(() => this.loading?.next().done) === true
+    const isDone = treatMalformedAsCorrupt(() => this.loading?.next().done) === true
     if (isDone) this.loading = undefined
     return this.loading !== undefined
   }
@@ -168,9 +189,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   /**
-   * The index through which the member should replace its log with a snapshot, for example because the entries before a
-   * migration need the previous version's code. It is 0 if there is no such request. Byzantine members must agree on
-   * their snapshots, so none asks for one.
+   * The index through which the member should replace its log with a snapshot, or 0 if there is no need. After a
+   * migration, for example, the earlier entries could be replayed only with the previous version's code.
+   *
+   * With a Byzantine engine it is always 0, because all members must take their snapshots at the same indexes.
    */
   get obsoleteThrough(): Index {
     return this.parts.options.isByzantine ? 0 : this.snapshotRequest
@@ -186,20 +208,23 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     while (isUnfinished) isUnfinished = this.proceed()
   }
 
-  /** Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. */
+  /**
+   * Begins an entry, and performs its first step. Returns true if `proceed` must be called for more. `control` says
+   * when a step must end, and lets the machine block the member's calls until it can continue.
+   */
   applyInSteps(index: Index, entry: Uint8Array, contexts: InEntry['contexts'], control?: ApplyControl): boolean {
     assert(this.stage.type !== 'inEntry', 'an entry begins only when the previous one is complete')
-    if (this.hasHalted) return failAll(contexts, stopped)
+    if (this.hasHalted) return failAll(contexts, stoppedError)
 
     // The storage's files contain this entry already. A caller that still waits gets its outcome by retrying.
     if (index <= (this.stored?.index ?? 0)) {
       this.parts.guard?.applied(index, this.state.commands)
-      return failAll(contexts, alreadyApplied)
+      return failAll(contexts, alreadyAppliedError)
     }
 
     const { filter } = this.parts
     const operations = filter === undefined ? readTrustedEntry(entry) : filter.admit(index, entry, this.state)
-    if (operations === undefined) return failAll(contexts, refused)
+    if (operations === undefined) return failAll(contexts, refusedError)
 
     this.stage = { type: 'inEntry', index, operations, contexts, done: 0, inputs: undefined }
     return this.proceed(control)
@@ -211,23 +236,28 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     assert(entry.type === 'inEntry', 'an entry is being applied')
 
     const { aroundStep } = this.parts
-    const step = (): boolean => this.waitsForStorage(control) || this.step(entry, control)
-    const isUnfinished = this.guarded(aroundStep === undefined ? step : () => aroundStep(step)) === true
+    // A step returns whether the entry is unfinished, which it also is while the storage is busy.
+    const step = (): boolean => this.checkStorageBusy(control) || this.step(entry, control)
+    const wrappedStep = aroundStep === undefined ? step : () => aroundStep(step)
+    const isUnfinished = this.haltOnFailure(wrappedStep) === true
     this.parts.observer?.applied?.()
 
     if (isUnfinished && !this.hasHalted) {
       const { guard } = this.parts
+      // If the members are voting on a command, pause until the verdict. `block` returns the function that resumes.
       if (guard?.isWaiting === true && control !== undefined) guard.whenDecided(control.block('verdict'))
       return true
     }
 
+    // The entry is finished, or the machine has halted. A failure has already changed the stage, which must stay as it
+    // is.
     if (this.stage === entry) this.stage = { type: 'idle' }
-    if (this.hasHalted) failAll(entry.contexts?.slice(entry.done), stopped)
+    if (this.hasHalted) failAll(entry.contexts?.slice(entry.done), stoppedError)
     return false
   }
 
   /** Returns whether the storage is busy, and if so asks it to wake the member. */
-  private waitsForStorage(control: ApplyControl | undefined): boolean {
+  private checkStorageBusy(control: ApplyControl | undefined): boolean {
     const { files } = this.state.storage
     if (files?.isBusy?.() !== true) return false
 
@@ -250,12 +280,14 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         if (entry.done < operations.length && control?.isSliceOver === true) break
       }
     } catch (error) {
+      // A postponed operation is waiting for a vote. It has changed nothing, and is performed again in a later step.
       if (!(error instanceof Postponed)) throw error
     }
 
     if (state.commands > commandsBefore || index === state.lastMigrationIndex) this.lastCommandIndex = index
     const isUnfinished = entry.done < operations.length
-    // The callers so far get their responses before the next step, so their outcomes must be recorded now.
+    // The callers of the operations so far get their responses before the next step, so the guard must record their
+    // outcomes now. An unfinished entry does not count as applied.
     this.parts.guard?.applied(isUnfinished ? index - 1 : index, state.commands)
     if (isUnfinished || this.hasHalted) return true
 
@@ -268,24 +300,28 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   private performNext(entry: InEntry): void {
     const { state } = this
     const operation = entry.operations[entry.done] as Operation
+    // A `performed` operation reports that an effect is done, so the next save must delete that effect's record.
     if (operation.type === 'performed' && state.effects.has(operation.effect))
       this.saved.records.effectPerformed(operation.effect)
 
     const outcome = state.perform(operation, entry)
 
     const context = entry.contexts?.[entry.done]
+    // With a Byzantine engine, a stored outcome may belong to a forged call. The caller is then told that it is
+    // unknown.
     if (state.deduplicator.mayReport(operation, outcome)) context?.applied(outcome, state.sessions.newest)
-    else context?.failed(unverified())
+    else context?.failed(unverifiedError())
     entry.done++
   }
 
-  /** Whether commands can run now. Otherwise the storage is busy for a moment, or the machine has halted. */
+  /** Whether `speculate` can run commands now. It cannot while the storage is busy, or after a halt. */
   get canSpeculate(): boolean {
     return !this.hasHalted && this.state.storage.files?.isBusy?.() !== true
   }
 
   /**
-   * Lets `work` run commands on the leader, and undoes their writes before it returns. Nothing else ever sees those.
+   * For a machine with `execution: 'leader'`, lets `work` run commands ahead of the log, to record what they write. The
+   * writes are undone before this returns, and take effect only when the log commits them.
    */
   speculate(parts: Omit<SpeculationParts, 'state' | 'thrown'>, work: (speculation: Speculation) => void): void {
     const { state } = this
@@ -293,9 +329,10 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const thrown = (error: unknown): void => this.parts.observer?.thrown(error)
 
     const speculation = new Speculation({ ...parts, state, thrown })
-    this.guarded(() => recorder.speculate(() => work(speculation)))
+    this.haltOnFailure(() => recorder.speculate(() => work(speculation)))
   }
 
+  /** Called when the state is recent enough for a linearizable read. */
   read(context: MachineContext): void {
     context.readable()
   }
@@ -308,8 +345,9 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     const source = this.snapshotWith()
     return {
       next: (isBorrowed) => {
-        const chunk = this.guarded(() => source.next(isBorrowed))
-        // A snapshot of a failed storage must never end, or it would be published.
+        const chunk = this.haltOnFailure(() => source.next(isBorrowed))
+        // Undefined would mean that the snapshot is complete, and the member would publish it. After a halt it is not,
+        // so return empty chunks until the member closes it.
         return this.hasHalted ? new Uint8Array(0) : chunk
       },
       close: () => source.close(),
@@ -318,17 +356,19 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
 
   /** Checks a part of the storage's files, and halts if they are damaged. Called periodically, inside the member. */
   verify(): void {
-    this.guarded(() => this.state.storage.files?.verify?.())
+    this.haltOnFailure(() => this.state.storage.files?.verify?.())
   }
 
   /**
-   * A snapshot from which a new cluster can start. Sessions, digests and the clock belong to the old members. Given a
-   * directory for temporary files, a database leaves out its deleted data.
+   * A snapshot from which a new cluster can start. The sessions, the reported checksums and the clock belong to the old
+   * members, so they are reset. If `scratch` names a directory for temporary files, a database leaves out its deleted
+   * data.
    */
   backup(scratch?: string): SnapshotSource {
     const overrides = {
       sessions: [],
       digests: { next: this.state.commands + 1, reports: [] },
+      // Only a machine with a version has a clock.
       ...(this.state.version > 0 && { clock: 0 }),
     }
     return this.backups.add(this.snapshotWith(overrides, scratch))
@@ -345,11 +385,8 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     this.hasSaved = true
 
     const head = { ...state.headWith(state.sessions.write(), [...state.effects]), ...backupOverrides }
-    return new MachineSnapshot(
-      head,
-      this.storageSnapshot(scratch),
-      state.system.snapshot(backupOverrides !== undefined),
-    )
+    const isBackup = backupOverrides !== undefined
+    return new MachineSnapshot(head, this.storageSnapshot(scratch), state.system.snapshot(isBackup))
   }
 
   /** Returns undefined if there is no state yet: no command was applied, and this code lacks the cluster's version. */
@@ -361,32 +398,36 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
     return scratch === undefined || database === undefined ? storage.snapshot() : database.compactedSnapshot(scratch)
   }
 
+  /** Returns a sink that replaces the whole state with a snapshot. The old state remains until the sink is finished. */
   install(index: Index = 0): SnapshotSink {
     const system = new SystemState(this.state.system.options)
+    // For a storage with files, the pages and the head are also collected as records, which it saves with its data.
     const records = new Map<string, string>()
-    const sink = new MachineSink(
-      (head) => this.sinkFor(head, system, index, records),
-      (name, text) => {
-        system.load(name, text)
-        if (this.stored !== undefined) records.set(name, text)
-      },
-    )
-    return deferringErrors(sink, (step) => this.guarded(step))
+
+    const onPage = (name: string, text: string): void => {
+      system.load(name, text)
+      if (this.stored !== undefined) records.set(name, text)
+    }
+    const sink = new MachineSink((head) => this.sinkFor(head, system, index, records), onPage)
+
+    // The member expects errors about a damaged snapshot only from `finish`.
+    return deferringErrors(sink, (step) => this.haltOnFailure(step))
   }
 
   /**
-   * Returns the sink for the storage's part of a snapshot, once the head has arrived. An unsupported snapshot throws a
-   * `StorageFailure` and not `Malformed`, because the member would discard it as damaged.
+   * Returns the sink for the storage's part of a snapshot, once the head and the pages have arrived. If this code
+   * cannot use the snapshot, it throws a `StorageFailure`. With `Malformed`, the member would discard a good snapshot
+   * as damaged.
    */
   private sinkFor(head: Head, system: SystemState, index: Index, records: Map<string, string>): SnapshotSink {
     const { code, guard, observer } = this.parts
     const { version = 0 } = head
     code.checkUsable(head)
 
-    const progress = { index, records: this.stored === undefined ? new Map() : recordsOf(head) }
-    for (const [key, text] of progress.records) records.set(key, text)
+    const headRecords = this.stored === undefined ? new Map<string, string>() : recordsOf(head)
+    for (const [key, text] of headRecords) records.set(key, text)
 
-    // A snapshot has no state if it precedes the first command and the first version.
+    // There is no user data to install if no command has been applied and this code lacks the snapshot's version.
     const hasState = head.commands > 0 || code.versions.includes(version)
     const sink = hasState ? this.state.storage.install(version, { index, records }) : undefined
 
@@ -397,7 +438,7 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
         this.backups.interrupt('this member had fallen behind, and received a snapshot during the backup: try again')
 
         sink?.finish()
-        if (sink !== undefined && this.stored !== undefined) this.readSaved(progress)
+        if (sink !== undefined && this.stored !== undefined) this.readSaved({ index, records: headRecords })
         this.state.replace(head, system)
 
         this.digests.cancel()
@@ -409,12 +450,12 @@ export class ReplicatedMachine implements StateMachine<MachineContext> {
   }
 
   /**
-   * Returns the result of `step`, or undefined if the machine has halted, before or during it. Halts for a
-   * `StorageFailure`, and rethrows any other error.
+   * Runs an action that uses the storage. A `StorageFailure` halts the member, and any other error is rethrown. Returns
+   * the action's result, or undefined if the machine has halted, before or during it.
    */
-  private guarded<Value>(step: () => Value): Value | undefined {
+  private haltOnFailure<Value>(action: () => Value): Value | undefined {
     try {
-      return this.hasHalted ? undefined : step()
+      return this.hasHalted ? undefined : action()
     } catch (error) {
       if (!(error instanceof StorageFailure)) throw error
 
@@ -450,21 +491,22 @@ function checkStorage({ code, options }: MachineParts, storage: MachineState['st
     throw new TypeError("`execution: 'leader'` needs the storage of `sqlite` or `collections`, without a wrapper")
 }
 
-const stopped = (): Failure => new Unknown('this member has stopped', { code: 'stopping' })
-const alreadyApplied = (): Failure =>
+// The errors for callers. After `Unknown`, the command may or may not have been applied. After `Rejected`, it was not.
+const stoppedError = (): Failure => new Unknown('this member has stopped', { code: 'stopping' })
+const alreadyAppliedError = (): Failure =>
   new Unknown('the command was applied before this member’s state was replaced', { code: 'timeout' })
-const unverified = (): Failure =>
+const unverifiedError = (): Failure =>
   new Unknown(
     'the command may have been applied: this member no longer knows its outcome, or a faulty member has used the client’s ID',
     { code: 'forgotten' },
   )
-const refused = (): Failure =>
+const refusedError = (): Failure =>
   new Rejected('this member has too many sessions, or another member does not support its operation', {
     code: 'overloaded',
   })
 
 /** Turns `Malformed` into a `StorageFailure`, which halts the member. */
-function unlessCorrupt<Value>(read: () => Value): Value {
+function treatMalformedAsCorrupt<Value>(read: () => Value): Value {
   try {
     return read()
   } catch (error) {
@@ -472,7 +514,7 @@ function unlessCorrupt<Value>(read: () => Value): Value {
   }
 }
 
-/** Fails the callers of operations that will not be performed. Returns false, as a finished entry does. */
+/** Fails the callers of operations that will not be performed. Returns false, which means that no step is left. */
 function failAll(contexts: InEntry['contexts'], failure: () => Failure): false {
   for (const context of contexts ?? []) context.failed(failure())
   return false

@@ -1,7 +1,10 @@
 /**
- * A member may propose a command again when it cannot know whether the first attempt was committed. To apply it only
- * once, each member opens a _session_, and numbers its commands in sequence. The replicated state keeps their outcomes
- * until the member reports, as `lowest`, that it no longer waits for them.
+ * A member may propose a command again when it cannot know whether the first attempt was committed. To have it applied
+ * only once, each member opens a _session_, and gives each of its commands a `sequence` number. The replicated state
+ * keeps the outcomes of those commands, so that a retry gets the stored outcome.
+ *
+ * With each command, the member also sends `lowest`: the oldest sequence number that it still waits for. Outcomes below
+ * that number are deleted.
  *
  * @module
  */
@@ -12,33 +15,38 @@ import { isShortValue } from './values.ts'
 /** The outcome of a command. It is the same on every member. */
 export type Outcome =
   /**
-   * The command was applied, and has returned `answer`. `strict` is set for a _strict_ command, the usual kind, whose
-   * answer may have values beyond JSON, such as a `Map`. Snapshots keep such an answer only if it is set.
+   * The command was applied, and has returned `answer`. An answer with values beyond JSON, such as a `Map`, is kept in
+   * snapshots only if `strict` is set. That is the case for all commands but those in the format of the earliest
+   * releases.
    */
   | { readonly type: 'answer'; readonly answer: unknown; readonly strict?: true }
   | Thrown
   /** The command was applied. Its answer was too long to be kept in a snapshot. */
   | { readonly type: 'forgotten' }
-  /** The command did not reach `apply`. */
+  /** The command did not run, because its idempotency key or its client's record did not allow that. */
   | { readonly type: 'refused'; readonly code: 'key-reused' | 'too-many-keys' | 'expired' }
 
-/** `apply` has thrown this. */
+/** The command was rejected, because the user's `apply` has thrown this error. */
 export interface Thrown {
   readonly type: 'thrown'
   readonly name: string
   readonly message: string
-  /** The error's code, and its data as a result of `encodeValue`. Both need the rule `errorDetails`. */
+  /** The error's `code`. Like `data`, it is stored only once all members run a release that stores it. */
   readonly code?: string | number
+  /** The error's `data`, encoded as text. */
   readonly data?: string
   /** Set if the code or the data could not be kept. */
   readonly isIncomplete?: true
-  /** Set if the rejection itself is in the log. No other code can then revive the command, so it needs no votes. */
+  /**
+   * Members normally vote on a rejection, in case a member with other code would apply the command. This is set if the
+   * log itself records the rejection, so that no vote is needed.
+   */
   readonly isLogged?: true
 }
 
 interface Session {
   readonly member: NodeId
-  /** How often the member was started before. */
+  /** How often the member had been started before it opened this session. A higher number means a later start. */
   readonly opening: number
   /** No command below this one is applied any more. */
   lowest: number
@@ -61,65 +69,70 @@ export type WrittenSessions = readonly WrittenSession[]
  */
 export const sessionsMax = 1000
 
-/** Longer responses are left out of snapshots, since each of a thousand callers may be waiting for the whole state. */
+/**
+ * The longest answer, in characters, that a snapshot keeps. An answer may be the whole state, and a thousand callers
+ * may be waiting for one each.
+ */
 export const writtenAnswerMax: number = 16 * 1024
 
 /**
  * Remembers which commands were applied, so that a retried command gets the same response instead of being applied
- * again (Ongaro §6.3). An expired session applies nothing, since it can no longer tell a retry from a new command.
+ * again (§6.3 of Ongaro's thesis on Raft). An expired session applies nothing, since it can no longer tell a retry from
+ * a new command.
  */
 export class Sessions {
   /** Ordered from least to most recently used. */
   private readonly sessions = new Map<number, Session>()
   /** The number of the newest session. */
-  private last = 0
-  /** The session that is known to be last in `sessions`. */
+  private newestNumber = 0
+  /** The session that is known to be at the end of `sessions`, so that its next command need not move it there. */
   private lastUsed: Session | undefined
 
   /** Opens a session for a member, closes those of its earlier starts, and returns the new session's number. */
   open(member: NodeId, opening: number): number {
-    const others = [...this.sessions].filter(([, session]) => session.member === member)
-    for (const [number, session] of others) if (session.opening < opening) this.sessions.delete(number)
+    const ownSessions = [...this.sessions].filter(([, session]) => session.member === member)
+    for (const [number, session] of ownSessions) if (session.opening < opening) this.sessions.delete(number)
 
-    this.last++
+    this.newestNumber++
     this.lastUsed = undefined
 
-    // The operation may have been delayed for so long that the member has restarted since.
-    const isCurrent = others.every(([, session]) => session.opening <= opening)
-    if (isCurrent) this.sessions.set(this.last, { member, opening, lowest: 1, outcomes: new Map(), unsaved: 0 })
+    // This operation may have been delayed until the member has restarted and opened a later session. It then still
+    // uses up a number, but that session is expired from the start.
+    const isCurrent = ownSessions.every(([, session]) => session.opening <= opening)
+    if (isCurrent) this.sessions.set(this.newestNumber, { member, opening, lowest: 1, outcomes: new Map(), unsaved: 0 })
 
     const [oldest] = this.sessions.keys()
     if (this.sessions.size > sessionsMax && oldest !== undefined) this.sessions.delete(oldest)
-    return this.last
+    return this.newestNumber
   }
 
   /** Whether `once` would call `apply`. */
-  admits(number: number, sequence: number, lowest: number): boolean {
-    const session = this.sessions.get(number)
+  admits(sessionNumber: number, sequence: number, lowest: number): boolean {
+    const session = this.sessions.get(sessionNumber)
     if (session === undefined) return false
     return sequence >= Math.max(session.lowest, lowest) && !session.outcomes.has(sequence)
   }
 
   /**
    * Returns the stored outcome of a command that was already applied. Otherwise it calls `apply` and stores the result.
-   * Returns undefined if the session has expired, or the proposer no longer waits for this command.
+   * Returns undefined if the session has expired, or if its member no longer waits for this command.
    */
-  once(number: number, sequence: number, lowest: number, apply: () => Outcome): Outcome | undefined {
-    const session = this.sessions.get(number)
+  once(sessionNumber: number, sequence: number, lowest: number, apply: () => Outcome): Outcome | undefined {
+    const session = this.sessions.get(sessionNumber)
     if (session === undefined) return undefined
 
     // Inserting it again makes it the most recently used.
     if (session !== this.lastUsed) {
-      this.sessions.delete(number)
-      this.sessions.set(number, session)
+      this.sessions.delete(sessionNumber)
+      this.sessions.set(sessionNumber, session)
       this.lastUsed = session
     }
 
     if (lowest > session.lowest) forgetBelow(session, lowest)
     if (sequence < session.lowest) return undefined
 
-    const known = session.outcomes.get(sequence)
-    if (known !== undefined) return known
+    const storedOutcome = session.outcomes.get(sequence)
+    if (storedOutcome !== undefined) return storedOutcome
 
     const outcome = apply()
     session.outcomes.set(sequence, outcome)
@@ -127,7 +140,7 @@ export class Sessions {
     return outcome
   }
 
-  /** The member and the incarnation that opened each session. */
+  /** For each session number, the member that opened the session, and at which of its starts. */
   get owners(): ReadonlyMap<number, Pick<Session, 'member' | 'opening'>> {
     return this.sessions
   }
@@ -148,24 +161,24 @@ export class Sessions {
     return sessions
   }
 
-  /** Rebuilds the sessions from a result of `write`. `last` is the number of the newest session. */
-  static read(sessions: WrittenSessions, last: number): Sessions {
-    const read = new Sessions()
+  /** Rebuilds the sessions from a result of `write`, and the number of the newest session. */
+  static read(sessions: WrittenSessions, newestNumber: number): Sessions {
+    const restored = new Sessions()
     for (const { number, outcomes, ...session } of sessions)
-      read.sessions.set(number, { ...session, outcomes: new Map(outcomes), unsaved: 0 })
-    read.last = last
-    return read
+      restored.sessions.set(number, { ...session, outcomes: new Map(outcomes), unsaved: 0 })
+    restored.newestNumber = newestNumber
+    return restored
   }
 
   /** The number of the newest session. */
   get newest(): number {
-    return this.last
+    return this.newestNumber
   }
 }
 
 /**
- * Deletes the outcomes below `lowest`. Call it only when that has grown: it is slow, because a map's iterator first
- * passes over the recently deleted entries.
+ * Deletes the outcomes below `lowest`. Call this only when `lowest` has grown. Even with nothing to delete it is slow,
+ * because a map's iterator must first pass over the entries that were deleted recently.
  */
 function forgetBelow(session: Session, lowest: number): void {
   session.lowest = lowest
@@ -175,8 +188,9 @@ function forgetBelow(session: Session, lowest: number): void {
   }
 }
 
-/** Includes the session's newest `count` outcomes. */
+/** Converts a session to its stored form, with only its newest `count` outcomes. */
 function writtenSession(number: number, { member, opening, lowest, outcomes }: Session, count: number): WrittenSession {
+  // `slice(-0)` would return everything.
   const newest = count === 0 ? [] : [...outcomes].slice(-count)
   return {
     number,
@@ -192,8 +206,10 @@ function storableOutcome(outcome: Outcome): Outcome {
   if (outcome.type !== 'answer') return outcome
 
   const { type, answer, strict = false } = outcome
+  // A short JSON answer is always kept, and needs no `strict` flag.
   if (isShortPlain(answer, writtenAnswerMax)) return { type, answer }
 
+  // With `strict`, a short answer is also kept if it is undefined, or has values beyond JSON.
   const isKept = strict && (answer === undefined || isShortValue(answer, writtenAnswerMax))
   return isKept ? outcome : { type: 'forgotten' }
 }

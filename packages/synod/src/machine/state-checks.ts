@@ -10,7 +10,7 @@
 import { Reply } from './machine.ts'
 import { isPlainAfter, NotPlain, plainText } from './plain-value.ts'
 
-/** The outline of an initial state: the names of its fields, `array`, or undefined if it has no recognizable one. */
+/** The outline of an initial state: the names of its fields, `array`, or undefined if it is a primitive value. */
 export type Shape = readonly string[] | 'array' | undefined
 
 export function shapeOf(state: unknown): Shape {
@@ -18,14 +18,22 @@ export function shapeOf(state: unknown): Shape {
   return isObject(state) ? Object.keys(state) : undefined
 }
 
-/** Throws a `TypeError` if this result of `apply` shows a common mistake, which would otherwise destroy the state. */
+/**
+ * Throws a `TypeError` if this result of `apply` shows a common mistake, which would otherwise destroy the state. The
+ * result is either the new state, or a `Reply` from `reply(state, answer)`. `before` is the previous state, and `shape`
+ * is that of the initial state.
+ */
 export function checkResult(result: unknown, before: unknown, shape: Shape): void {
   const state: unknown = result instanceof Reply ? result.state : result
   checkSynchronous(state, 'apply')
 
-  // The arguments seem swapped if the answer looks like a state, as the previous state did, and the new state does not.
+  // The user has probably written `reply(answer, state)` if the answer has the shape of a state while the new state is
+  // nothing like one. This is judged only if the previous state still had that shape.
   const seemsSwapped =
-    result instanceof Reply && fits(result.answer, shape) && fits(before, shape) && !resembles(state, shape)
+    result instanceof Reply &&
+    hasAllFields(result.answer, shape) &&
+    hasAllFields(before, shape) &&
+    !hasAnyField(state, shape)
   if (seemsSwapped)
     throw new TypeError('the arguments of `reply` seem to be swapped: pass the new state first, and then the result')
 
@@ -37,14 +45,14 @@ function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** Whether the value has all the fields of the shape. */
-function fits(value: unknown, shape: Shape): boolean {
+/** Whether the value has all the fields of the shape. The shape `array` is matched by any array. */
+function hasAllFields(value: unknown, shape: Shape): boolean {
   if (shape === 'array') return Array.isArray(value)
   return shape !== undefined && isObject(value) && shape.every((name) => name in value)
 }
 
-/** Whether the value has at least one field of the shape. */
-function resembles(value: unknown, shape: Shape): boolean {
+/** Whether the value has at least one field of the shape. A shape without fields is matched by any object. */
+function hasAnyField(value: unknown, shape: Shape): boolean {
   if (shape === 'array' || shape === undefined) return Array.isArray(value)
   return isObject(value) && (shape.length === 0 || shape.some((name) => name in value))
 }
@@ -54,33 +62,40 @@ function resembles(value: unknown, shape: Shape): boolean {
  * a snapshot would not restore the state exactly, because a member that restarts could then differ from the others.
  */
 export function seal(state: unknown, before: unknown): void {
-  if (isPlainAfter(state, before, true)) return
+  const isSealing = true
+  if (isPlainAfter(state, before, isSealing)) return
 
-  // The fast check does not say what is wrong, so these find the path and throw.
+  // That fast check does not say what is wrong. One of these two finds the offending part, and throws an error with its
+  // path.
   plainText(state, 'state')
-  refuseInexact(state, 'state')
+  throwIfInexact(state, 'state')
 }
 
-function refuseInexact(value: unknown, path: string): void {
+/** Throws for the values that JSON accepts, but does not restore exactly: undefined and -0. */
+function throwIfInexact(value: unknown, path: string): void {
   if (value === undefined)
     throw new NotPlain(`${path} is undefined, which a snapshot would drop: check the spelling, or use null or omit it`)
   if (Object.is(value, -0)) throw new NotPlain(`${path} is -0, which a snapshot would change to 0: add 0 to it`)
   if (typeof value !== 'object' || value === null) return
 
   for (const [name, part] of Object.entries(value))
-    refuseInexact(part, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`)
+    throwIfInexact(part, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`)
 }
 
-/** The result type of a function that must not be async. */
+/**
+ * The result type of a function that must not be async. For a promise it is a message, which the compiler's error
+ * shows.
+ */
 export type Synchronous<Result> = Result extends PromiseLike<unknown> ? 'this function must not be async' : Result
 
 /** Throws if the function `name` has returned a promise. */
 export function checkSynchronous(result: unknown, name: string): void {
   if (typeof result !== 'object' || result === null || typeof Reflect.get(result, 'then') !== 'function') return
 
-  // The error below reports the mistake. Ignore the promise's own rejection, which would end every member's process.
-  const { catch: handle } = result as { readonly catch?: unknown }
-  if (typeof handle === 'function') Reflect.apply(handle, result, [() => undefined])
+  // If the promise rejects and nobody handles that, Node.js ends the process, on every member. So ignore its rejection:
+  // the error below reports the mistake.
+  const { catch: catchMethod } = result as { readonly catch?: unknown }
+  if (typeof catchMethod === 'function') Reflect.apply(catchMethod, result, [() => undefined])
 
   throw new TypeError(
     `\`${name}\` must not be async: do asynchronous work before you propose the command, or request an effect`,

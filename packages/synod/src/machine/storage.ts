@@ -4,14 +4,17 @@ import type { RulesInForce } from './log/levels.ts'
 /** The time, the random numbers and the effects of a command. They are the same on all members that run it. */
 export interface ApplyContext<Effect = never> {
   /**
-   * When the command was proposed, or when the leader ran it, in milliseconds since 1970. It never goes backward. A
-   * member whose clock differs from the majority's uses their time, but a Byzantine one can advance it for all later
-   * commands.
+   * When the command was proposed, in milliseconds since 1970. With `execution: 'leader'`, it is when the leader ran
+   * the command. It never goes backward. A member whose clock differs from the majority's uses the majority's time.
+   * With `pbft`, however, a faulty member can advance the time for all later commands.
    */
   readonly now: number
   /** Returns a number in [0, 1). The sequence is derived from the log, so do not use it for secrets. */
   readonly random: () => number
-  /** Requests an effect, which the leader passes to the `perform` option unless the command is rejected. */
+  /**
+   * Requests an effect, which is work outside the state machine, such as sending an email. The leader passes it to the
+   * `perform` option, unless the command is rejected.
+   */
   readonly effect: (effect: Effect) => void
 }
 
@@ -44,8 +47,8 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   readonly versions: readonly number[]
   /**
-   * Returns the source of a version's `apply`. If it has changed since the previous start, a member does not reject
-   * commands that the earlier code may have acknowledged.
+   * Returns the source text of a version's `apply`, from which a member notices that its code has changed since its
+   * previous start. The member then takes care not to reject commands that the earlier code may have acknowledged.
    */
   sourceOf?(version: number): string
   /** Returns the text of the migration to a version. The cluster does not switch while voters have different texts. */
@@ -56,14 +59,17 @@ export interface StorageMachine<State, Command, Result, Effect = never> {
    */
   kindOf?(version: number): string
   /**
-   * The name and version of a library on which the results of `apply` depend, such as `SQLite 3.50.4`. Members tell each
-   * other, and name a difference as a likely cause if their states diverge. Behavior that is known to differ between
-   * versions may follow in parentheses. Migrations wait while that part differs between members.
+   * The name and version of a library on which the results of `apply` depend, such as `SQLite 3.50.4`. Members report
+   * it to each other. If their states diverge, they name a difference in it as a likely cause.
+   *
+   * A description of behavior that is known to differ between versions of the library may follow in parentheses.
+   * Migrations wait while that description differs between members.
    */
   readonly library?: string
   /**
-   * Set this if `install` and `migrate` also accept the state of a version before `versions`. A cluster that is restored from
-   * such a backup, or whose members were all closed at that version, then migrates it before it serves any call.
+   * Set this if `install` and `migrate` also accept a state that is older than all of `versions`. A cluster can have
+   * such a state if it was restored from an old backup, or if all its members were closed before this code was
+   * deployed. It then migrates the state before it serves any call.
    */
   readonly keepsAllMigrations?: boolean
   /**
@@ -83,10 +89,13 @@ export interface StorageOptions {
   readonly checksum: Checksum
   /** The member's log. It is absent while a backup is restored or recovered. */
   readonly log?: Logger
-  /** @internal Its fields change with the cluster level, and with each command. */
+  /**
+   * @internal The behaviors that all members have agreed on. The fields change as the cluster is upgraded, and per
+   * command.
+   */
   readonly rules?: RulesInForce
   /**
-   * @deprecated Whether the cluster level is at least 1.
+   * @deprecated Whether the cluster level is at least 1, which means that no member runs release 0.1.0 any more.
    * @internal
    */
   readonly isFinalized?: () => boolean
@@ -127,16 +136,20 @@ export interface Storage<State, Command, Result, Effect = never> {
 }
 
 /**
- * The files of a storage. A member starts from them, and cuts its log once they are durable, so it needs a snapshot only
- * for a peer or a backup. They may change only in `save`, and in the `finish` of `install`, each time atomically with
- * the given progress. `snapshot` is called only directly after `save`.
+ * The files of a storage. A member restarts from them, and discards old log entries once the files are durable. It
+ * therefore needs a snapshot only for a peer or a backup.
+ *
+ * The files may change at only two times: in `save`, and when the sink that `Storage.install` returned is finished.
+ * Each change must be atomic, and must include the `StorageProgress` that was passed with it. `Storage.snapshot` is
+ * called only directly after `save`.
  */
 export interface StorageFiles {
   /** Returns the progress that the files contain, or undefined if they are empty. Called once, at startup. */
   saved(): StorageProgress | undefined
   /**
-   * Writes all committed changes, the index, and the records that have changed. An undefined value deletes a record. It
-   * is called up to 20 times a second, and need not wait for the disk.
+   * Writes all committed changes to the state, together with the new progress: the log `index`, and the records that
+   * have changed. An undefined value deletes a record. It is called up to 20 times a second, and need not wait for the
+   * disk.
    */
   save(index: number, changes: ReadonlyMap<string, string | undefined>): void
   /** While this returns true, the member applies no commands, but keeps serving its peers and local reads. */
@@ -175,7 +188,10 @@ export interface DigestSource {
 export interface StateDigest {
   /** An unsigned 32-bit integer that is the same for equal states. */
   readonly sum: number
-  /** About how many bytes were read to compute it, or 0 for a running checksum. Costly digests are taken less often. */
+  /**
+   * About how many bytes were read to compute it. Members take costly checksums less often. Report 0 for a checksum
+   * that is kept up to date with every change, and so costs nothing.
+   */
   readonly length: number
 }
 

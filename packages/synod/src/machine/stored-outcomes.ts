@@ -1,15 +1,17 @@
 /**
- * The messages of two errors with which Synod itself rejects a command.
+ * The messages of two errors with which Synod itself rejects a command. Do not reword them.
  *
- * A rejected command's error is replicated state: sessions keep it, snapshots store it, and PBFT members must write
- * identical snapshots. So no released error that can become an outcome may be reworded. stored-outcomes.test.ts fails
- * if one of these changes, or one of the errors about invalid states and values.
+ * The error of a rejected command is its "outcome", which is part of the replicated state and is stored in snapshots.
+ * If two releases of Synod had different messages, their members would have different states. That matters most with
+ * the PBFT engine, whose members must write identical snapshots. A test fails if one of these messages changes.
  *
- * A new outcome stores a short code instead, and gets its text where the caller's error is created.
+ * Do not add messages here either. For a new error, store a short code, and turn it into text only for the caller.
  */
 export const storedOutcomes: Readonly<Record<'noEffects' | 'rejectedByMajority', string>> = {
+  /** A command has requested an effect, which is outside work such as sending an email, under the PBFT engine. */
   noEffects:
     'with pbft there are no effects, since the member that performs them may lie: let each member act on `changes()`, and ' +
     'the receiver wait until more of them ask than may lie',
+  /** The members have voted on a command's outcome, and most of them had rejected it. */
   rejectedByMajority: '`apply` threw an error on a majority of the members',
 }

@@ -10,16 +10,19 @@ import { isError, Rejected } from '../core/index.ts'
 import type { Thrown } from './sessions.ts'
 import { decodeValue, encodeValue, isShortValue } from './values.ts'
 
-/** A chain of causes may be circular. */
+/** How many causes of an error are searched for a code. There must be a limit, because the chain may be circular. */
 const causesMax = 8
 const codeLengthMax = 256
 const dataLengthMax = 16 * 1024
-const droppedNote = " (the error's code or data is omitted, because it is too long or cannot be encoded)"
+const omissionNote = " (the error's code or data is omitted, because it is too long or cannot be encoded)"
 
 /** The low byte of SQLite's result code for a violated constraint. The next byte says which kind. */
 const sqliteConstraint = 19
-/** SQLite's extended result codes for constraints, from 1. Node.js reports only their numbers. */
-const constraints =
+/**
+ * The kinds of constraint, in the order of SQLite's numbers for them, which begin at 1. Node.js reports only the
+ * number.
+ */
+const constraintKinds =
   'CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE'.split(' ')
 
 interface Details {
@@ -28,10 +31,12 @@ interface Details {
 }
 
 /**
- * Describes an error by its name and message alone, which is all that is stored at cluster level 0.
+ * Describes an error by its name and message alone. The first releases store no more than that, so this is used for as
+ * long as the cluster may have members that run one of them.
  *
- * An error from another realm, such as a script's in `node:vm`, fails `instanceof` and is stored as plain text. Released
- * builds do that, so this must not use `isError`, which accepts it: members of two releases would store different texts.
+ * An error from another JavaScript realm, such as a script in `node:vm`, fails `instanceof Error`, and is stored like
+ * any other thrown value. `isError` would recognize it. But released builds use `instanceof`, and all must store the
+ * same text.
  */
 export function bareThrown(error: unknown): Thrown {
   return error instanceof Error || isSqliteError(error)
@@ -40,33 +45,37 @@ export function bareThrown(error: unknown): Thrown {
 }
 
 /**
- * Under Jest, SQLite's errors come from another realm. They can be accepted as errors, because no release that would
- * store them as plain text could run a member under Jest.
+ * The one exception to that rule. Jest runs code in its own realm, where SQLite's errors fail `instanceof Error`.
+ * Recognizing them is safe, because the releases that would not do so cannot run a member under Jest at all.
  */
 function isSqliteError(error: unknown): error is Error {
   return isError(error) && 'code' in error && error.code === 'ERR_SQLITE_ERROR'
 }
 
 /**
- * Describes an error with its `code` and `data`. If it has neither, like an ORM's wrapper, they come from its causes.
+ * Describes an error with its `code` and `data`. If it has neither, like an ORM's wrapper around a database error, they
+ * come from its causes. If either cannot be stored, it is left out, and the result is marked as incomplete.
  */
 export function thrownOf(error: unknown): Thrown {
   const bare = textualThrown(error)
-  const dropped = { isIncomplete: true } as const
 
   try {
     const { code, data } = detailsIn(error)
-    let thrown = bare
-    if (code !== undefined) thrown = { ...thrown, ...(isCode(code) ? { code } : dropped) }
-    if (data !== undefined) {
-      const isShort = isShortValue(data, dataLengthMax)
-      thrown = { ...thrown, ...(isShort ? { data: encodeValue(data, 'data') } : dropped) }
-    }
-    return thrown
+    return { ...bare, ...codeField(code), ...dataField(data) }
   } catch {
-    // A getter has thrown. That must reject the command, and not stop every member.
-    return { ...bare, ...dropped }
+    // One of the error's getters has thrown. That must only reject the command, and not stop every member.
+    return { ...bare, isIncomplete: true }
   }
+}
+
+function codeField(code: unknown): Pick<Thrown, 'code' | 'isIncomplete'> {
+  if (code === undefined) return {}
+  return isStorableCode(code) ? { code } : { isIncomplete: true }
+}
+
+function dataField(data: unknown): Pick<Thrown, 'data' | 'isIncomplete'> {
+  if (data === undefined) return {}
+  return isShortValue(data, dataLengthMax) ? { data: encodeValue(data, 'data') } : { isIncomplete: true }
 }
 
 /**
@@ -82,18 +91,22 @@ function textualThrown(error: unknown): Thrown {
   }
 }
 
-/** Creates the caller's error. Without the original error as its cause, it gets a copy. */
+/**
+ * Creates the error that the command's caller gets. Its cause is the `original` error if this member still has that,
+ * and otherwise a copy that is rebuilt from the description.
+ */
 export function rejectionOf(thrown: Thrown, original?: unknown): Rejected {
   const { name, code, data } = thrown
-  const message = thrown.message + (thrown.isIncomplete ? droppedNote : '')
+  const message = thrown.message + (thrown.isIncomplete ? omissionNote : '')
   const withData = data === undefined ? {} : { data: decodeValue(data) }
 
   const cause = original ?? Object.assign(new Error(message), { name, ...(code !== undefined && { code }) }, withData)
+  // The `code` of a `Rejected` says why the call was rejected, so the thrown error's own code goes into `errorCode`.
   const withCode = code === undefined ? {} : { errorCode: code }
   return new Rejected(message, { code: 'thrown', ...withCode, ...withData }, cause)
 }
 
-function isCode(code: unknown): code is string | number {
+function isStorableCode(code: unknown): code is string | number {
   return typeof code === 'string' ? code.length <= codeLengthMax : Number.isFinite(code)
 }
 
@@ -102,8 +115,13 @@ function detailsIn(error: unknown, depth = 0): Details {
   if (typeof error !== 'object' || error === null || depth > causesMax) return {}
 
   const { code, data, cause }: Details & { readonly cause?: unknown } = error
+  // All of SQLite's errors have this same code, so derive a more useful one where possible.
   if (code === 'ERR_SQLITE_ERROR') return constraintIn(error) ?? { code }
-  if ((code ?? data) === undefined) return detailsIn(cause, depth + 1)
+
+  const hasNeither = (code ?? data) === undefined
+  if (hasNeither) return detailsIn(cause, depth + 1)
+
+  // A code of null counts as absent.
   return { code: code ?? undefined, data }
 }
 
@@ -112,8 +130,11 @@ function constraintIn(error: { readonly errcode?: unknown; readonly message?: un
   const { errcode, message } = error
   if (typeof errcode !== 'number' || (errcode & 0xff) !== sqliteConstraint) return undefined
 
-  // SQLite implements RESTRICT as a trigger, and reports it as one.
-  const kind = message === 'FOREIGN KEY constraint failed' ? 'FOREIGNKEY' : constraints[(errcode >> 8) - 1]
+  // SQLite reports a violated foreign key with ON DELETE RESTRICT under the number for triggers, so go by the message.
+  const kindNumber = errcode >> 8
+  const kind = message === 'FOREIGN KEY constraint failed' ? 'FOREIGNKEY' : constraintKinds[kindNumber - 1]
+
+  // For example, "UNIQUE constraint failed: users.email" gives "users.email".
   const constraint = /^[ A-Z]+ constraint failed: (.+)/s.exec(String(message))?.[1]
   return {
     code: kind === undefined ? 'SQLITE_CONSTRAINT' : `SQLITE_CONSTRAINT_${kind}`,

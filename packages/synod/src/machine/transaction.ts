@@ -13,23 +13,31 @@ import { checkValue, decodeValue, encodeValue } from './values.ts'
 /** The parts of the replicated state that a context uses. */
 export interface TransactionHost {
   readonly code: MachineCode
+  /** Holds the timers and events. */
   readonly system: SystemState
+  /** The behaviors that all members have agreed on. */
   readonly rules: Rules
 }
 
 /**
- * One command or migration while it runs. It creates the context that the user's code gets, and collects the effects,
- * timers and events that the code requests. `MachineState` adds those to the state only if the command is committed.
+ * One command or migration while it runs. It creates the context that the user's code gets, and collects what that code
+ * requests through it: effects (outside work, such as sending an email), timers and events. `MachineState` adds those
+ * to the state only if the command is committed.
  */
 export class Transaction implements Place {
+  /** The index of the log entry that holds the command. */
   readonly index: Index
-  /** The version whose code runs. */
+  /** The version of the user's machine that runs it. Version 0 is a machine that declares no version. */
   readonly version: number
   readonly now: number
-  /** True for all but some commands of a machine without a version. Their effects must be JSON, without `Map` or `Date`. */
+  /**
+   * Whether effects may contain values beyond JSON, such as a `Map` or a `Date`. This is false only for commands in the
+   * format of the earliest releases.
+   */
   readonly isStrict: boolean
-  /** Most commands request neither effects, nor timers and events. */
+  /** The requested effects. The list is created on first use, because most commands request none. */
   effects: unknown[] | undefined = undefined
+  /** The requested timers and events. Also created on first use. */
   requests: Requests | undefined = undefined
   /** Under PBFT, the public key of the client that has signed the command. */
   signer: string | undefined = undefined
@@ -45,24 +53,23 @@ export class Transaction implements Place {
     this.isStrict = isStrict
   }
 
-  /**
-   * `command` is the command's number, which seeds `random`. Callers destructure the context, so its functions cannot be
-   * methods.
-   */
-  contextFor(command: number): CommandContext<unknown> {
+  /** Creates the context. Users destructure it, so its functions are closures and not methods. */
+  contextFor(commandNumber: number): CommandContext<unknown> {
     const { now } = this
     const effect = (requested: unknown): void => this.addEffect(requested)
 
-    // The `apply` of version 0 gets no context. Only its storage does, for the effects of a `reply`.
-    if (this.version === 0) return { now, effect, random: unused, schedule: unused, cancel: unused, emit: unused }
+    // At version 0, the user's code never sees the context. Only the storage uses it, to pass on the effects that
+    // `apply` has returned.
+    if (this.version === 0)
+      return { now, effect, random: unavailable, schedule: unavailable, cancel: unavailable, emit: unavailable }
 
     return {
       now,
       effect,
-      random: randomOf(command, now),
+      random: randomOf(commandNumber, now),
       schedule: (name, at, scheduled) => this.schedule(name, at, scheduled),
-      cancel: (name) => this.openRequests().cancel(name),
-      emit: (event) => this.openRequests().emit(event),
+      cancel: (name) => this.requestsWhileRunning().cancel(name),
+      emit: (event) => this.requestsWhileRunning().emit(event),
       signer: this.signer,
     }
   }
@@ -72,21 +79,25 @@ export class Transaction implements Place {
     if (this.isStrict) checkValue(effect, 'effect')
     else plainText(effect, 'effect')
 
-    // PBFT has no effects: a receiver could not tell whether the sender is faulty, nor the others whether it was sent.
+    // PBFT allows no effects, because the member that performs one may be faulty. It could invent an effect, or skip
+    // one.
     if (this.host.system.options.isByzantine) throw new TypeError(storedOutcomes.noEffects)
 
-    // A copy, because it may be part of a state that changes in place.
+    // Store a copy, made by encoding and decoding, because the effect may be part of a state that changes in place.
     this.effects ??= []
     this.effects.push(decodeValue(encodeValue(effect, 'effect')))
   }
 
   private schedule(name: string, at: number | Date, command: unknown): void {
-    // `handlerOf` throws if the command is not declared. Otherwise a misspelled name would show only when the timer fires.
-    handlersOf(this.host.code.machine)?.at(this.version)?.handlerOf(command)
-    this.openRequests().schedule(name, at, command)
+    // If the machine declares its commands by name, look this one up, which throws if there is none. A misspelled name
+    // would otherwise show only when the timer fires.
+    const handlers = handlersOf(this.host.code.machine)?.at(this.version)
+    handlers?.handlerOf(command)
+
+    this.requestsWhileRunning().schedule(name, at, command)
   }
 
-  private openRequests(): Requests {
+  private requestsWhileRunning(): Requests {
     if (this.isClosed) throw new TypeError('a context can be used only while its command runs')
 
     this.requests ??= new Requests(this.host.system, this.host.rules)
@@ -94,21 +105,31 @@ export class Transaction implements Place {
   }
 }
 
-function unused(): never {
+function unavailable(): never {
   throw new TypeError('a machine without a version has no context')
 }
 
-/** Returns the random source of a command. Its numbers are part of the replicated state, so they must never change. */
+/**
+ * Returns the random source of the command with this number and time. Replaying a log must produce the same random
+ * numbers in every release, so this computation must never change.
+ */
 export function randomOf(command: number, clock: number): () => number {
   let state: RandomState | undefined
 
   return () => {
     // Most commands never ask, so the generator is seeded on first use.
     if (state === undefined) {
-      const a = seeded(command)
-      const b = seeded(clock % 2 ** 32)
-      // Mix the words of both generators. The `| 1` keeps the state from being all zeros.
-      state = { x: a.x, y: a.y ^ b.z, z: a.z ^ b.y, w: (a.w ^ b.x) | 1 }
+      const fromCommand = seeded(command)
+      // A seed has 32 bits.
+      const fromClock = seeded(clock % 2 ** 32)
+      // A generator's state is four words. Mix those of both. The `| 1` prevents all zeros, from which it would never
+      // move.
+      state = {
+        x: fromCommand.x,
+        y: fromCommand.y ^ fromClock.z,
+        z: fromCommand.z ^ fromClock.y,
+        w: (fromCommand.w ^ fromClock.x) | 1,
+      }
     }
     return random(state)
   }

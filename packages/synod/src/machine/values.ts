@@ -1,7 +1,19 @@
 /**
  * The text form of commands, results, effects and stored values. A _plain_ value is written as JSON. A _rich_ value
- * also contains a `Map`, `Set`, `Date`, `BigInt` or `Uint8Array`. For example, `{ at: new Date(5), ids: [1, 2] }`
- * becomes `~{"at":["d",5],"ids":["a",1,2]}`.
+ * also contains a `Map`, `Set`, `Date`, `BigInt` or `Uint8Array`.
+ *
+ * A rich value is written as `~`, followed by JSON in which every array begins with a tag:
+ *
+ * | tag | meaning | followed by |
+ * |---|---|---|
+ * | `a` | an array | its elements |
+ * | `m` | a `Map` | its keys and values, alternating |
+ * | `s` | a `Set` | its elements |
+ * | `d` | a `Date` | its time in milliseconds |
+ * | `n` | a `BigInt` | its decimal digits |
+ * | `b` | a `Uint8Array` | its bytes in base64 |
+ *
+ * For example, `{ at: new Date(5), ids: [1, 2] }` becomes `~{"at":["d",5],"ids":["a",1,2]}`.
  *
  * @module
  */
@@ -9,48 +21,49 @@
 import { isDirectInstance, isInstance, isPlainObject, Malformed } from '../core/index.ts'
 import { isShortPlain, NotPlain } from './plain-value.ts'
 
+// Every supported platform has these, but this module is compiled without any platform's types.
 declare function btoa(binary: string): string
 declare function atob(base64: string): string
 
 /** Begins the text of a rich value. No JSON text begins with it, so a release that knows only JSON cannot misread one. */
 const richMark = '~'
+/** The deepest nesting that a user's value may have. */
 const depthMax = 1000
-/** A snapshot nests stored results and effects inside its own JSON, so encoding and decoding allow a few more levels. */
+/** A snapshot stores users' values inside its own structures, so encoding and decoding allow a few more levels. */
 const wrappedDepthMax = depthMax + 16
-const supported = 'use JSON values, Map, Set, Date, BigInt or Uint8Array'
+const supportedValuesAdvice = 'use JSON values, Map, Set, Date, BigInt or Uint8Array'
 
 /**
  * Serializes a JSON value that may also contain `Map`, `Set`, `Date`, `BigInt` and `Uint8Array`. Throws `NotPlain` for
  * anything else, with a path that begins with `what`. As in JSON, fields that are undefined are omitted, and -0
  * becomes 0. The text contains no tab or line break.
- *
- * A plain value is written as JSON. A rich one is `~` and JSON in which each array begins with a tag: `a` for an array,
- * `m` for a map's keys and values, `s` for a set, `d` for milliseconds, `n` for decimal digits, and `b` for base64.
  */
 export function encodeValue(value: unknown, what: string): string {
+  // The common case. Without a limit on the length, this only checks that the value is plain.
   if (isShortPlain(value, Infinity)) return JSON.stringify(value)
 
   const encoder = new Encoder(what, wrappedDepthMax, Infinity)
   const text = encoder.write(value)
+  // A plain value gets here if it is nested deeper than `isShortPlain` allows. It is still written as JSON.
   return encoder.isRich ? richMark + text : JSON.stringify(value)
 }
 
-/** Throws `NotPlain` unless a snapshot can store the value. */
+/** Throws `NotPlain` unless a snapshot can store the value. It checks the stricter depth limit, for a user's value. */
 export function checkValue(value: unknown, what: string): void {
   if (!isShortPlain(value, Infinity)) new Encoder(what, depthMax, Infinity).write(value)
 }
 
 /** Whether a snapshot can store the value in about `lengthMax` characters. It stops once that is exceeded. */
 export function isShortValue(value: unknown, lengthMax: number): boolean {
-  return accepts(new Encoder('value', depthMax, lengthMax), value)
+  return canEncode(new Encoder('value', depthMax, lengthMax), value)
 }
 
 /** Whether `encodeValue` accepts the value. */
 export function isEncodable(value: unknown): boolean {
-  return isShortPlain(value, Infinity) || accepts(new Encoder('value', wrappedDepthMax, Infinity), value)
+  return isShortPlain(value, Infinity) || canEncode(new Encoder('value', wrappedDepthMax, Infinity), value)
 }
 
-function accepts(encoder: Encoder, value: unknown): boolean {
+function canEncode(encoder: Encoder, value: unknown): boolean {
   try {
     encoder.write(value)
     return true
@@ -79,40 +92,45 @@ export function decodeValue(text: string): unknown {
  * which is stored in snapshots. Do not reword them.
  */
 class Encoder {
+  /** Whether anything that was written so far is beyond JSON. */
   isRich = false
   /** The field names and indexes that lead to the value being written, for error messages. */
   private readonly path: (string | number)[] = []
   private readonly what: string
-  private readonly depthMax: number
+  private readonly depthLimit: number
   private lengthLeft: number
 
   constructor(what: string, depthLimit: number, lengthMax: number) {
     this.what = what
-    this.depthMax = depthLimit
+    this.depthLimit = depthLimit
     this.lengthLeft = lengthMax
   }
 
   write(value: unknown): string {
     // An estimate of the length: a string with its quotes and a comma, or eight characters for anything else.
-    this.spend(typeof value === 'string' ? value.length + 3 : 8)
+    this.countLength(typeof value === 'string' ? value.length + 3 : 8)
 
     if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
       return JSON.stringify(value)
     if (typeof value === 'bigint') return this.writeTagged('n', [String(value)])
     if (typeof value === 'object') return this.writeObject(value)
-    return this.refuse(typeof value === 'number' || value === undefined ? String(value) : `a ${typeof value}`)
+
+    // What remains is NaN, an infinity, undefined, a function or a symbol.
+    const description = typeof value === 'number' || value === undefined ? String(value) : `a ${typeof value}`
+    return this.refuse(description)
   }
 
   private writeObject(value: object): string {
-    if (this.path.length > this.depthMax) throw new NotPlain(`${this.what} is nested too deep, or contains itself`)
+    if (this.path.length > this.depthLimit) throw new NotPlain(`${this.what} is nested too deep, or contains itself`)
 
     if (Array.isArray(value)) return this.writeTagged('a', value)
     if (isInstance(value, Uint8Array)) {
-      this.spend(value.length)
+      this.countLength(value.length)
       return this.writeTagged('b', [toBase64(value)])
     }
     if (isPlainObject(value)) return this.writeFields(value)
 
+    // Subclasses of these are refused, because decoding could not restore them.
     if (isDirectInstance(value, Map)) return this.writeTagged('m', keysAndValues(value))
     if (isDirectInstance(value, Set)) return this.writeTagged('s', value)
     if (isDirectInstance(value, Date))
@@ -126,8 +144,9 @@ class Encoder {
     let text = ''
     for (const [name, field] of Object.entries(value)) {
       if (field === undefined) continue
-      this.spend(name.length)
-      text += `${text === '' ? '' : ','}${JSON.stringify(name)}:${this.writeAt(name, field)}`
+      this.countLength(name.length)
+      if (text !== '') text += ','
+      text += `${JSON.stringify(name)}:${this.writeAt(name, field)}`
     }
     return `{${text}}`
   }
@@ -138,14 +157,15 @@ class Encoder {
     let text = `["${tag}"`
     let count = 0
     for (const item of items) {
-      // A map's keys and values alternate, and an error's path names the entry.
-      const step = tag === 'm' ? count >> 1 : count
+      // The path in an error counts a map's entries, each of which is two items here.
+      const step = tag === 'm' ? Math.floor(count / 2) : count
       text += `,${this.writeAt(step, item)}`
       count++
     }
     return `${text}]`
   }
 
+  /** Writes a field or an element, with its name or index added to the path. */
   private writeAt(step: string | number, value: unknown): string {
     this.path.push(step)
     const text = this.write(value)
@@ -154,14 +174,14 @@ class Encoder {
   }
 
   /** Counts characters toward the limit, and throws once that is exceeded. */
-  private spend(length: number): void {
+  private countLength(length: number): void {
     this.lengthLeft -= length
     if (this.lengthLeft < 0) throw new NotPlain(`${this.what} is too long`)
   }
 
   private refuse(found: string): never {
     const path = this.path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('')
-    throw new NotPlain(`${this.what}${path} is ${found}, which JSON cannot carry: ${supported}`)
+    throw new NotPlain(`${this.what}${path} is ${found}, which JSON cannot carry: ${supportedValuesAdvice}`)
   }
 }
 
@@ -169,7 +189,7 @@ function* keysAndValues(map: ReadonlyMap<unknown, unknown>): Generator {
   for (const entry of map) yield* entry
 }
 
-/** Replaces the tagged arrays in freshly parsed JSON. */
+/** Converts the tagged arrays in freshly parsed JSON back to values. Objects are changed in place. */
 function revive(value: unknown, depth: number): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new Malformed('a number is out of range')
   if (typeof value !== 'object' || value === null) return value
@@ -182,7 +202,8 @@ function revive(value: unknown, depth: number): unknown {
 
   const fields = value as Record<string, unknown>
 
-  // The field exists, so even one named `__proto__` is assigned as data.
+  // Assigning to `__proto__` normally changes the prototype. Here it is safe, because `JSON.parse` has made it an own
+  // field.
   for (const name of Object.keys(fields)) fields[name] = revive(fields[name], depth + 1)
   return fields
 }
@@ -196,15 +217,24 @@ function fromTagged(tag: unknown, items: readonly unknown[]): unknown {
     return map
   }
 
-  const only = items.length === 1 ? items[0] : undefined
-  if (tag === 'd' && typeof only === 'number' && new Date(only).getTime() === only) return new Date(only)
-  if (tag === 'n' && typeof only === 'string' && /^-?\d+$/.test(only)) return BigInt(only)
-  if (tag === 'b' && typeof only === 'string' && only.length % 4 === 0 && /^[\d+/A-Za-z]*={0,2}$/.test(only))
-    return fromBase64(only)
+  // The remaining tags are followed by exactly one item.
+  const content = items.length === 1 ? items[0] : undefined
+  if (tag === 'd' && typeof content === 'number' && isValidTime(content)) return new Date(content)
+  if (tag === 'n' && typeof content === 'string' && /^-?\d+$/.test(content)) return BigInt(content)
+  if (tag === 'b' && typeof content === 'string' && isBase64(content)) return fromBase64(content)
   throw new Malformed('a value has an unknown tag or invalid content')
 }
 
-/** A call can take only a limited number of arguments. */
+/** Whether a `Date` can hold exactly this number, which must be an integer within its range. */
+function isValidTime(milliseconds: number): boolean {
+  return new Date(milliseconds).getTime() === milliseconds
+}
+
+function isBase64(text: string): boolean {
+  return text.length % 4 === 0 && /^[\d+/A-Za-z]*={0,2}$/.test(text)
+}
+
+/** `String.fromCharCode` gets each byte as an argument, and a call can take only a limited number of those. */
 const bytesPerCall = 4096
 
 function toBase64(bytes: Uint8Array): string {

@@ -1,12 +1,15 @@
 import { isDirectInstance } from '../core/index.ts'
 import type { AnswerIn, ApiOf, CommandIn, Declarations, Declares, EffectIn } from './handler-types.ts'
 import type { HandlersFor, InputSchemas, MachineApi, None } from './handler-types.ts'
-import { declaredIn, type GivenDeclarations } from './handlers.ts'
+import { declaredIn, type GivenDeclarations, type Handlers } from './handlers.ts'
 import type { AnswerOf, EffectOf, Machine, Reply } from './machine.ts'
 import { definitionOf, PlainMachine, sourceText, storageMachineOf } from './plain-storage.ts'
 import type { CommandContext, StorageMachine } from './storage.ts'
 
-/** The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. */
+/**
+ * The argument of `versioned`: a `Machine` with a version, whose `apply` also gets the time and random numbers. The
+ * type parameters that begin with `Old` are those of the previous version.
+ */
 export interface VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect> extends Omit<
   Machine<State, Command, Result, Piece>,
   'apply'
@@ -44,7 +47,7 @@ export function versioned<
 >(
   definition: VersionedDefinition<State, Command, Result, Piece, OldState, OldResult, OldEffect>,
 ): StorageMachine<State | OldState, Command, AnswerOf<Result | OldResult>, EffectOf<Result | OldResult> | OldEffect>
-// This overload is last, because TypeScript explains a mistake only in terms of the last one.
+// Keep this overload last. If no overload fits a call, TypeScript explains the mistake only in terms of the last one.
 /**
  * Defines a machine with an immutable state, and with declared commands and queries. Each command returns the next
  * state, or a `reply`. `version` defaults to 1.
@@ -81,32 +84,49 @@ export function versioned<
 export function versioned(
   given: GivenDeclarations & Partial<AnyDefinition>,
 ): StorageMachine<unknown, unknown, unknown, unknown> {
-  // A definition with `apply` may be an instance of a class, with any other fields.
-  const isLiteral: boolean = isDirectInstance(given, Object)
-  const handlers =
-    isLiteral || given.apply === undefined
-      ? declaredIn(given, given.version ?? 1, ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate'])
-      : undefined
-  if (handlers?.runsOnLeader === true)
-    throw new TypeError(
-      "`execution: 'leader'` needs `collections` or `sqlite`, because an immutable state has no writes to replicate",
-    )
+  const handlers = declaredHandlersOf(given)
 
+  // Declared commands are run by an `apply` that looks up each command by its name.
   const definition = (
     handlers ? { ...given, version: handlers.version, apply: handlers.apply } : given
   ) as AnyDefinition
   const { version, previous } = definition
   checkDefinition(definition)
+  const earlier = earlierVersions(previous, version)
 
-  const earlier = previous === undefined ? new PlainMachine([]) : storageMachineOf(previous)
-  if (!(earlier instanceof PlainMachine)) throw new TypeError('previous must be a `Machine` or a result of `versioned`')
-
-  const last = earlier.versions.at(-1) ?? version - 1
-  if (last !== version - 1) throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
-
+  // A member compares the source text to notice changed code. That `apply` is always the same, so use the commands'
+  // text.
   const source = sourceText(handlers ? { ...definition, apply: handlers.source } : definition)
   const newest = { ...definitionOf(definition, version), source }
   return new PlainMachine([...earlier.definitions, newest], handlers)
+}
+
+/** Validates the declared commands and queries. Returns undefined if the definition has an `apply` function instead. */
+function declaredHandlersOf(given: GivenDeclarations & Partial<AnyDefinition>): Handlers | undefined {
+  // An instance of a class with an `apply` may have any other fields, even one that happens to be named `commands`.
+  const isLiteral: boolean = isDirectInstance(given, Object)
+  if (!isLiteral && given.apply !== undefined) return undefined
+
+  const otherFields = ['initial', 'snapshot', 'restore', 'version', 'previous', 'migrate']
+  const handlers = declaredIn(given, given.version ?? 1, otherFields)
+  if (handlers?.runsOnLeader === true)
+    throw new TypeError(
+      "`execution: 'leader'` needs `collections` or `sqlite`, because an immutable state has no writes to replicate",
+    )
+  return handlers
+}
+
+/** Returns the versions that `previous` defines, after checking that `version` directly follows them. */
+function earlierVersions(previous: AnyDefinition['previous'], version: number): PlainMachine {
+  if (previous === undefined) return new PlainMachine([])
+
+  const earlier = storageMachineOf(previous)
+  if (!(earlier instanceof PlainMachine)) throw new TypeError('previous must be a `Machine` or a result of `versioned`')
+
+  const last = earlier.versions.at(-1)
+  if (last !== undefined && last !== version - 1)
+    throw new TypeError(`version must be ${last + 1}, because \`previous\` has version ${last}`)
+  return earlier
 }
 
 /** Checks the types at run time, because JavaScript callers can pass anything. */

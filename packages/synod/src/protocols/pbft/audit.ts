@@ -1,7 +1,6 @@
 import type { Digest, NodeId, Signature } from '../../core/index.ts'
 import { configurationOf } from './configuration.ts'
 import type {
-  Checkpoint,
   CommitCertificate,
   Durable,
   NewView,
@@ -20,13 +19,21 @@ import {
   type Verifying,
 } from './statements.ts'
 
-// Not in the paper. With more than f faulty replicas, honest replicas may decide differently. The certificates in their
-// journals then prove that at least f + 1 replicas signed contradictory messages. An honest replica never does that, so
-// it is never accused.
+// PBFT is safe while at most f replicas are faulty. With more, honest replicas may decide different requests. The
+// certificates in their journals then prove that at least f + 1 replicas signed contradictory messages, and this file
+// finds those replicas for `synod audit`. An honest replica never contradicts itself, so it is never accused. The PBFT
+// paper has no such audit.
 //
-// `synod audit` looks for two kinds of contradiction:
-// - two votes for different digests, in the same phase, view and sequence number, or for the same checkpoint;
-// - a commit, and a later view-change message that omits the committed request.
+// There are two kinds of contradiction:
+// - A replica votes for two different digests in the same phase, view and sequence number, or at the same checkpoint.
+// - A replica commits a request, and later sends a view-change message that does not report that request.
+//
+// A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
+
+/** Number of a digest's hexadecimal digits that a description shows. */
+const shownDigits = 16
+
+const phaseNames: Readonly<Record<Phase, string>> = { prePrepare: 'pre-prepare', prepare: 'prepare', commit: 'commit' }
 
 /** Two messages signed by the same replica. An honest replica would never sign both. */
 export interface Contradiction {
@@ -49,11 +56,11 @@ interface Evidence {
   readonly signature: Signature
 }
 
-/** A vote for a digest. An honest replica casts only one vote for each value of `about`. */
+/** A vote for a digest. An honest replica casts only one vote on each subject. */
 interface Vote {
   readonly signer: NodeId
-  /** The subject of the vote in words, such as "commit for sequence number 7 in view 2". */
-  readonly about: string
+  /** What the vote is about, such as "commit for sequence number 7 in view 2". */
+  readonly subject: string
   readonly digest: Digest
   readonly signature: Signature
   /** Verifies the signature. This is costly, so it is put off until the result matters. */
@@ -71,9 +78,10 @@ export class Audit {
   /** The first vote of each signer on each subject. A forged one is replaced by the next that arrives. */
   private readonly votes = new Map<string, Vote>()
   private readonly commits: SignedCommit[] = []
+  /** Every distinct view-change message. These are compared with `commits` once all records have been added. */
   private readonly viewChanges = new Map<string, ViewChange>()
   /** The first contradiction that was found for each signer. */
-  private readonly found = new Map<NodeId, Contradiction>()
+  private readonly contradictionBySigner = new Map<NodeId, Contradiction>()
 
   constructor(auditor: Auditor) {
     this.auditor = auditor
@@ -95,6 +103,7 @@ export class Audit {
       case 'newView':
         return this.addNewView(record.newView)
       case 'head': {
+        // A head begins a journal segment, and repeats the replica's state. `changing` is its own view-change message.
         const { changing, newView, stable, slots } = record
         if (changing !== undefined) this.addViewChange(changing)
         if (newView !== undefined) this.addNewView(newView)
@@ -107,6 +116,7 @@ export class Audit {
         return
       }
       case 'repairing':
+        // This record wraps the head of a replica that is recovering from data loss.
         return this.add(record.head)
       // These records contribute no evidence.
       case 'repaired':
@@ -120,7 +130,7 @@ export class Audit {
   /** One contradiction for each faulty replica, sorted by name. */
   get contradictions(): readonly Contradiction[] {
     for (const viewChange of this.viewChanges.values()) this.findConcealedCommit(viewChange)
-    return [...this.found.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
+    return [...this.contradictionBySigner.values()].toSorted((a, b) => (a.signer < b.signer ? -1 : 1))
   }
 
   /** For each signer, whether its first vote has a valid signature. If not, the auditor may be missing its key. */
@@ -134,6 +144,7 @@ export class Audit {
   }
 
   private addPrePrepare(prePrepare: Proposal & { readonly signature: Signature }): void {
+    // A pre-prepare does not name its signer, the view's primary. To work that out, we must know the voters.
     const group = this.auditor.groups.get(configurationOf(prePrepare.view))
     if (group === undefined) return
 
@@ -141,6 +152,7 @@ export class Audit {
   }
 
   private addPrepared(certificate: PreparedCertificate): void {
+    // The certificate's field `prePrepare` is the primary's signature.
     this.addPrePrepare({ ...certificate, signature: certificate.prePrepare })
     for (const { signer, signature } of certificate.prepares) this.addPhase('prepare', certificate, signer, signature)
   }
@@ -155,41 +167,44 @@ export class Audit {
 
   private addPhase(phase: Phase, proposal: Proposal, signer: NodeId, signature: Signature): void {
     const { view, sequence, digest } = proposal
-    const about = `${phaseNames[phase]} for sequence number ${sequence} in view ${view}`
+    const subject = `${phaseNames[phase]} for sequence number ${sequence} in view ${view}`
     const isSigned = (): boolean => isPhaseSignedBy(this.auditor, phase, proposal, signer, signature)
-    this.addVote({ signer, about, digest, signature, isSigned })
+    this.addVote({ signer, subject, digest, signature, isSigned })
   }
 
   private addStable({ sequence, digest, votes }: StableCheckpoint): void {
     const { env, options } = this.auditor
-    const statement = checkpointStatement(options.instance, { sequence, digest } satisfies Partial<Checkpoint>)
+    const statement = checkpointStatement(options.instance, { sequence, digest })
 
     for (const { signer, signature } of votes) {
       const isSigned = (): boolean => env.verify(signer, statement, signature)
-      this.addVote({ signer, about: `checkpoint at sequence number ${sequence}`, digest, signature, isSigned })
+      this.addVote({ signer, subject: `checkpoint at sequence number ${sequence}`, digest, signature, isSigned })
     }
   }
 
   /** Remembers the signer's first vote on each subject, and reports a later one for another digest. */
   private addVote(vote: Vote): void {
-    const key = `${vote.signer} ${vote.about}`
-    const known = this.votes.get(key)
-    if (known === undefined) {
+    const key = `${vote.signer} ${vote.subject}`
+    const earlier = this.votes.get(key)
+    if (earlier === undefined) {
       this.votes.set(key, vote)
       return
     }
 
-    const isSame = known.digest === vote.digest
-    if (isSame && known.signature.join() === vote.signature.join()) return
+    const isSameDigest = earlier.digest === vote.digest
+    const isDuplicate = isSameDigest && earlier.signature.join() === vote.signature.join()
+    if (isDuplicate) return
 
-    // A faulty replica's journal may contain forged votes, which must not hide the real ones in other journals.
-    if (!known.isSigned()) {
+    // The earlier vote may be a forgery from a faulty replica's journal. Replace it, or it would hide the real votes.
+    if (!earlier.isSigned()) {
       this.votes.set(key, vote)
       return
     }
-    if (isSame || !vote.isSigned()) return
 
-    this.report(vote.signer, evidenceOf(known), evidenceOf(vote))
+    // The earlier vote is genuine. Only a genuine vote for another digest contradicts it.
+    if (isSameDigest || !vote.isSigned()) return
+
+    this.report(vote.signer, evidenceOf(earlier), evidenceOf(vote))
   }
 
   private addNewView({ viewChanges, prePrepares }: NewView): void {
@@ -199,7 +214,8 @@ export class Audit {
 
   private addViewChange(viewChange: ViewChange): void {
     const { env, options } = this.auditor
-    // A faulty replica's journal may attach the same signature to different content.
+    // The key includes a digest of the message's content. A faulty replica's journal may attach a genuine signature to
+    // other content, and that forgery must not replace the genuine message.
     const claims = env.digest(viewChangeStatement(options.instance, viewChange))
     this.viewChanges.set(`${viewChange.signer} ${claims} ${viewChange.signature.join()}`, viewChange)
 
@@ -213,27 +229,32 @@ export class Audit {
    */
   private findConcealedCommit(viewChange: ViewChange): void {
     const { signer, view, stable, prepared, signature } = viewChange
-    const hidden = this.commits.find(
+    const isReported = (commit: SignedCommit): boolean =>
+      prepared.some((certificate) => certificate.sequence === commit.sequence && certificate.view >= commit.view)
+    const mustBeReported = (commit: SignedCommit): boolean =>
+      commit.signer === signer &&
+      commit.view < view &&
+      configurationOf(commit.view) === configurationOf(view) &&
+      commit.sequence > stable.sequence
+
+    const concealed = this.commits.find(
       (commit) =>
-        commit.signer === signer &&
-        commit.view < view &&
-        configurationOf(commit.view) === configurationOf(view) &&
-        commit.sequence > stable.sequence &&
-        !prepared.some((certificate) => certificate.sequence === commit.sequence && certificate.view >= commit.view) &&
+        mustBeReported(commit) &&
+        !isReported(commit) &&
         isPhaseSignedBy(this.auditor, 'commit', commit, signer, commit.signature),
     )
-    if (hidden === undefined || !isViewChangeSigned(this.auditor, viewChange)) return
+    if (concealed === undefined || !isViewChangeSigned(this.auditor, viewChange)) return
 
-    const digestPrefix = hidden.digest.slice(0, shownDigits)
-    const commit = `commit for sequence number ${hidden.sequence} in view ${hidden.view}: ${digestPrefix}`
+    const digestPrefix = concealed.digest.slice(0, shownDigits)
+    const commit = `commit for sequence number ${concealed.sequence} in view ${concealed.view}: ${digestPrefix}`
     const omission = `view-change for view ${view}, which does not report that request as prepared`
-    this.report(signer, { description: commit, signature: hidden.signature }, { description: omission, signature })
+    this.report(signer, { description: commit, signature: concealed.signature }, { description: omission, signature })
   }
 
   private report(signer: NodeId, first: Evidence, second: Evidence): void {
-    if (this.found.has(signer)) return
+    if (this.contradictionBySigner.has(signer)) return
 
-    this.found.set(signer, {
+    this.contradictionBySigner.set(signer, {
       signer,
       first: first.description,
       second: second.description,
@@ -242,11 +263,6 @@ export class Audit {
   }
 }
 
-/** Number of a digest's hexadecimal digits that a description shows. */
-const shownDigits = 16
-
-function evidenceOf({ about, digest, signature }: Vote): Evidence {
-  return { description: `${about}: ${digest.slice(0, shownDigits)}`, signature }
+function evidenceOf({ subject, digest, signature }: Vote): Evidence {
+  return { description: `${subject}: ${digest.slice(0, shownDigits)}`, signature }
 }
-
-const phaseNames: Readonly<Record<Phase, string>> = { prePrepare: 'pre-prepare', prepare: 'prepare', commit: 'commit' }

@@ -5,14 +5,13 @@ import type { PbftContext } from './pbft-context.ts'
 import { primaryOf, quorumOf } from './quorums.ts'
 import { checkpointStatement, isPhaseSignedBy, isViewChangeSigned } from './statements.ts'
 
-// Certificates are proofs that any replica can verify, regardless of who sent them. Each must have exactly the required
-// number of signatures.
+// Checks PBFT's certificates. A certificate is a set of signed votes, so any replica can verify it, whoever sent it.
 //
-// `state.replicas` lists the voters of the current configuration, which is the period since the voters last changed.
-// Each configuration has its own range of view numbers. "§4.2" cites the PBFT paper.
+// Only the signatures of the current voters, `state.replicas`, count. A "configuration" is a numbered period with one
+// set of voters, and every view belongs to exactly one configuration. "§4.2" cites the PBFT paper.
 
-/** Whether there are exactly `count` valid signatures, all from different replicas. */
-function areSignedBy(
+/** Whether there are exactly `count` signatures, each from a different voter and each accepted by `isSigned`. */
+function hasExactSignatures(
   { state }: PbftContext,
   signatures: readonly Signed[],
   count: number,
@@ -35,7 +34,7 @@ export function isPreparedCertificate(pbft: PbftContext, certificate: PreparedCe
   return (
     configurationOf(certificate.view) === state.configuration &&
     isPhaseSignedBy(pbft, 'prePrepare', certificate, primary, certificate.prePrepare) &&
-    areSignedBy(
+    hasExactSignatures(
       pbft,
       certificate.prepares,
       quorumOf(state) - 1,
@@ -48,7 +47,7 @@ export function isPreparedCertificate(pbft: PbftContext, certificate: PreparedCe
 export function isCommitCertificate(pbft: PbftContext, certificate: CommitCertificate): boolean {
   if (configurationOf(certificate.view) !== pbft.state.configuration) return false
 
-  return areSignedBy(pbft, certificate.commits, quorumOf(pbft.state), ({ signer, signature }) =>
+  return hasExactSignatures(pbft, certificate.commits, quorumOf(pbft.state), ({ signer, signature }) =>
     isPhaseSignedBy(pbft, 'commit', certificate, signer, signature),
   )
 }
@@ -57,11 +56,14 @@ export function isCommitCertificate(pbft: PbftContext, certificate: CommitCertif
 export function isStableCheckpoint(pbft: PbftContext, { sequence, digest, votes }: StableCheckpoint): boolean {
   const { state, env, options } = pbft
 
-  // The checkpoint at which the configuration began needs no votes, because this replica has reached it itself.
+  // `state.since` is the checkpoint at which the current configuration began. This replica has reached that checkpoint
+  // itself and knows its digest, so it needs no votes.
   if (sequence === state.since.sequence) return digest === state.since.digest && votes.length === 0
 
   const statement = checkpointStatement(options.instance, { sequence, digest })
-  return areSignedBy(pbft, votes, quorumOf(state), ({ signer, signature }) => env.verify(signer, statement, signature))
+  return hasExactSignatures(pbft, votes, quorumOf(state), ({ signer, signature }) =>
+    env.verify(signer, statement, signature),
+  )
 }
 
 /**
@@ -69,15 +71,8 @@ export function isStableCheckpoint(pbft: PbftContext, { sequence, digest, votes 
  * claims was prepared in an earlier view (§4.4).
  */
 export function isViewChange(pbft: PbftContext, message: ViewChange): boolean {
-  const { signer, view, stable, prepared } = message
-
-  // The certificates must be in ascending order, within the sender's window, and from earlier views.
-  let last = stable.sequence
-  const highWaterMark = stable.sequence + pbft.options.window
-  for (const { sequence, view: preparedIn } of prepared) {
-    if (sequence <= last || sequence > highWaterMark || preparedIn >= view) return false
-    last = sequence
-  }
+  const { signer, stable, prepared } = message
+  if (!areCertificatesInRange(message, pbft.options.window)) return false
 
   return (
     pbft.state.replicas.includes(signer) &&
@@ -85,4 +80,20 @@ export function isViewChange(pbft: PbftContext, message: ViewChange): boolean {
     isStableCheckpoint(pbft, stable) &&
     prepared.every((certificate) => isPreparedCertificate(pbft, certificate))
   )
+}
+
+/**
+ * Whether the certificates in a view-change message are from earlier views, and have ascending sequence numbers among
+ * the `window` numbers that follow the sender's stable checkpoint. An honest replica prepares no other numbers.
+ */
+function areCertificatesInRange({ view, stable, prepared }: ViewChange, window: number): boolean {
+  const highestAllowed = stable.sequence + window
+  let previous = stable.sequence
+
+  for (const certificate of prepared) {
+    if (certificate.sequence <= previous || certificate.sequence > highestAllowed) return false
+    if (certificate.view >= view) return false
+    previous = certificate.sequence
+  }
+  return true
 }

@@ -7,11 +7,14 @@ import { multicast, record, type PbftContext } from './pbft-context.ts'
 import { quorumOf } from './quorums.ts'
 import { checkpointStatement, stateDigest } from './statements.ts'
 
-// §4.3, garbage collection. At regular sequence numbers, each replica signs the digest of its state: a checkpoint vote.
-// A checkpoint is "stable" once a quorum has signed the same digest. That proves that the requests up to it were
-// executed, so their certificates are discarded, and the window of usable sequence numbers moves up.
+// Checkpoints let a replica discard old certificates (§4.3 of the PBFT paper). After every `checkpointInterval`
+// requests, each replica signs the digest of its state and sends this vote to all replicas. Once a quorum has signed
+// the same digest, the checkpoint is "stable": the requests up to it are proved to be executed.
+//
+// A replica works only on a "window" of sequence numbers, which begins after its latest stable checkpoint
+// (`state.stable`). Each new stable checkpoint moves the window up.
 
-/** Called by all replicas at the same sequence numbers, immediately after executing them. */
+/** Votes for the checkpoint at `sequence`, which this replica has just executed. */
 export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   const { state, env, options } = pbft
   // `since` is the checkpoint at which the current voters took over. It needs no votes, nor does any before it.
@@ -19,11 +22,14 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
 
   const digest = stateDigest(env, sequence, state)
   const { stable } = state
-  // A replica that is catching up verifies a certificate for each request. Execution is deterministic, so it must reach
-  // the same state.
+
+  // A replica that is catching up may know the stable checkpoint before it gets there. Execution is deterministic, so
+  // it must arrive at the state that the quorum signed.
   if (sequence === stable.sequence)
     assert(digest === stable.digest, 'the state digest must match the stable checkpoint')
-  if (sequence <= stable.sequence || !mayVote(state, env.self)) return
+
+  const isAlreadyStable = sequence <= stable.sequence
+  if (isAlreadyStable || !mayVote(state, env.self)) return
 
   const signature = env.sign(checkpointStatement(options.instance, { sequence, digest }))
   const checkpoint = { type: 'checkpoint', sequence, digest, signature } as const
@@ -31,7 +37,7 @@ export function voteForCheckpoint(pbft: PbftContext, sequence: Sequence): void {
   multicast(pbft, checkpoint)
 }
 
-/** Stores one vote per replica for each checkpoint in the window. A vote for a wrong digest does not affect others. */
+/** Stores a replica's first valid vote for a checkpoint, and makes the checkpoint stable once a quorum agrees. */
 export function onCheckpoint(pbft: PbftContext, message: Checkpoint, from: NodeId): void {
   const { state, env, options } = pbft
   const { sequence, digest } = message
@@ -59,20 +65,28 @@ export function onStabilized(pbft: PbftContext, stable: StableCheckpoint): void 
   if (isNewer && isStableCheckpoint(pbft, stable)) stabilize(pbft, stable)
 }
 
-/** Advances the watermarks. A replica that has not executed this far fetches the missing requests from its peers. */
+/**
+ * Makes this the latest stable checkpoint, and forgets what it makes obsolete. The replica need not have executed this
+ * far: it will fetch the missing decisions from its peers.
+ */
 export function stabilize(pbft: PbftContext, stable: StableCheckpoint): void {
   const { state } = pbft
   const { sequence } = stable
-  // There is a local digest to compare with only if our latest vote was for this very checkpoint.
-  const localDigest = state.checkpoint?.sequence === sequence ? state.checkpoint.digest : stable.digest
-  assert(localDigest === stable.digest, 'the local checkpoint must match the stable checkpoint')
+
+  // `state.checkpoint` is our own latest vote. If it was for this checkpoint, the quorum must agree with it.
+  const ownVote = state.checkpoint
+  if (ownVote?.sequence === sequence)
+    assert(ownVote.digest === stable.digest, 'the local checkpoint must match the stable checkpoint')
 
   record(pbft, { type: 'stable', stable })
 
-  for (const voted of Object.keys(state.checkpoints).map(Number)) {
-    if (voted <= sequence) delete state.checkpoints[voted]
+  for (const votedSequence of Object.keys(state.checkpoints).map(Number)) {
+    if (votedSequence <= sequence) delete state.checkpoints[votedSequence]
   }
+
+  // `missing` lists the sequence numbers whose requests we are fetching one by one. Stop for those below the window.
   state.missing = state.missing.filter((missing) => missing > sequence)
+  // The next sequence number that the primary assigns, `lastOrdered` + 1, must not be below the window either.
   state.lastOrdered = Math.max(state.lastOrdered, sequence)
 }
 

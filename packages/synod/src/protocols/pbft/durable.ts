@@ -23,25 +23,31 @@ import {
 } from './state.ts'
 import { extendedHistory, nullRequest } from './statements.ts'
 
-// A replica's persistent state changes only by applying ("folding") a journal record. The same code runs when a record
-// is created and when the journal is replayed, so a restart arrives at the same state.
+// A PBFT replica's persistent state changes only by applying ("folding") a journal record. The same code runs when a
+// record is created and when the journal is replayed, so a restart arrives at the same state.
 //
 // The journal consists of segments. Each begins with a "head", a record that holds all persistent state except the
-// decided requests. If the journal has a gap, the replica discards its state and begins a repair (`repair.ts`).
+// decided requests. A "configuration" is a numbered period with one set of voters, and a "slot" is the state for one
+// sequence number.
 //
-// A "configuration" is a numbered period with one set of voters, which are in `state.replicas`. That list is empty
-// until the first head has been applied.
+// A damaged disk leaves a gap in the journal. The replica then goes through a "repair", in three steps:
+// 1. `lose` discards the state and sets `state.repair`. The records after the gap are only searched for newer voters,
+//    because the replica must still find its peers.
+// 2. A `repairing` record with `isAnew` begins the repair. Records after that one are applied as usual.
+// 3. The replica catches up without voting, and a `repaired` record ends the repair.
 
 /** Applies a record to the state, both at run time and when replaying the journal. */
 export function fold(pbft: Folding, record: Durable): void {
   const { repair } = pbft.state
-  if (repair?.isBegun === false && !beginsRepair(record)) {
+  const isAfterGap = repair !== undefined && !repair.isBegun
+  if (isAfterGap && !beginsRepair(record)) {
     skipAfterGap(pbft.state, repair, record)
     return
   }
   if (isFromEarlierConfiguration(pbft.state, record)) return
 
   apply(pbft, record)
+  // The record may have completed a change of voters. If it has not, this does nothing.
   enterNextConfiguration(pbft)
 }
 
@@ -57,27 +63,36 @@ export function knownVotersOf(state: PbftState): KnownVoters {
 }
 
 /**
- * Returns the repair state if the voters that were found on the damaged disk are to be used instead of
- * `state.membership`, and otherwise undefined. That is the case while the replica waits for a snapshot, and while it
- * replays the log from the start. A replay passes through outdated peer addresses, until the replica executes a request
- * that it signed after the loss, which sets `bound`.
+ * During a repair, the voters that were found on the damaged disk may be more recent than `state.membership`. Returns
+ * the repair, which holds those voters, for as long as it is ahead in that sense. Otherwise returns undefined.
  */
 export function repairAhead(state: PbftState): Repair | undefined {
   const { repair, bound, snapshot, configuration } = state
+
+  // A repair catches up either from a peer's snapshot, or by replaying the peers' log from the first request. Until the
+  // snapshot arrives, the replica has no membership, like one that is joining. A replay passes through outdated peer
+  // addresses. It is over when the replica executes a request that it signed after the loss, which sets `bound`.
   const isReplaying = bound === undefined && snapshot === undefined && configuration === repair?.configuration
   return isJoining(state) || isReplaying ? repair : undefined
 }
 
-/**
- * Resets the state to wait for a snapshot, like a joining member. In the initial configuration the peers may have no
- * snapshot yet, so the replica keeps the initial membership and can replay from the first request.
- */
+/** Discards the state, and marks the replica as needing a repair. It remembers only the given voters. */
 function resetState(state: PbftState, { membership, configuration }: KnownVoters): void {
-  const first = configuration === 0 ? state.first : undefined
+  // While a change of voters is only scheduled, the membership is "joint", and the outgoing voters still vote.
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
+  // A replica that was still joining has an empty membership, so it keeps the voters that it was introduced to.
+  const replicas = voters.length === 0 ? state.replicas : voters
+
+  // With an empty membership, the replica waits for a snapshot. In the first configuration the peers may have none yet,
+  // so it keeps the cluster's initial membership (`first`), from which it can replay every request.
+  const first = configuration === 0 ? state.first : undefined
   const repair = { membership, configuration, isBegun: false }
-  const blank = initialState(voters.length === 0 ? state.replicas : voters)
-  Object.assign(state, blank, { membership: first ?? simpleMembership([]), first, repair })
+  Object.assign(state, initialState(replicas), { membership: first ?? simpleMembership([]), first, repair })
+}
+
+/** Whether no head has been applied yet. Until then, the replica does not know any voters. */
+function isBlank(state: PbftState): boolean {
+  return state.replicas.length === 0
 }
 
 /** Whether this is the record with which a repair starts, as opposed to a later segment head during that repair. */
@@ -85,24 +100,26 @@ function beginsRepair(record: Durable): boolean {
   return record.type === 'repairing' && record.isAnew
 }
 
-/**
- * Skips a record that follows a gap in the journal, but keeps any newer voters that it names. It also recovers the
- * initial membership from a segment head, in case the gap contained it.
- */
+/** Handles a record that follows a gap in the journal. It is not applied, but it may name newer voters. */
 function skipAfterGap(state: PbftState, repair: Repair, record: Durable): void {
-  let namedVoters: KnownVoters
-  if (record.type === 'repairing') namedVoters = record
-  else if (record.type === 'head') namedVoters = record.executed
-  else if (record.type === 'snapshot') namedVoters = record.snapshot.executed
-  else return
+  if (record.type === 'head') skipHead(state, repair, record, record.executed)
+  else if (record.type === 'repairing') skipHead(state, repair, record.head, record)
+  else if (record.type === 'snapshot') skipSnapshot(state, repair, record.snapshot)
+}
 
-  const head = record.type === 'repairing' ? record.head : record
-  if (head.type === 'head') state.first ??= head.first
+/** A head is newer than all records before it, so its voters are taken even if they are of the same configuration. */
+function skipHead(state: PbftState, repair: Repair, head: Head, namedVoters: KnownVoters): void {
+  // The record with the cluster's initial membership may have been in the gap.
+  state.first ??= head.first
 
-  // A snapshot may be older than the segment head that precedes it. Its voters therefore count as newer only if they
-  // belong to a later configuration, while those of a head also count for the same one.
-  const isNewer = namedVoters.configuration >= repair.configuration + (head.type === 'head' ? 0 : 1)
-  resetState(state, isNewer || state.replicas.length === 0 ? namedVoters : repair)
+  const isNewer = namedVoters.configuration >= repair.configuration
+  resetState(state, isNewer || isBlank(state) ? namedVoters : repair)
+}
+
+/** A snapshot may be older than the head before it, so its voters are taken only from a later configuration. */
+function skipSnapshot(state: PbftState, repair: Repair, { executed }: Snapshot): void {
+  const isNewer = executed.configuration > repair.configuration
+  resetState(state, isNewer || isBlank(state) ? executed : repair)
 }
 
 function apply(pbft: Folding, record: Durable): void {
@@ -116,6 +133,7 @@ function apply(pbft: Folding, record: Durable): void {
       return
     }
     case 'voting':
+      // The range of sequence numbers for which the replica may send prepares before they are on disk.
       state.voting = { view: record.view, through: record.through }
       return
     case 'prepared':
@@ -123,17 +141,19 @@ function apply(pbft: Folding, record: Durable): void {
       return
     case 'decided': {
       const { certificate } = record
-      // The segment head already covers this decision: the record was still queued when the head was written.
+      // A record can be queued for writing while a new head is written. That head then already covers the decision.
       if (certificate.sequence <= decidedOf(state)) return
 
-      const known = state.slots[certificate.sequence]?.requests[certificate.digest]
-      foldDecided(pbft, { certificate, request: record.request ?? known })
+      // The record leaves out the request if an earlier record has stored it.
+      const storedRequest = state.slots[certificate.sequence]?.requests[certificate.digest]
+      foldDecided(pbft, { certificate, request: record.request ?? storedRequest })
       return
     }
     case 'checkpoint':
       state.checkpoint = record.checkpoint
       return
     case 'stable':
+      // A stable checkpoint proves everything up to it, so the slots up to it are no longer needed.
       state.stable = record.stable
       for (const sequence of Object.keys(state.slots).map(Number))
         if (sequence <= record.stable.sequence) delete state.slots[sequence]
@@ -151,16 +171,12 @@ function apply(pbft: Folding, record: Durable): void {
       foldSnapshot(state, record.snapshot, record.through)
       return
     case 'head':
-      // Later segment heads only repeat what the preceding records established.
-      if (state.replicas.length === 0) foldHead(state, record)
+      // Only the first head matters. Later ones repeat what the records before them have established.
+      if (isBlank(state)) foldHead(state, record)
       return
     case 'repairing':
-      // As above, a later head of a repair that is already under way adds nothing.
-      if (state.replicas.length > 0 && !record.isAnew) return
-      Object.assign(state, initialState([]), {
-        repair: { membership: record.membership, configuration: record.configuration, isBegun: true },
-      })
-      foldHead(state, record.head)
+      // Likewise, the head in this record matters only if it is the first, or if it begins a repair.
+      if (isBlank(state) || record.isAnew) foldRepairing(state, record.head, record)
       return
     case 'repaired':
       state.repair = undefined
@@ -170,11 +186,18 @@ function apply(pbft: Folding, record: Durable): void {
   }
 }
 
+/** Starts over from this head, with a repair under way. */
+function foldRepairing(state: PbftState, head: Head, { membership, configuration }: KnownVoters): void {
+  Object.assign(state, initialState([]), { repair: { membership, configuration, isBegun: true } })
+  foldHead(state, head)
+}
+
 /**
  * Whether the record belongs to an earlier configuration, whose votes must not be restored. This can happen because a
  * segment head may be newer than the records after it, which were still queued when it was written.
  */
 function isFromEarlierConfiguration({ configuration, since }: PbftState, record: Durable): boolean {
+  // Each configuration has its own range of views, and begins at the checkpoint `since`.
   const firstView = firstViewOf(configuration)
   switch (record.type) {
     case 'prePrepared':
@@ -215,6 +238,7 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   const executed = request !== undefined && isMember(state, request.command.origin) && !isExecuted(state, request)
   if (executed) {
     state.lastExecuted[request.command.origin] = request.command.sequence
+    // A request holds either client operations, or its member's own metadata, called its "contact".
     if (request.content === 'contact') state.membership = withContact(state.membership, request, options)
   }
 
@@ -222,14 +246,18 @@ function foldDecided(pbft: Folding, { certificate, request }: Entry): void {
   state.history = extendedHistory(env, state.history, digest)
   state.bytesSince += request?.command.bytes.length ?? 0
 
-  // Metadata may hold consent to a membership change, and a joining member's first request makes it a voter.
+  // Members consent to a membership change in their metadata. Also, a new member becomes a voter with its first
+  // request.
   const mayChangeMembership = executed && (request.content === 'contact' || state.membership.joining.length > 0)
   if (mayChangeMembership) considerChange(pbft, sequence)
 
   scheduleSnapshotIfDue(pbft, sequence)
 }
 
-/** A snapshot is due at the first checkpoint after enough requests or bytes. `snapshots.ts` then takes it. */
+/**
+ * A snapshot is due at the first checkpoint after enough requests or bytes, counted from the sequence number of the
+ * previous one (`snapshotDue`). This describes the snapshot in `state.due`, from where the running replica takes it.
+ */
 function scheduleSnapshotIfDue({ state, options }: Folding, sequence: Sequence): void {
   const isDue = sequence - state.snapshotDue >= options.snapshotInterval || state.bytesSince >= options.snapshotBytes
   if (!isDue || sequence % options.checkpointInterval !== 0) return
@@ -237,8 +265,10 @@ function scheduleSnapshotIfDue({ state, options }: Folding, sequence: Sequence):
   state.snapshotDue = sequence
   state.bytesSince = 0
   state.due = {
+    // Other protocols identify a snapshot by its index and term. PBFT has no terms.
     id: { index: sequence, term: 0, membership: state.membership },
     executed: executedOf(state),
+    // No replica has attested to the snapshot yet.
     vouchers: [],
   }
 }
@@ -254,32 +284,40 @@ function withContact(
 ): Membership {
   const contact = decodeUtf8(command.bytes)
   if (!isContact(contact, membership.contacts[command.origin])) return membership
+  // The member keeps its role, and only its metadata changes.
   return applyMembershipSteps(membership, [{ id: command.origin, become: 'same', contact }])
 }
 
-/**
- * Makes this the latest snapshot, and discards the decided requests up to `through`. A snapshot that is ahead of this
- * replica's decisions came from a peer, and replaces the whole log.
- */
+/** Makes this the latest snapshot. One that is ahead of this replica's decisions must have come from a peer. */
 function foldSnapshot(state: PbftState, snapshot: Snapshot, through: number): void {
-  const { index } = snapshot.id
   state.snapshot = snapshot
 
-  if (index > decidedOf(state)) {
-    const isSameConfiguration = !isJoining(state) && snapshot.executed.configuration === state.configuration
-    state.log = []
-    state.compacted = index
-    restoreExecutedState(state, snapshot.executed)
-    if (!isSameConfiguration) beginOrdering(state)
-    return
-  }
+  if (snapshot.id.index > decidedOf(state)) continueFromSnapshot(state, snapshot)
+  else discardLogThrough(state, through)
+}
 
+/** Replaces the whole log with a peer's snapshot. */
+function continueFromSnapshot(state: PbftState, { id, executed }: Snapshot): void {
+  const isSameConfiguration = !isJoining(state) && executed.configuration === state.configuration
+  state.log = []
+  state.compacted = id.index
+  restoreExecutedState(state, executed)
+
+  // Other voters start with a view of their own, and without any votes.
+  if (!isSameConfiguration) beginOrdering(state)
+}
+
+/** Discards the decided requests up to `through`. The log begins after the sequence number `compacted`. */
+function discardLogThrough(state: PbftState, through: Sequence): void {
   state.log.splice(0, through - state.compacted)
   state.compacted = Math.max(state.compacted, through)
-  // A replica that needs the discarded proofs catches up from the snapshot instead.
+
+  // A seal proves to a lagging replica that a configuration has ended. A replica that lags behind the start of the log
+  // gets the snapshot instead, so it needs no seal from before that point.
   state.seals = state.seals.filter(({ sequence }) => sequence >= state.compacted)
 }
 
+/** Copies `lastExecuted`, because the state changes it in place. */
 function restoreExecutedState(state: PbftState, executed: Snapshot['executed']): void {
   Object.assign(state, executed, { lastExecuted: { ...executed.lastExecuted } })
 }
@@ -306,6 +344,7 @@ function foldHead(state: PbftState, head: Head): void {
 
 /** Copies the persistent part of a state. Further records can be applied to the copy. */
 export function durablePart(state: PbftState): PbftState {
+  // `slotAt` creates an empty slot in the state that it is given, here a temporary one.
   const emptySlot = (): Slot => slotAt(initialState([]), 0)
   const slots: PbftState['slots'] = {}
   for (const [sequence, { accepted, prepared, requests }] of Object.entries(state.slots))
@@ -362,9 +401,10 @@ export function headOf(state: PbftState): Head {
   }
 
   const executed = executedOf(state)
-  const unchanged = { replicas, view, changing, newView, stable, seals, checkpoint, snapshot }
+  const copiedFields = { replicas, view, changing, newView, stable, seals, checkpoint, snapshot }
+  // Only a repair in the first configuration needs the initial membership.
   const first = state.configuration === 0 ? state.first : undefined
-  return { type: 'head', ...unchanged, decided, executed, voting, first, slots }
+  return { type: 'head', ...copiedFields, decided, executed, voting, first, slots }
 }
 
 /** Asserts that the record does not contradict anything that this replica has already sent. */
@@ -373,6 +413,7 @@ export function assertForward(state: PbftState, record: Durable): void {
     case 'prePrepared': {
       const { view, sequence } = record.prePrepare
       const acceptedView = state.slots[sequence]?.accepted?.view
+      // `changing` is set while the replica waits for `state.view` to start.
       assert(state.changing === undefined && view === state.view, 'a pre-prepare must be accepted in its own view')
       return assert(
         acceptedView === undefined || acceptedView < view,

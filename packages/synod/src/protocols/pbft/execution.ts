@@ -5,15 +5,18 @@ import type { CommitCertificate, Entry, Request } from './messages.ts'
 import { acceptProposed, noteMissing } from './ordering.ts'
 import { recordLater, writeRecords, type PbftContext } from './pbft-context.ts'
 import { answerReadsBefore } from './reads.ts'
-import { learnBound } from './repair.ts'
+import { learnLostVoteBound } from './repair.ts'
 import { forgetExecuted, requestOf } from './requests.ts'
 import { takeSnapshotIfDue } from './snapshots.ts'
 import { decidedOf, entryAt } from './state.ts'
 import { digestOf, nullRequest } from './statements.ts'
 
-// §4.2: a request is executed when it is committed and all requests with lower sequence numbers are executed. It is
-// then called "decided", and is passed to the "member": the code around this replica, which runs the state machine.
-// The commits come either from the replica's own voting (`executeCommitted`) or from a peer's log (`onEntries`).
+// Executes requests in the agreed order (§4.2 of the PBFT paper). A request is "decided" once a quorum has committed it
+// and all requests with lower sequence numbers are decided. The replica then appends it to its log, and hands it to the
+// environment, which runs the state machine. The "null request" is a no-op that only fills a sequence number.
+//
+// The quorum's commits reach a replica in one of two ways: as votes, which it collects in `state.slots`
+// (`executeCommitted`), or as finished certificates from a peer's log (`onEntries`).
 
 /** Executes committed requests in order, stopping at the first one that is uncommitted or has not been received. */
 export function executeCommitted(pbft: PbftContext): void {
@@ -24,7 +27,8 @@ export function executeCommitted(pbft: PbftContext): void {
     if (certificate === undefined) return
 
     const request = requestOf(state, sequence, certificate.digest)
-    if (request === undefined && certificate.digest !== nullRequest) {
+    const isRequestMissing = request === undefined && certificate.digest !== nullRequest
+    if (isRequestMissing) {
       noteMissing(state, sequence)
       return
     }
@@ -37,30 +41,37 @@ export function executeCommitted(pbft: PbftContext): void {
 function decide(pbft: PbftContext, certificate: CommitCertificate, request: Request | undefined): void {
   const { state, env, options } = pbft
   const { sequence, digest } = certificate
-  const { membership } = state
+  const membershipBefore = state.membership
 
-  // The record omits a request that an earlier record already holds.
+  // `recordLater` applies the decision to the state now, and writes it to disk with the next record. If an earlier
+  // record already holds the request, this one leaves it out.
   const isStored = state.slots[sequence]?.requests[digest] !== undefined
   recordLater(pbft, { type: 'decided', certificate, request: isStored ? undefined : request })
   reportDecision(pbft, sequence)
-  if (state.membership !== membership) env.reconfigured(state.membership, sequence)
-
+  if (state.membership !== membershipBefore) env.reconfigured(state.membership, sequence)
   forgetExecuted(pbft)
-  // The next pre-prepare may have been held back by the limit on undecided bytes.
-  acceptProposed(pbft, sequence + 1)
-  // One of our own requests completes the reads that began before we signed it.
-  if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
-  // During a repair, it also tells us from where we may vote again (`repair.ts`).
-  if (request !== undefined) learnBound(pbft, certificate, request)
 
-  if (sequence % options.checkpointInterval !== 0) return
-  voteForCheckpoint(pbft, sequence)
-  takeSnapshotIfDue(pbft, sequence)
+  // A replica limits the total size of its undecided requests. If it put off the next pre-prepare for that reason, it
+  // can accept that pre-prepare now.
+  acceptProposed(pbft, sequence + 1)
+
+  // Our own request is ordered after everything that was decided before we signed it. Reads that began before we signed
+  // it can therefore be served now.
+  if (request?.command.origin === env.self) answerReadsBefore(pbft, request.command.sequence, sequence)
+
+  // A replica that has lost data on its disk learns from its own next request how far its forgotten votes can reach.
+  if (request !== undefined) learnLostVoteBound(pbft, certificate, request)
+
+  const isCheckpoint = sequence % options.checkpointInterval === 0
+  if (isCheckpoint) {
+    voteForCheckpoint(pbft, sequence)
+    takeSnapshotIfDue(pbft, sequence)
+  }
 }
 
 /**
- * Reports a decision to the environment. It carries no command if it is the null request, or if this or a newer request
- * from the same member was already executed.
+ * Reports a decision to the environment. The command is included only if the state machine must run it. That is not so
+ * for the null request, for a member's metadata, or for a request that had no effect, such as a duplicate.
  */
 export function reportDecision({ state, env }: PbftContext, sequence: number): void {
   const { certificate, request, executed } = present(entryAt(state, sequence), 'a decided request must be in the log')
@@ -73,7 +84,10 @@ export function onEntries(pbft: PbftContext, entries: readonly Entry[]): boolean
   const decidedBefore = decidedOf(pbft.state)
   for (const entry of entries) {
     const next = decidedOf(pbft.state) + 1
-    if (entry.certificate.sequence < next) continue
+    const isAlreadyDecided = entry.certificate.sequence < next
+    if (isAlreadyDecided) continue
+
+    // Decisions are made in order, so nothing after a gap or an unproved entry can be used.
     if (entry.certificate.sequence > next || !isProved(pbft, entry)) break
     decide(pbft, entry.certificate, entry.request)
   }
@@ -87,8 +101,9 @@ function isProved(pbft: PbftContext, { certificate, request }: Entry): boolean {
   const { env } = pbft
   if (!isCommitCertificate(pbft, certificate)) return false
 
-  // A quorum has already verified the request's signature. We may be unable to: its member may have been removed, along
-  // with its key.
   if (request === undefined) return certificate.digest === nullRequest
+
+  // The request's own signature is not checked, because the quorum did that before it committed. We may not even have
+  // the key any more, if the member that signed the request has been removed.
   return digestOf(env, request.command, request.content) === certificate.digest
 }

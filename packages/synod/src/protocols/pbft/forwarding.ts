@@ -1,19 +1,25 @@
-import { isOrdered, orderedOf } from './ordering.ts'
+import { isOrdered, orderedRequestNumbers } from './ordering.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { pausePipeline, queueOf } from './pipelining.ts'
 import { primaryOf } from './quorums.ts'
-import { graceIntervals, mayResend, resendRequest, transferIntervals, transitIntervals } from './slow-links.ts'
+import { graceIntervals, mayResend, resendRequest, transferIntervals, distanceIntervals } from './slow-links.ts'
 import type { Waiting } from './state.ts'
 
-// §4.1: a faulty member may withhold its request from the primary. A backup therefore holds a request against the
-// primary only after it has sent it there, or has seen it ordered. `Waiting.ageAtPrimary` counts from that moment, and
-// both the view-change timer and `pace.ts` depend on it.
+// A backup replaces a primary that leaves a request waiting. But a faulty member could send its request to the backups
+// only, to get an honest primary replaced. A backup therefore forwards a late request to the primary (§4.1 of the PBFT
+// paper), and blames the primary only for the time since then, or since it saw the request ordered.
+//
+// `state.waiting` has one unexecuted request for each member, with three ages. All are counted in status intervals, the
+// period of the replica's main timer:
+// - `age` counts from the request's arrival, or from the start of the view if that is later.
+// - `ageOfOrigin` is the same, but for our own request it includes the time that it was queued behind earlier ones.
+// - `ageAtPrimary` counts from when the primary is known to have the request, and is undefined until then.
 
 /**
  * A request is late at this age, in status intervals. It may arrive just before an interval ends, so an age of 1 does
  * not show that it has waited.
  */
-const lateIntervals = 2
+const lateAge = 2
 
 /** Called each status interval. Ages the waiting requests, and sends the late ones again. */
 export function forwardLateRequests(pbft: PbftContext): void {
@@ -25,26 +31,31 @@ export function forwardLateRequests(pbft: PbftContext): void {
     waiting.ageOfOrigin++
 
     let primaryHasIt = isPrimary || isOrdered(state, waiting.request)
-    // Only the simulator sets this option, to replay old files. It times a request even if nobody has forwarded it.
+    // Old versions timed a request even if nobody had forwarded it, and took a member's only ordered request to be the
+    // waiting one. The simulator sets this option to replay the runs that those versions recorded.
     if (options.blamesUnforwarded === true) {
-      primaryHasIt ||= orderedOf(state, origin).length === 1
+      primaryHasIt ||= orderedRequestNumbers(state, origin).length === 1
       waiting.ageAtPrimary = waiting.ageOfOrigin - 1
     }
     if (primaryHasIt) waiting.ageAtPrimary ??= 0
 
     if (origin === env.self) resendOwnIfLate(pbft, waiting)
-    else if (!primaryHasIt && waiting.ageOfOrigin >= lateIntervals + transitIntervals(pbft, waiting.request))
-      sendToPrimary(pbft, waiting)
+    else if (!primaryHasIt) forwardIfLate(pbft, waiting)
 
     if (waiting.ageAtPrimary !== undefined) waiting.ageAtPrimary++
   }
 }
 
-/** Resends our own requests to all replicas, until they are executed. */
+/** Forwards another member's request to the primary, unless the replicas' distance explains its delay. */
+function forwardIfLate(pbft: PbftContext, waiting: Waiting): void {
+  if (waiting.ageOfOrigin >= lateAge + distanceIntervals(pbft, waiting.request)) sendToPrimary(pbft, waiting)
+}
+
+/** Resends our own request to all replicas, unless its size and the replicas' distance explain its delay. */
 function resendOwnIfLate(pbft: PbftContext, waiting: Waiting): void {
   const { state, env } = pbft
-  const travelIntervals = transferIntervals(pbft, waiting.request) + transitIntervals(pbft, waiting.request)
-  if (waiting.ageOfOrigin < lateIntervals + travelIntervals) return
+  const explainedDelay = transferIntervals(pbft, waiting.request) + distanceIntervals(pbft, waiting.request)
+  if (waiting.ageOfOrigin < lateAge + explainedDelay) return
 
   const primary = primaryOf(state, state.view)
   const others = state.replicas.filter((id) => id !== env.self)
@@ -53,16 +64,18 @@ function resendOwnIfLate(pbft: PbftContext, waiting: Waiting): void {
     else resendRequest(pbft, id, waiting.request)
   }
 
-  // Resend the requests that we have pipelined behind it too. Each names its predecessor in `after`.
+  // We may have sent more requests behind this one ("pipelining"). Resend them too, each with the number of the request
+  // that it comes `after`. Then return to one request at a time, so that the backups can time each one.
   for (const { request, after } of queueOf(state, env.self))
     for (const id of others) resendRequest(pbft, id, { ...request, after })
   pausePipeline(pbft)
 }
 
 /**
- * Sends a waiting request to the primary, and starts to count `ageAtPrimary`. A large request is normally sent only
- * when the link is idle. Once it is late, though, its first copy is sent regardless: a faulty primary could otherwise
- * keep the link busy, so that the view-change timer would never start.
+ * Sends a waiting request to the primary, and starts to count `ageAtPrimary`.
+ *
+ * `mayResend` refuses a large request while the link is busy. A faulty primary could keep the link busy forever, and
+ * would then never be blamed. So the first copy of a late request is sent even over a busy link.
  */
 function sendToPrimary(pbft: PbftContext, waiting: Waiting): void {
   const { state, env } = pbft
@@ -76,7 +89,7 @@ function sendToPrimary(pbft: PbftContext, waiting: Waiting): void {
 
 /** Whether the request has waited for longer than its size and the replicas' distance explain. */
 function isLate(pbft: PbftContext, { age, request }: Waiting): boolean {
-  return age >= lateIntervals + graceIntervals(pbft, request)
+  return age >= lateAge + graceIntervals(pbft, request)
 }
 
 /** Whether the request is late, and has also had the time to reach the primary. The view-change timer may then start. */

@@ -1,30 +1,36 @@
 import type { Digest } from '../../core/index.ts'
 
-// Every vote has a digest, which is a hex string in memory and bytes on the wire. `parseInt` is several times slower
-// than this function.
+// Every PBFT vote has a digest, which is a string of 64 lowercase hexadecimal digits in memory and 32 bytes on the
+// wire. This file converts it by hand, because `parseInt` is several times slower.
 
-/** The digest that `words` currently holds. */
-let parsed: Digest = ''
-const words = new Int32Array(8)
+const wordsPerDigest = 8
+const digitsPerWord = 8
 
-/**
- * Parses the 64 digits of a digest into eight 32-bit words, which are valid until the next call. The last result is
- * kept, because a message that goes to all replicas is encoded once for each.
- */
+/** The ASCII code of `A`. All digits have lower codes, and no letter does. */
+const codeOfFirstLetter = 65
+
+// A message that goes to all replicas is encoded once for each of them, so the last result is cached.
+let cachedDigest: Digest = ''
+const cachedWords = new Int32Array(wordsPerDigest)
+
+/** Parses a digest into eight 32-bit words. The returned array is shared, and the next call may overwrite it. */
 export function wordsOf(digest: Digest): Int32Array {
-  if (digest === parsed) return words
+  if (digest === cachedDigest) return cachedWords
 
-  for (let i = 0; i < 8; i++) {
-    let word = 0
-    for (let at = 8 * i; at < 8 * i + 8; at++) {
-      const code = digest.charCodeAt(at)
-      // The low four bits of the character code are the value for 0-9, and the value minus 9 for a-f.
-      const isLetter = code > 64 // In ASCII, the digits are below 64 and the letters above.
-      word = (word << 4) | ((code & 15) + (isLetter ? 9 : 0))
-    }
-    words[i] = word
+  for (let i = 0; i < wordsPerDigest; i++) cachedWords[i] = parseWord(digest, i * digitsPerWord)
+  cachedDigest = digest
+  return cachedWords
+}
+
+/** Parses the eight digits that begin at `start`. */
+function parseWord(digest: Digest, start: number): number {
+  let word = 0
+  for (let at = start; at < start + digitsPerWord; at++) {
+    const code = digest.charCodeAt(at)
+    // In ASCII, the low four bits of '0' to '9' are their values. Those of 'a' to 'f' are 1 to 6, which is 9 too few.
+    const isLetter = code >= codeOfFirstLetter
+    const digit = (code & 15) + (isLetter ? 9 : 0)
+    word = (word << 4) | digit
   }
-
-  parsed = digest
-  return words
+  return word
 }

@@ -4,8 +4,13 @@ import type { Proposal, Sequence, StableCheckpoint, View } from './messages.ts'
 import { faultsOf, weakQuorumOf } from './quorums.ts'
 import { decidedOf, entryAt, type PbftState } from './state.ts'
 
-// The safety properties that the simulator checks. An invariant's `watch` returns a function that is called with a
-// replica and with all honest replicas. That function describes a violation, or returns undefined.
+// PBFT's safety properties, which the simulator checks as it runs. "§4.2" cites the PBFT paper, and f is the number of
+// faulty replicas that the cluster tolerates.
+//
+// Each invariant has two parts:
+// - `watch` creates a checker for one run. The checker is called with one replica and the list of all honest replicas,
+//   and returns a description of a violation, or undefined.
+// - `precondition` says whether a bug could have violated the invariant yet. It is used only for statistics.
 
 /** An honest replica, as seen by a global observer. Omit faulty replicas: nothing is guaranteed about their state. */
 export interface PbftNode {
@@ -15,32 +20,33 @@ export interface PbftNode {
   readonly durable: PbftState
 }
 
-/** Remembers the first replica to report a digest for each key, and returns it if a later report differs. */
+/** Detects two replicas that report different digests for the same key. */
 class FirstReports<Key> {
   private readonly first = new Map<Key, { readonly id: NodeId; readonly digest: Digest }>()
 
+  /** Notes the report. If the first report for this key had another digest, returns the replica that made it. */
   findConflict(key: Key, id: NodeId, digest: Digest): NodeId | undefined {
-    const before = this.first.get(key)
-    if (before === undefined) {
+    const firstReport = this.first.get(key)
+    if (firstReport === undefined) {
       this.first.set(key, { id, digest })
       return undefined
     }
-    return before.digest === digest ? undefined : before.id
+    return firstReport.digest === digest ? undefined : firstReport.id
   }
 }
 
-/** §4.2: prepared(m, v, n, i) and prepared(m', v, n, j) imply m = m' for all honest i and j. */
+/** §4.2: two honest replicas never prepare different requests for the same view and sequence number. */
 const oneRequestPrepared: Invariant<PbftNode> = {
   name: 'one request is prepared for a view and a sequence number',
   precondition: ({ state }) => decidedOf(state) > 0,
   watch: () => {
     const reports = new FirstReports<string>()
-    const seen = new WeakSet<Proposal>()
+    const checked = new WeakSet<Proposal>()
 
     return ({ id, state }) => {
       for (const { prepared } of Object.values(state.slots)) {
-        if (prepared === undefined || seen.has(prepared)) continue
-        seen.add(prepared)
+        if (prepared === undefined || checked.has(prepared)) continue
+        checked.add(prepared)
 
         const { view, sequence, digest } = prepared
         const other = reports.findConflict(`${view}/${sequence}`, id, digest)
@@ -51,7 +57,7 @@ const oneRequestPrepared: Invariant<PbftNode> = {
   },
 }
 
-/** §4.2: committed-local(m, v, n, i) implies that f + 1 honest replicas have prepared m. View changes rely on this. */
+/** §4.2: a decided request has been prepared by f + 1 honest replicas. View changes rely on this. */
 const durableQuorum: Invariant<PbftNode> = {
   name: 'what is decided is on the disks of f + 1 honest replicas',
   precondition: ({ state }) => decidedOf(state) > 0,
@@ -61,14 +67,14 @@ const durableQuorum: Invariant<PbftNode> = {
     return (node, honest) => {
       const { state, id } = node
       const decided = decidedOf(state)
-      const before = checkedThrough.get(id) ?? 0
+      const alreadyChecked = checkedThrough.get(id) ?? 0
       checkedThrough.set(id, decided)
 
-      for (let sequence = before + 1; sequence <= decided; sequence++) {
+      for (let sequence = alreadyChecked + 1; sequence <= decided; sequence++) {
         const digest = entryAt(state, sequence)?.certificate.digest
-        // Covered by a snapshot that f + 1 other replicas attested to.
+        // The entry is no longer in the log, because a snapshot that f + 1 replicas attested to has replaced it.
         if (digest === undefined) continue
-        const holders = honest.filter(({ durable }) => holds(durable, sequence, digest))
+        const holders = honest.filter(({ durable }) => preservesDecision(durable, sequence, digest))
         if (holders.length < weakQuorumOf(state))
           return `${id} decided ${sequence}, which is on only ${holders.length} of the disks`
       }
@@ -77,10 +83,13 @@ const durableQuorum: Invariant<PbftNode> = {
   },
 }
 
-/** Whether this durable state could report the request in a view change, or will never be asked to. */
-function holds(state: PbftState, sequence: Sequence, digest: Digest): boolean {
-  // A replica that lost the request takes no part in view changes until a later checkpoint is stable.
-  if (state.repair !== undefined || sequence <= Math.max(state.stable.sequence, state.compacted)) return true
+/** Whether a replica with this durable state could report the request in a view change, or will never be asked to. */
+function preservesDecision(state: PbftState, sequence: Sequence, digest: Digest): boolean {
+  // A replica that is under repair after data loss takes no part in view changes until a later checkpoint is stable.
+  if (state.repair !== undefined) return true
+  // No view change asks about a request that a stable checkpoint or a snapshot (`compacted`) covers.
+  if (sequence <= Math.max(state.stable.sequence, state.compacted)) return true
+
   return state.slots[sequence]?.prepared?.digest === digest || entryAt(state, sequence)?.certificate.digest === digest
 }
 
@@ -90,11 +99,11 @@ const oneCheckpoint: Invariant<PbftNode> = {
   precondition: ({ state }) => state.stable.sequence > 0,
   watch: () => {
     const reports = new FirstReports<Sequence>()
-    const seen = new WeakSet<StableCheckpoint>()
+    const checked = new WeakSet<StableCheckpoint>()
 
     return ({ id, state }) => {
-      if (seen.has(state.stable)) return undefined
-      seen.add(state.stable)
+      if (checked.has(state.stable)) return undefined
+      checked.add(state.stable)
 
       const other = reports.findConflict(state.stable.sequence, id, state.stable.digest)
       return other === undefined ? undefined : `${other} and ${id} have different states at ${state.stable.sequence}`
@@ -105,16 +114,21 @@ const oneCheckpoint: Invariant<PbftNode> = {
 /** §4.5.2: faulty replicas can neither force endless view changes nor drive the honest replicas' views apart. */
 export const viewsStayTogether: Invariant<PbftNode> = {
   name: 'no honest replica is more than one view ahead of f + 1 honest ones',
+  // View numbers jump when the voters change: each set of voters, a "configuration", has its own first view.
   precondition: ({ state }) => state.view > firstViewOf(state.configuration),
   watch: () => {
-    const views = new Map<NodeId, View>()
+    const checkedViews = new Map<NodeId, View>()
 
     return ({ id, state }, honest) => {
-      if (views.get(id) === state.view) return undefined
-      views.set(id, state.view)
+      if (checkedViews.get(id) === state.view) return undefined
+      checkedViews.set(id, state.view)
 
+      // Every replica starts in the first view, so it takes at least the third view to be too far ahead.
+      if (state.view <= firstViewOf(state.configuration) + 1) return undefined
+
+      // A replica that is under repair after data loss has forgotten its view, so it is assumed to have been near.
       const near = honest.filter((other) => other.state.view >= state.view - 1 || other.state.repair !== undefined)
-      if (state.view <= firstViewOf(state.configuration) + 1 || near.length > faultsOf(state)) return undefined
+      if (near.length > faultsOf(state)) return undefined
       return `${id} is in view ${state.view}, and only ${near.length} honest replicas are in view ${state.view - 1} or later`
     }
   },

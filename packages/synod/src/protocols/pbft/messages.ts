@@ -3,8 +3,13 @@ import type { Command, Digest, Membership, NodeId, ReadId, Signature, SnapshotId
 // The messages that PBFT replicas exchange, followed by the records that they write to their journals. "§4" cites the
 // paper by Castro and Liskov.
 //
-// In each view, one replica is the primary and the others are backups. Up to f replicas may be faulty. A configuration
-// is a period with one set of voters. The null request is a no-op that fills a sequence number.
+// Terms:
+// - Of the n replicas, up to f may be faulty. A quorum is large enough that any two quorums share an honest replica.
+// - In each view, one replica is the primary and the others are backups.
+// - A request is ordered in three phases: pre-prepare, prepare and commit. It is then "decided", and is executed.
+// - The null request is a no-op that fills a sequence number.
+// - At a checkpoint, each replica signs the digest of its state. The checkpoint is "stable" once a quorum has.
+// - A configuration is a numbered period with one set of voters.
 
 /** A period with one primary, which is replica number `view` mod n (§4). */
 export type View = number
@@ -17,16 +22,16 @@ export interface Signed {
   readonly signature: Signature
 }
 
+/** What a request holds: client operations, or its member's own metadata, such as an address (`contact`). */
 export type Content = 'operations' | 'contact'
 
 /**
- * A client request (§4.1). Each member acts as the paper's client: it signs its own command, and the command's sequence
- * number serves as the timestamp.
+ * A client request (§4.1). Each member acts as the paper's client, and signs its own commands. `command.origin` is that
+ * member. `command.sequence` numbers the member's requests, and is not a position in the total order.
  */
 export interface Request {
   readonly type: 'request'
   readonly command: Command
-  /** Whether the command holds client operations or the member's own metadata (`contact`). */
   readonly content: Content
   /** The signature of `command.origin`. */
   readonly signature: Signature
@@ -56,7 +61,7 @@ export interface Prepare extends Proposal {
   readonly signature: Signature
 }
 
-/** A replica has prepared the request. */
+/** A replica has the pre-prepare and quorum − 1 matching prepares, so the request is "prepared" there. */
 export interface Commit extends Proposal {
   readonly type: 'commit'
   readonly signature: Signature
@@ -94,7 +99,7 @@ export interface ViewChange {
   readonly view: View
   readonly signer: NodeId
   readonly stable: StableCheckpoint
-  /** The set P: the highest-view certificate for each sequence number above the stable checkpoint, ascending. */
+  /** For each prepared sequence number above the stable checkpoint, in order, the certificate from the highest view. */
   readonly prepared: readonly PreparedCertificate[]
   readonly signature: Signature
 }
@@ -103,11 +108,10 @@ export interface ViewChange {
 export interface NewView {
   readonly type: 'newView'
   readonly view: View
-  /** The set V. */
   readonly viewChanges: readonly ViewChange[]
   /**
-   * The set O: a pre-prepare for each sequence number after V's highest stable checkpoint, up to V's highest prepared
-   * request.
+   * Orders again what earlier views may have decided. There is a pre-prepare for each sequence number from the highest
+   * stable checkpoint in `viewChanges` up to the highest prepared request in them.
    */
   readonly prePrepares: readonly PrePrepare[]
   readonly signature: Signature
@@ -120,10 +124,14 @@ export interface NewView {
 export interface Status {
   readonly type: 'status'
   readonly view: View
-  /** Whether the sender is waiting for `view` to start. It may only suspect the previous primary so far. */
+  /**
+   * Whether the sender is waiting for `view` to start. A sender that suspects its primary reports the next view this
+   * way too, before it has sent a view-change message.
+   */
   readonly changing: boolean
-  /** The sequence numbers of the sender's last decided request, and of its stable checkpoint. */
+  /** The sequence number of the sender's last decided request. */
   readonly decided: Sequence
+  /** The sequence number of the sender's stable checkpoint. */
   readonly stable: Sequence
 }
 
@@ -171,7 +179,9 @@ export interface AskCommitted {
   readonly configuration: number
 }
 
-/** The sender has not voted to commit any request above this sequence number that could still be decided. */
+/**
+ * The response to `AskCommitted`. No request above `sequence` can be decided with a commit that the sender has sent.
+ */
 export interface TellCommitted {
   readonly type: 'tellCommitted'
   readonly id: ReadId
@@ -194,9 +204,11 @@ export interface ExecutedState {
   readonly bytesSince: number
   /** The configuration number, which counts the changes to the set of voters. */
   readonly configuration: number
-  /** The checkpoint at which the current configuration began. Each voter reached it itself, so it has no votes. */
+  /**
+   * The checkpoint at which the current configuration began. Its `votes` are empty, since each voter reached it itself.
+   */
   readonly since: StableCheckpoint
-  /** The next configuration's voters, which take over after the checkpoint `at`. */
+  /** A change of voters that is agreed, but has not taken effect yet. */
   readonly next: NextVoters | undefined
   /**
    * An idle primary orders null requests up to this sequence number, to reach the checkpoint that a membership change
@@ -205,6 +217,7 @@ export interface ExecutedState {
   readonly filled: Sequence
 }
 
+/** The next configuration's voters, which take over after the checkpoint with the sequence number `at`. */
 export interface NextVoters {
   readonly at: Sequence
   readonly voters: readonly NodeId[]
@@ -224,7 +237,7 @@ export interface Vouch {
   readonly index: Sequence
   readonly digest: Digest
   readonly vouchers: readonly Signed[]
-  /** Asks a receiver that has adopted this snapshot to respond with its attestations, which the sender may need. */
+  /** Whether the sender still needs attestations. A receiver that has enough for this snapshot responds with them. */
   readonly asks: boolean
 }
 
@@ -268,8 +281,9 @@ export type SingleMessage =
   | Offer
 
 /**
- * The replica may have sent a prepare for any sequence number up to `through` in this view, even one that is not in the
- * journal.
+ * To save a disk sync, a replica sends a prepare before it is in the journal. It first records this range: in `view`,
+ * it may have sent a prepare for any sequence number up to `through`. After a restart, it casts no new vote in that
+ * range.
  */
 export interface Voting {
   readonly view: View
@@ -293,10 +307,12 @@ export type Durable =
   | { readonly type: 'snapshot'; readonly snapshot: Snapshot; readonly through: Sequence }
   | Head
   /**
-   * The first record of a segment during a repair. If `isAnew`, the repair starts here, and earlier records are
+   * A replica that has lost data goes through a "repair", during which it catches up without voting. This record then
+   * takes the place of each `Head`. The one with `isAnew` begins the repair, and all records before that one are
    * ignored.
    */
   | ({ readonly type: 'repairing'; readonly head: Head; readonly isAnew: boolean } & KnownVoters)
+  /** The repair is over, and the replica may vote again. */
   | { readonly type: 'repaired' }
   /** Has no effect. It is the last record in the journal while the replica is idle. */
   | { readonly type: 'mark' }
@@ -304,7 +320,7 @@ export type Durable =
 /** The first record of each journal segment. It holds all persistent state except the decided requests. */
 export interface Head {
   readonly type: 'head'
-  /** The voters. For a joining member, the voters that it was given in `introduced`. */
+  /** The voters. A member that is still joining has the list that it was given at startup. */
   readonly replicas: readonly NodeId[]
   readonly view: View
   /** The replica's view-change message for `view`, or undefined once that view has started. */
@@ -316,10 +332,13 @@ export interface Head {
   /** The replica's own checkpoint vote. */
   readonly checkpoint: Checkpoint | undefined
   readonly snapshot: Snapshot | undefined
+  /** The sequence number of the last decided request. */
   readonly decided: Sequence
   readonly executed: ExecutedState
   readonly voting: Voting | undefined
-  /** The initial membership, kept until the voters change, because a repair may need it. */
+  /**
+   * The cluster's initial membership, from which a repair can replay every request. It is kept until the voters change.
+   */
   readonly first: Membership | undefined
   /** The pre-prepares and certificates for sequence numbers after `decided`. */
   readonly slots: readonly HeadSlot[]
@@ -334,7 +353,9 @@ export interface KnownVoters {
 /** What a `Head` keeps of one undecided sequence number. */
 export interface HeadSlot {
   readonly sequence: Sequence
+  /** The pre-prepare that the replica accepted in the highest view. */
   readonly accepted: PrePrepare | undefined
   readonly prepared: PreparedCertificate | undefined
+  /** Every request that the replica has accepted for this sequence number, in any view. */
   readonly requests: readonly { readonly digest: Digest; readonly request: Request }[]
 }

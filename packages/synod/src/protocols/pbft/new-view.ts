@@ -11,18 +11,21 @@ import { decidedOf } from './state.ts'
 import { isPhaseSignedBy, newViewStatement, nullRequest, signedPhase } from './statements.ts'
 import { leaveView } from './view-change.ts'
 
-// §4.4: starting a new view. Once a quorum has sent view-change messages (`view-change.ts`), the new primary sends a
+// Starts a new view (§4.4 of the PBFT paper). Once a quorum has sent view-change messages, the new primary sends a
 // new-view message. It contains those messages, and a pre-prepare for every request that an earlier view may have
 // decided. Each backup repeats the primary's computation before it enters the view.
+//
+// While a replica waits for a view to start, `state.view` is already that view, and `state.changing` holds the
+// replica's own view-change message. The "null request" is a no-op that fills a sequence number.
 
 /**
  * The checkpoint at which a new view starts, and the requests that it must order again. Both are computed from the
  * view-change messages alone, so every replica can verify them.
  */
 export interface Inheritance {
-  /** The highest stable checkpoint in any of the view-change messages (min-s in the paper). */
+  /** The highest stable checkpoint in any of the view-change messages. */
   readonly stable: StableCheckpoint
-  /** The digest for each sequence number after that checkpoint, up to the highest prepared one (max-s). */
+  /** The digest for each sequence number after that checkpoint, up to the highest one that was prepared. */
   readonly digests: readonly Digest[]
 }
 
@@ -32,9 +35,7 @@ export interface Inheritance {
  * and every quorum includes one of them.
  */
 export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
-  const [first, ...rest] = viewChanges.map(({ stable }) => stable)
-  let stable: StableCheckpoint = first ?? { sequence: 0, digest: nullRequest, votes: [] }
-  for (const other of rest) if (other.sequence > stable.sequence) stable = other
+  const stable = highestStableCheckpoint(viewChanges)
 
   const chosen = new Map<Sequence, { readonly view: number; readonly digest: Digest }>()
   let last = stable.sequence
@@ -50,26 +51,36 @@ export function inheritanceOf(viewChanges: readonly ViewChange[]): Inheritance {
   return { stable, digests }
 }
 
+/** The highest stable checkpoint in the messages. Without any message, it is that of an empty cluster. */
+function highestStableCheckpoint(viewChanges: readonly ViewChange[]): StableCheckpoint {
+  const [first, ...rest] = viewChanges.map(({ stable }) => stable)
+  let stable: StableCheckpoint = first ?? { sequence: 0, digest: nullRequest, votes: [] }
+  for (const other of rest) if (other.sequence > stable.sequence) stable = other
+  return stable
+}
+
 /**
- * The new primary starts its view as soon as a quorum has requested it.
+ * On the new primary, starts the view once a quorum has sent view-change messages for it.
  *
- * Replicas that lost power may have forgotten a request for which a faulty replica holds a certificate, and a view that
- * inherits a lost request cannot make progress. The primary therefore waits up to one status interval for view-change
- * messages whose requests it has.
+ * Those messages name requests only by digest. A faulty replica may name a request that the honest replicas lost in a
+ * power failure, and a view that inherits a lost request cannot make progress. At first, the primary therefore uses
+ * only messages whose requests it has. It waits up to one status interval, a tick of its main timer, for a quorum of
+ * those.
  */
 export function beginView(pbft: PbftContext): void {
   const { state, env, options } = pbft
   const { view } = state
   if (state.changing === undefined || primaryOf(state, view) !== env.self) return
 
-  const requested = Object.values(state.viewChanges).filter((message) => message.view === view)
-  const complete = requested.filter((message) => hasRequests(pbft, message))
-  // Once the primary has stopped waiting in this view, it also uses messages whose requests it lacks.
-  const usable = state.waitedFor >= view ? requested : complete
+  const received = Object.values(state.viewChanges).filter((message) => message.view === view)
+  const withKnownRequests = received.filter((message) => hasRequests(pbft, message))
+  // `waitedFor` is the last view in which that wait ran out (`stopWaitingForOthers`). From then on, any message will
+  // do.
+  const usable = state.waitedFor >= view ? received : withKnownRequests
   if (usable.length < quorumOf(state)) return
 
-  // Prefer the messages whose requests this replica has.
-  const viewChanges = [...new Set([...complete, ...requested])].slice(0, quorumOf(state))
+  // Take exactly one quorum. The messages with known requests come first, and the set drops their second occurrence.
+  const viewChanges = [...new Set([...withKnownRequests, ...received])].slice(0, quorumOf(state))
 
   const { stable, digests } = inheritanceOf(viewChanges)
   const prePrepares = digests.map((digest, i) =>
@@ -92,19 +103,19 @@ function hasRequests({ state }: PbftContext, { prepared }: ViewChange): boolean 
 
 /** Called each status interval. If a quorum has requested the view, the primary stops waiting for the rest. */
 export function stopWaitingForOthers({ state }: PbftContext): void {
-  const requested = Object.values(state.viewChanges).filter(({ view }) => view === state.view)
-  if (state.changing !== undefined && requested.length >= quorumOf(state)) state.waitedFor = state.view
+  const received = Object.values(state.viewChanges).filter(({ view }) => view === state.view)
+  if (state.changing !== undefined && received.length >= quorumOf(state)) state.waitedFor = state.view
 }
 
 /** Handles a new-view message, sent by the primary or forwarded by any replica. */
 export function onNewView(pbft: PbftContext, message: NewView): void {
   const { state } = pbft
   const isAwaited = state.changing !== undefined && message.view === state.view
-  if ((message.view > state.view || isAwaited) && isNewView(pbft, message)) enterView(pbft, message)
+  if ((message.view > state.view || isAwaited) && isValidNewView(pbft, message)) enterView(pbft, message)
 }
 
 /** Checks that the message has valid view-change messages from a quorum, and that its pre-prepares follow from them. */
-function isNewView(pbft: PbftContext, message: NewView): boolean {
+function isValidNewView(pbft: PbftContext, message: NewView): boolean {
   const { state, env, options } = pbft
   const { view, viewChanges, prePrepares } = message
   const primary = primaryOf(state, view)
@@ -131,6 +142,7 @@ function isNewView(pbft: PbftContext, message: NewView): boolean {
 function enterView(pbft: PbftContext, newView: NewView): void {
   const { state } = pbft
   record(pbft, { type: 'newView', newView })
+  // Reset the timers and measurements of the previous view.
   leaveView(pbft)
 
   const { stable } = inheritanceOf(newView.viewChanges)
@@ -138,14 +150,16 @@ function enterView(pbft: PbftContext, newView: NewView): void {
   proposeInherited(pbft)
 }
 
-/** Processes the new-view message's pre-prepares like any others. Also called after a restart. */
+/** Processes the new-view message's pre-prepares like any others. Also called after a restart or a repair. */
 export function proposeInherited(pbft: PbftContext): void {
   const { state } = pbft
   if (state.newView === undefined || state.changing !== undefined || !mayVote(state, pbft.env.self)) return
 
+  // Recompute the highest sequence number that has a pre-prepare in this view.
   state.lastOrdered = state.stable.sequence
   for (const prePrepare of state.newView.prePrepares) {
     const { sequence, view } = prePrepare
+    // Skip what a stable checkpoint covers, and what this replica accepted before it restarted.
     const isPending = sequence > state.stable.sequence && state.slots[sequence]?.accepted?.view !== view
     if (isPending) propose(pbft, prePrepare)
     state.lastOrdered = Math.max(state.lastOrdered, sequence)

@@ -11,7 +11,8 @@ export interface PbftOptions {
    */
   readonly instance: string
   /**
-   * Number of requests between checkpoints (K in the paper). A smaller value costs more signatures. A larger value
+   * Number of requests between checkpoints (K in the paper). At a checkpoint, each replica signs the digest of its
+   * state, and the checkpoint is "stable" once a quorum has. A smaller value costs more signatures. A larger value
    * makes view changes slower, because they order everything after the last stable checkpoint again. Default: 32.
    */
   readonly checkpointInterval: number
@@ -37,8 +38,9 @@ export interface PbftOptions {
    */
   readonly statusInterval: Milliseconds
   /**
-   * If true, the view changes without a waiting request in two cases: a quorum has not heard from the primary for the
-   * view-change timeout, or a quorum has restarted and cannot vote in this view. Default: false.
+   * Normally backups replace the primary only while a request is waiting. If true, they also do so in two other cases:
+   * a quorum has not heard from the primary for the view-change timeout, or a quorum has restarted and cannot vote in
+   * the current view, because it may have forgotten votes. Default: false.
    */
   readonly fastFailover?: boolean
   /**
@@ -54,16 +56,17 @@ export interface PbftOptions {
   readonly maxMessageBytes: number
   /**
    * Number of requests between snapshots. All replicas take a snapshot at the first checkpoint after this many
-   * requests, or after `snapshotBytes` bytes of requests. A replica that lags further behind installs a snapshot that f
-   * + 1 replicas attest to. Default: 12,800.
+   * requests, or after `snapshotBytes` bytes of requests. A replica that lags further behind installs a peer's
+   * snapshot, once more replicas attest to it than may be faulty. Default: 12,800.
    */
   readonly snapshotInterval: number
   /** Total size of the requests between snapshots, in bytes. See `snapshotInterval`. Default: 256 MiB. */
   readonly snapshotBytes: number
   /**
-   * Validates the metadata (`text`) that a member publishes to replace its current metadata (`known`). Return true if
-   * the rest of the replica can parse it and it changes nothing that other members have consented to. Rejected metadata
-   * is ignored. By default, any text is accepted.
+   * Each member publishes metadata about itself, such as its address, which is called its "contact". This function
+   * validates new metadata (`text`) that is to replace the member's current metadata (`known`). Return true if the rest
+   * of the replica can parse it and it changes nothing that other members have consented to. Rejected metadata is
+   * ignored. By default, any text is accepted.
    */
   readonly isContact?: (text: string, known: string | undefined) => boolean
   /**
@@ -74,9 +77,9 @@ export interface PbftOptions {
   /** The current voters, for a replica that is joining a running cluster. They are stored at bootstrap. */
   readonly introduced?: readonly NodeId[]
   /**
-   * @internal Only for the simulator's replay files of format versions 2 and 3. Backups then blame the primary for
-   * requests that they have not forwarded to it, as they did when those files were recorded. This lets a faulty member
-   * depose honest primaries.
+   * @internal Makes backups blame the primary even for requests that they have not forwarded to it, which lets a faulty
+   * member depose honest primaries. Old versions did that. Only the simulator sets this, to replay the runs that those
+   * versions recorded (replay files of format versions 2 and 3).
    */
   readonly blamesUnforwarded?: boolean
 }
@@ -91,7 +94,7 @@ export const defaultPbftOptions: PbftOptions = {
   statusInterval: 100,
   commitDelay: 0,
   maxMessageBytes: 1024 * 1024,
-  snapshotInterval: 100 * 128,
+  snapshotInterval: 12_800,
   snapshotBytes: 256 * 1024 * 1024,
 }
 
@@ -123,13 +126,14 @@ export function checkOptions(options: PbftOptions): void {
     )
 }
 
-/** Four replicas tolerate one fault. Above thirteen, the n² messages per request become too expensive. */
+/** The fewest replicas of a new cluster: four, which tolerate one fault. */
 export const replicasMin: number = byzantineFaults.initialMembers.min
+/** The most replicas: thirteen. Each request takes about n² messages, which becomes too expensive above that. */
 export const replicasMax: number = byzantineFaults.initialMembers.max
 
-/** Throws a `RangeError` unless there are from `least` to `replicasMax` replicas, all with different names. */
-export function checkReplicas(replicas: readonly string[], least: number = replicasMin): void {
-  if (replicas.length < least || replicas.length > replicasMax)
-    throw new RangeError(`PBFT: needs ${least} to ${replicasMax} replicas, not ${replicas.length}`)
+/** Throws a `RangeError` unless there are from `minimum` to `replicasMax` replicas, all with different names. */
+export function checkReplicas(replicas: readonly string[], minimum: number = replicasMin): void {
+  if (replicas.length < minimum || replicas.length > replicasMax)
+    throw new RangeError(`PBFT: needs ${minimum} to ${replicasMax} replicas, not ${replicas.length}`)
   if (new Set(replicas).size !== replicas.length) throw new RangeError('PBFT: the replicas must have different names')
 }

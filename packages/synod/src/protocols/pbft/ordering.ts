@@ -9,20 +9,28 @@ import { requestOf } from './requests.ts'
 import { decidedOf, entryAt, slotAt, type PbftState, type Slot } from './state.ts'
 import { isPhaseSignedBy, nullRequest, signedPhase } from './statements.ts'
 
-// §4.2, the three phases of normal operation:
-// 1. Pre-prepare. The primary assigns the next sequence number to a request (`orderRequests`).
+// The three phases in which PBFT normally orders a request (§4.2 of the paper):
+// 1. Pre-prepare. The primary assigns the next sequence number to the request (`orderRequests`).
 // 2. Prepare. A backup that accepts the pre-prepare tells all replicas (`onPrePrepare`, `acceptProposed`).
 // 3. Commit. A replica with the pre-prepare and quorum − 1 prepares tells all replicas (`proceedWithPrepares`).
 //
-// A quorum of commits decides the request (`onCommit`). Pre-prepare and prepare order requests within a view. Prepare
-// and commit preserve that order across view changes. A "slot" is the replica's state for one sequence number.
+// A quorum of commits decides the request (`onCommit`). The first two phases order requests within a view, and the
+// third preserves that order across view changes.
 //
-// Two kinds of number appear here. `sequence` is a position in the common order, while `command.sequence` numbers the
-// requests of one member, their "origin".
+// Terms:
+// - A "sequence number" is a position in the common order, and a "slot" is the replica's state for one of them.
+// - A "request number", `command.sequence`, counts the requests of one member, which is called their "origin".
+// - A member may "pipeline": send requests behind its oldest one. The oldest is in `state.waiting`, and the others are
+//   in `state.queues`.
+// - The "null request" is a no-op that only fills a sequence number.
+// - `state.changing` is set during a view change, and `state.repair` while the replica recovers from a loss of data.
+//
+// `record` changes the persistent state and writes the change to disk. Messages that are sent afterwards wait for that
+// write, unless they are sent "ahead". `recordLater` puts the write off until the next `record`.
 
 /**
- * Whether the sequence number is between the watermarks h and H. Nothing outside them is ordered or stored, so a faulty
- * replica cannot exhaust sequence numbers or memory.
+ * Whether the sequence number is in the window, the limited range after the latest stable checkpoint. Nothing outside
+ * it is ordered or stored, so a faulty replica cannot exhaust sequence numbers or memory.
  */
 export function isInWindow({ state, options }: PbftContext, sequence: Sequence): boolean {
   const { stable, next } = state
@@ -38,29 +46,34 @@ export function orderRequests(pbft: PbftContext): void {
 
   for (const [origin, { request, digest }] of Object.entries(state.waiting)) {
     if (!isInWindow(pbft, state.lastOrdered + 1)) return
-    if (orderedOf(state, origin).length === 0) order(pbft, digest, request)
+    const hasRequestInProgress = orderedRequestNumbers(state, origin).length > 0
+    if (!hasRequestInProgress) assignSequence(pbft, digest, request)
   }
 
   for (const origin in state.queues) orderQueue(pbft, origin)
 
   // A membership change needs the checkpoint at `state.filled`. If clients are idle, null requests lead up to it.
   while (state.lastOrdered < state.filled && isInWindow(pbft, state.lastOrdered + 1))
-    order(pbft, nullRequest, undefined)
+    assignSequence(pbft, nullRequest, undefined)
 }
 
 /** Orders a member's pipelined requests, each only after its predecessor. */
 function orderQueue(pbft: PbftContext, origin: NodeId): void {
   const { state, options } = pbft
-  let last = Math.max(0, ...orderedOf(state, origin))
+  let lastNumber = Math.max(0, ...orderedRequestNumbers(state, origin))
 
   for (const { request, digest, after } of queueOf(state, origin)) {
-    if (request.command.sequence <= last) continue
-    // Stop if the request's predecessor (`after`) has not been ordered. Also leave the last checkpoint interval of the
-    // window to requests that are not pipelined. A backup's window may be one checkpoint behind ours, too.
-    if (after > last || !isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
+    if (request.command.sequence <= lastNumber) continue
 
-    order(pbft, digest, request, after)
-    last = request.command.sequence
+    const isPredecessorOrdered = after <= lastNumber
+    if (!isPredecessorOrdered) return
+
+    // Keep the last checkpoint interval of the window free for requests that are not pipelined. This also allows for a
+    // backup whose window is one checkpoint behind ours.
+    if (!isInWindow(pbft, state.lastOrdered + 1 + options.checkpointInterval)) return
+
+    assignSequence(pbft, digest, request, after)
+    lastNumber = request.command.sequence
   }
 }
 
@@ -68,14 +81,14 @@ function orderQueue(pbft: PbftContext, origin: NodeId): void {
  * Assigns the next sequence number, and sends the pre-prepare once it is durable. `request` is undefined for the null
  * request. For a pipelined request, `after` is the number of its member's previous one.
  */
-function order(pbft: PbftContext, digest: Digest, request: Request | undefined, after?: number): void {
+function assignSequence(pbft: PbftContext, digest: Digest, request: Request | undefined, after?: number): void {
   const { state, env } = pbft
   const sequence = state.lastOrdered + 1
   const prePrepare = signedPhase(pbft, 'prePrepare', { view: state.view, sequence, digest })
   state.lastOrdered = sequence
   record(pbft, { type: 'prePrepared', prePrepare, request })
 
-  // Backups already have other members' requests, which those members sent to all replicas.
+  // Other members send their requests to all replicas themselves. Our own request travels with its pre-prepare.
   const ownRequests: Request[] = []
   if (request?.command.origin === env.self) ownRequests.push(after === undefined ? request : { ...request, after })
   for (const id of state.replicas) {
@@ -88,14 +101,15 @@ function order(pbft: PbftContext, digest: Digest, request: Request | undefined, 
 
 /** Whether this request, or a newer one that makes it obsolete, is ordered in this view. */
 export function isOrdered(state: PbftState, { command }: Request): boolean {
-  return orderedOf(state, command.origin).some((sequence) => sequence >= command.sequence)
+  return orderedRequestNumbers(state, command.origin).some((number) => number >= command.sequence)
 }
 
 /** The numbers of this member's requests that are ordered in this view, but not executed. */
-export function orderedOf(state: PbftState, origin: NodeId): number[] {
+export function orderedRequestNumbers(state: PbftState, origin: NodeId): number[] {
   const ordered: number[] = []
   for (let sequence = decidedOf(state) + 1; sequence <= state.lastOrdered; sequence++) {
     const slot = state.slots[sequence]
+    // A pre-prepare is first `proposed`, and becomes `accepted` once the replica has stored its request.
     const prePrepare = slot?.proposed ?? slot?.accepted
     if (prePrepare?.view !== state.view) continue
 
@@ -111,8 +125,9 @@ export function onPrePrepare(pbft: PbftContext, message: PrePrepare, from: NodeI
   const { view, sequence } = message
   if (state.changing !== undefined || view !== state.view || from !== primaryOf(state, view)) return
   if (from === pbft.env.self || !isInWindow(pbft, sequence)) return
-  // Before its restart, this replica may have prepared another request for this sequence number.
-  if (covers(state.forgotten, message)) return
+
+  // Before its restart, this replica may have sent a prepare for another request in the `forgotten` range.
+  if (isInRange(state.forgotten, message)) return
 
   const slot = slotAt(state, sequence)
   if (slot.accepted?.view === view || slot.proposed?.view === view) return
@@ -129,16 +144,16 @@ export function propose(pbft: PbftContext, prePrepare: PrePrepare): void {
   state.lastOrdered = Math.max(state.lastOrdered, sequence)
   acceptProposed(pbft, sequence)
 
-  // Fetch a missing request now. A faulty member may have sent it only to the primary, and all later requests would
-  // otherwise wait for the next status interval.
-  const isMissing = state.slots[sequence]?.proposed !== undefined
+  // If the pre-prepare could not be accepted, fetch its request now. A faulty member may have sent the request only to
+  // the primary, and all later requests would be held up until our next periodic fetch.
+  const isStillPending = state.slots[sequence]?.proposed !== undefined
   const primary = primaryOf(state, view)
-  if (isMissing && primary !== env.self) env.sendAhead(primary, { type: 'fetchRequest', sequence, digest })
+  if (isStillPending && primary !== env.self) env.sendAhead(primary, { type: 'fetchRequest', sequence, digest })
 }
 
 /**
- * Accepts the pre-prepare if the replica has its request. A replica that prepared a request without having it could not
- * forward it, so the request could be lost with the last replica that has it.
+ * Accepts the slot's proposed pre-prepare, provided that the replica has the request and room to store it. A replica
+ * that voted for a request without having it could not pass it on, so a decided request could be lost.
  */
 export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const { state, env } = pbft
@@ -156,8 +171,9 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   const prePrepare = slot.proposed
   slot.proposed = undefined
 
-  // We have already learned a different decision from other replicas' commits, so the primary is faulty. This can
-  // happen even in a new-view message, if the primary starts its view twice with different view-change messages.
+  // Other replicas' commits may already have decided another request here. The primary is then faulty, and gets no
+  // vote. Even a new-view message can cause this, if the primary starts its view twice with different view-change
+  // messages.
   const decidedDigest = entryAt(state, sequence)?.certificate.digest
   if (decidedDigest !== undefined && decidedDigest !== digest) return
 
@@ -167,27 +183,29 @@ export function acceptProposed(pbft: PbftContext, sequence: Sequence): void {
   proceedWithPrepares(pbft, sequence, slot)
 }
 
-// Not in the paper: a prepare is sent before it is on disk, which saves one sync before the commit. After a power
-// failure the replica may have forgotten the prepare, and must not send one for a different request. It therefore first
-// persists the range of sequence numbers that it will vote on. After a restart, it repeats only the votes that it
-// remembers in that range.
+// Unlike in the paper, a prepare is sent before it is on disk, which saves one sync. After a power failure, the replica
+// may then have forgotten the prepare, and must not send one for a different request. So it first records a whole range
+// of sequence numbers in which it may vote. The state has three such ranges:
+// - `voting` is the latest range that was recorded.
+// - `promised` is the latest range that is known to have reached the disk.
+// - `forgotten` is the range that was on disk at startup. There, the replica only repeats votes that it remembers.
 
 /** Whether the proposal is within this range of votes: in the same view, and at or below its last sequence number. */
-function covers(voting: Voting | undefined, { view, sequence }: Proposal): boolean {
+function isInRange(voting: Voting | undefined, { view, sequence }: Proposal): boolean {
   return voting?.view === view && sequence <= voting.through
 }
 
 /** One `voting` record covers all sequence numbers up to the next checkpoint. */
-function votingFor({ options }: PbftContext, { view, sequence }: Proposal): Voting {
+function votingRangeFor({ options }: PbftContext, { view, sequence }: Proposal): Voting {
   return { view, through: checkpointFrom(sequence, options.checkpointInterval) }
 }
 
 /** Sends the prepare to all replicas. It waits for the disk only until its range is known to be durable. */
 function sendPrepare(pbft: PbftContext, prepare: Prepare): void {
   const { state } = pbft
-  if (!covers(state.voting, prepare)) record(pbft, { type: 'voting', ...votingFor(pbft, prepare) })
-  // `state.voting` is the range that has been recorded, and `state.promised` is the part that has reached the disk.
-  const when = covers(state.promised, prepare) ? 'ahead' : 'durable'
+  if (!isInRange(state.voting, prepare)) record(pbft, { type: 'voting', ...votingRangeFor(pbft, prepare) })
+
+  const when = isInRange(state.promised, prepare) ? 'ahead' : 'durable'
   for (const id of state.replicas) sendTogether(pbft, id, [prepare], when)
 }
 
@@ -203,24 +221,28 @@ export function onPrepare(pbft: PbftContext, message: Prepare, from: NodeId): vo
 
   // Our own prepare arrives only after the `voting` record is durable, so later prepares in this range need not wait
   // for the disk.
-  if (from === pbft.env.self && !covers(state.promised, message)) state.promised = votingFor(pbft, message)
+  if (from === pbft.env.self && !isInRange(state.promised, message)) state.promised = votingRangeFor(pbft, message)
 
   if (view < state.view || from === primaryOf(state, view) || !isInWindow(pbft, sequence)) return
 
   const slot = slotAt(state, sequence)
-  if (slot.prepared?.view === view || (slot.prepares[from]?.view ?? -1) >= view) return
-  if (!isVoteOf(pbft, 'prepare', message, from)) return
+  const isAlreadyPrepared = slot.prepared?.view === view
+  const isRepeatedOrOlder = (slot.prepares[from]?.view ?? -1) >= view
+  if (isAlreadyPrepared || isRepeatedOrOlder) return
+  if (!isAuthentic(pbft, 'prepare', message, from)) return
 
   slot.prepares[from] = message
   proceedWithPrepares(pbft, sequence, slot)
 }
 
-/** A replica's messages to itself need no signature check. */
-function isVoteOf(pbft: PbftContext, phase: 'prepare' | 'commit', message: Prepare | Commit, from: NodeId): boolean {
+/** Whether the vote really comes from `from`. A replica's messages to itself need no signature check. */
+function isAuthentic(pbft: PbftContext, phase: 'prepare' | 'commit', message: Prepare | Commit, from: NodeId): boolean {
   return from === pbft.env.self || isPhaseSignedBy(pbft, phase, message, from, message.signature)
 }
 
-/** Sends the commit once prepared(m, v, n) holds: the replica has the pre-prepare and quorum − 1 matching prepares. */
+/**
+ * Sends the commit once the request is "prepared": the replica has the pre-prepare and quorum − 1 matching prepares.
+ */
 function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot): void {
   const { state } = pbft
   const { accepted } = slot
@@ -235,24 +257,27 @@ function proceedWithPrepares(pbft: PbftContext, sequence: Sequence, slot: Slot):
 }
 
 /**
- * Sends the commit immediately to the request's origin, where a client is waiting, and to the primary, which orders
- * that member's next waiting request only after this one. Other replicas get it with the next message, or after
- * `commitDelay`.
+ * Sends the commit to the replicas that need it now: this one, the request's origin, where a client is waiting, and the
+ * primary, which orders that member's next request only after this one.
+ *
+ * To save messages, the other replicas get it later. They are listed in `state.unsaid` until the commit is durable. The
+ * commit then waits in `state.heldBack` for the next message to each of them, or until `commitDelay` has passed.
  */
 function sendCommit(pbft: PbftContext, commit: Commit): void {
   const { state, env, options } = pbft
   const origin = requestOf(state, commit.sequence, commit.digest)?.command.origin
-  const isAwaited = (id: NodeId): boolean => [env.self, origin, primaryOf(state, state.view)].includes(id)
-  const immediate = state.replicas.filter((id) => options.commitDelay === 0 || isAwaited(id))
+  const needsItNow = (id: NodeId): boolean => [env.self, origin, primaryOf(state, state.view)].includes(id)
+  const immediate = state.replicas.filter((id) => options.commitDelay === 0 || needsItNow(id))
 
   for (const id of immediate) sendTogether(pbft, id, [commit])
-  // Note who is still owed this commit. `holdBackCommit` queues it for them once it is durable.
   if (immediate.length < state.replicas.length)
     state.unsaid[commit.sequence] = state.replicas.filter((id) => !immediate.includes(id))
 }
 
-/** Our own commit arrives only after the prepared certificate is durable. Queues it for the remaining replicas. */
-function holdBackCommit({ state, env, options }: PbftContext, commit: Commit): void {
+/**
+ * Called when our own commit comes back to us, which shows that it is durable. Queues it for the remaining replicas.
+ */
+function queueCommitForOthers({ state, env, options }: PbftContext, commit: Commit): void {
   const others = state.unsaid[commit.sequence] ?? []
   delete state.unsaid[commit.sequence]
 
@@ -270,19 +295,20 @@ export function sendHeldBack(pbft: PbftContext): void {
 }
 
 /**
- * Checks for committed-local(m, v, n): matching commits from a quorum. They prove the decision even to a replica that
- * has not prepared the request, or that is waiting for a later view.
+ * Collects commits until a quorum of them match. Those prove the decision, even to a replica that has not prepared the
+ * request, or that is waiting for a later view.
  */
 export function onCommit(pbft: PbftContext, message: Commit, from: NodeId): void {
   const { state } = pbft
   const { view, sequence, digest } = message
-  if (from === pbft.env.self) holdBackCommit(pbft, message)
+  if (from === pbft.env.self) queueCommitForOthers(pbft, message)
 
   if (!isInWindow(pbft, sequence) || sequence <= decidedOf(state)) return
 
   const slot = slotAt(state, sequence)
-  if (slot.committed !== undefined || (slot.commits[from]?.view ?? -1) >= view) return
-  if (!isVoteOf(pbft, 'commit', message, from)) return
+  const isRepeatedOrOlder = (slot.commits[from]?.view ?? -1) >= view
+  if (slot.committed !== undefined || isRepeatedOrOlder) return
+  if (!isAuthentic(pbft, 'commit', message, from)) return
 
   slot.commits[from] = message
   const commits = matchingSignatures(slot.commits, message, quorumOf(state))
@@ -296,6 +322,7 @@ function matchingSignatures(
   count: number,
 ): readonly Signed[] | undefined {
   const signatures: Signed[] = []
+  // A cluster with a single replica needs no prepares.
   if (count === 0) return signatures
 
   for (const signer in votes) {

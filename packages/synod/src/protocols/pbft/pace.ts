@@ -1,11 +1,15 @@
+import type { NodeId } from '../../core/index.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { primaryOf } from './quorums.ts'
-import { transitIntervals } from './slow-links.ts'
+import { distanceIntervals } from './slow-links.ts'
 import type { PbftState } from './state.ts'
 
-// Not in the paper, where backups suspect the primary only after a full timeout. A primary that responds just before
-// each timeout could slow every request forever. Backups therefore compare request latency with the latency under other
-// primaries.
+// Detects a primary that is slow on purpose. In the PBFT paper, backups suspect the primary only after a full timeout,
+// so a primary that responds just before each timeout could slow every request forever. Here, backups also measure how
+// long requests wait, and compare that with the waits under other primaries. If the whole cluster has become slow, the
+// next primaries measure as slow too, so the comparison causes at most one needless view change for each replica.
+//
+// Time is counted in status intervals, the period of the replica's main timer.
 
 /** Number of decisions per measurement. */
 const decisionsPerSample = 8
@@ -15,36 +19,51 @@ const slowdownMax = 4
 const toleranceIntervals = 3
 
 /**
- * Returns whether the primary should be replaced. Called each status interval, with the number of requests that were
- * `decided` in it.
- *
- * Each call adds the number of waiting requests to `pace.waited`. That sum, divided by the number of decisions, is the
- * average wait of a request in intervals (Little's law). If the whole cluster has become slow, the next primaries
- * measure as slow too, so this costs at most one view change for each replica.
+ * Called each status interval, with the number of requests that were decided in it. Returns whether the primary should
+ * be replaced.
  */
-export function isPrimarySlow(pbft: PbftContext, decided: number): boolean {
-  const { state, env } = pbft
+export function isPrimarySlow(pbft: PbftContext, newDecisions: number): boolean {
+  const { state } = pbft
   const { pace } = state
 
-  for (const [id, { ageAtPrimary, request }] of Object.entries(state.waiting)) {
-    // Our uplink may be delaying our own requests, and a faulty member may withhold its request from the primary.
-    if (id === env.self || ageAtPrimary === undefined) continue
-    if (ageAtPrimary >= transitIntervals(pbft, request)) pace.waited++
-  }
-  pace.decided += decided
+  // Every request that is waiting now has waited for one more interval.
+  pace.waited += countWaitingForPrimary(pbft)
+  pace.decided += newDecisions
   if (pace.decided < decisionsPerSample) return false
 
+  // The sample is complete. Compute the average wait of a request, and begin the next sample.
   const wait = pace.waited / pace.decided
   forgetPace(state)
 
   const primary = primaryOf(state, state.view)
   state.waits[primary] = wait
 
-  const otherWaits = Object.entries(state.waits).flatMap(([id, other]) => (id === primary ? [] : [other]))
-  const sorted = otherWaits.toSorted((a, b) => a - b)
-  // Until another primary has been measured, only the tolerance applies.
-  const median = sorted[Math.floor(sorted.length / 2)] ?? 0
+  const median = medianWaitOfOthers(state, primary)
   return wait > slowdownMax * median + toleranceIntervals
+}
+
+/** Counts the waiting requests whose delay can be blamed on the primary. */
+function countWaitingForPrimary(pbft: PbftContext): number {
+  const { state, env } = pbft
+  let count = 0
+
+  for (const [id, { ageAtPrimary, request }] of Object.entries(state.waiting)) {
+    // Our own request may be delayed by our own uplink.
+    if (id === env.self) continue
+    // The primary is not known to have this request, and a faulty member may be withholding it.
+    if (ageAtPrimary === undefined) continue
+
+    // The first intervals of a wait are explained by the distance between the replicas.
+    if (ageAtPrimary >= distanceIntervals(pbft, request)) count++
+  }
+  return count
+}
+
+/** The median of the average waits under the other primaries, or 0 if no other primary has been measured. */
+function medianWaitOfOthers(state: PbftState, primary: NodeId): number {
+  const otherWaits = Object.entries(state.waits).flatMap(([id, wait]) => (id === primary ? [] : [wait]))
+  const sorted = otherWaits.toSorted((a, b) => a - b)
+  return sorted[Math.floor(sorted.length / 2)] ?? 0
 }
 
 /** Restarts the measurement, for example in a new view. */

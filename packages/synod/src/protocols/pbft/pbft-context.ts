@@ -20,6 +20,10 @@ import type { PbftOptions } from './options.ts'
 import { primaryOf } from './quorums.ts'
 import { decidedOf, type PbftState } from './state.ts'
 
+// The context that every part of the PBFT replica works on, and the helpers with which they write records and send
+// messages. There are two ways to send. `env.send` holds a message until all earlier records are on disk, and
+// `env.sendAhead` sends it at once.
+
 /**
  * The effects that a `Pbft` replica needs from its caller: messages, timers, storage, signatures, digests, and
  * callbacks for decisions, reads, leadership, membership and snapshots.
@@ -42,11 +46,11 @@ export interface PbftContext {
 }
 
 /**
- * Changes persistent state at run time. The change is computed from the record, so replaying the journal yields the
- * same state.
+ * Applies a record to the state, and writes it to the journal. All persistent state is changed this way, so replaying
+ * the journal yields the same state.
  */
-export function record(pbft: PbftContext, durable: Durable): void {
-  recordLater(pbft, durable)
+export function record(pbft: PbftContext, change: Durable): void {
+  recordLater(pbft, change)
   writeRecords(pbft)
 }
 
@@ -54,41 +58,54 @@ export function record(pbft: PbftContext, durable: Durable): void {
  * Like `record`, for changes that no message depends on. The record is written with the next one, which saves a sync,
  * but a restart may lose it.
  */
-export function recordLater(pbft: PbftContext, durable: Durable): void {
+export function recordLater(pbft: PbftContext, change: Durable): void {
   const { state } = pbft
   const { configuration, membership } = state
 
-  assertForward(state, durable)
-  fold(pbft, durable)
-  state.unwritten.push(durable)
+  // Check that the record contradicts nothing that we have sent, and then apply it.
+  assertForward(state, change)
+  fold(pbft, change)
+  state.unwritten.push(change)
 
-  // The record may have started the next configuration.
-  if (state.configuration === configuration) return
-  writeRecords(pbft)
-  followConfiguration(pbft, membership)
+  // The record may have completed a change of voters, which increments `configuration`.
+  if (state.configuration !== configuration) {
+    writeRecords(pbft)
+    resetForNewVoters(pbft, membership)
+  }
 }
 
 /** Writes all records queued by `recordLater`. */
 export function writeRecords({ state, env }: PbftContext): void {
-  for (const durable of state.unwritten.splice(0)) env.persist(durable)
+  for (const change of state.unwritten.splice(0)) env.persist(change)
 }
 
 /** Resets volatile state after the voters have changed. `former` is the previous membership. */
-function followConfiguration({ state, env }: PbftContext, former: Membership): void {
+function resetForNewVoters({ state, env }: PbftContext, former: Membership): void {
   const decided = decidedOf(state)
 
+  // Stop timing and suspecting the old primary.
   state.awaited = undefined
   env.clearTimer('viewChange')
   state.suspectsPrimary = undefined
   state.silentIntervals = undefined
+  state.failedViews = 0
+
+  // Keep talking to the former members until a quorum of the new voters has stored the change. `crossed` lists those
+  // that have.
   state.former = former
-  // Forget the votes, reports and timeouts of the old voters. `state.ts` describes each field.
-  Object.assign(state, { failedViews: 0, crossed: [], viewChanges: {}, checkpoints: {}, missing: [], claims: {} })
+  state.crossed = []
+
+  // Forget the old voters' votes and progress reports (`claims`), and the requests that we were fetching for them.
+  state.viewChanges = {}
+  state.checkpoints = {}
+  state.missing = []
+  state.claims = {}
   state.lastOrdered = decided
 
+  // Drop the waiting requests of removed members. The others are not known to have reached the new primary.
   for (const origin of Object.keys(state.waiting)) if (!isMember(state, origin)) delete state.waiting[origin]
-  // The new configuration may have another primary.
   for (const waiting of Object.values(state.waiting)) waiting.ageAtPrimary = undefined
+
   // Reads in progress must collect their responses again, from the new voters.
   for (const pending of state.reads) pending.answers = {}
 
@@ -104,18 +121,20 @@ export function multicast({ state, env }: PbftContext, message: Message): void {
 }
 
 /**
- * Sends messages to one replica in a single frame, along with any commits delayed for it. They are sent once all
- * earlier records are durable, or immediately if `when` is `'ahead'`.
+ * Sends messages to one replica in as few frames as possible. They are sent once all earlier records are durable, or
+ * immediately if `when` is `'ahead'`.
+ *
+ * To save frames, commits that are not urgent wait in `state.heldBack` for the next message, so they are included.
  */
 export function sendTogether(
   { state, env }: PbftContext,
   to: NodeId,
-  added: readonly SingleMessage[],
+  newMessages: readonly SingleMessage[],
   when: 'durable' | 'ahead' = 'durable',
 ): void {
-  const held = state.heldBack[to]
-  const messages = held === undefined ? added : [...held, ...added]
-  if (held !== undefined) delete state.heldBack[to]
+  const delayedCommits = state.heldBack[to]
+  const messages = delayedCommits === undefined ? newMessages : [...delayedCommits, ...newMessages]
+  if (delayedCommits !== undefined) delete state.heldBack[to]
 
   for (let start = 0; start < messages.length; start += bundleMax) {
     // Most calls have a single message, which needs no copy.
@@ -134,6 +153,7 @@ export function sendTogether(
  * taken over.
  */
 export function followersOf({ membership, replicas, former }: PbftState): readonly NodeId[] {
+  // Usually there are only voters. A membership is "joint" while it lists both the old and the new voters.
   if (former === undefined && membership.learners.length === 0 && !isJoint(membership)) return replicas
 
   const formerMembers = former === undefined ? [] : membersOf(former)

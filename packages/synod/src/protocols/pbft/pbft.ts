@@ -42,13 +42,16 @@ import { askForView, onViewChange, onViewChangeTimeout } from './view-change.ts'
 import { onVouch } from './vouchers.ts'
 
 /** Messages that only voters exchange. */
-const voteTypes: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'commit', 'checkpoint', 'viewChange'])
-/**
- * Messages that lead a replica to vote, and are therefore ignored during a repair. Commits and checkpoints only report
- * decisions.
- */
-const callsForVote: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'viewChange'])
-/** Messages that are also accepted from learners and removed voters. */
+const voterOnlyTypes: ReadonlySet<Message['type']> = new Set([
+  'prePrepare',
+  'prepare',
+  'commit',
+  'checkpoint',
+  'viewChange',
+])
+/** Messages to which a replica responds with a vote of its own. Commits and checkpoints only report decisions. */
+const typesThatCallForVote: ReadonlySet<Message['type']> = new Set(['prePrepare', 'prepare', 'viewChange'])
+/** Messages that are also accepted from followers: learners, and voters that have just been removed. */
 const followerTypes: ReadonlySet<Message['type']> = new Set([
   'request',
   'status',
@@ -100,6 +103,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return segmentHeadOf(this.state)
   }
 
+  /** Returns a record that has no effect. It is the last record in the journal while the replica is idle. */
   mark(): Durable {
     return { type: 'mark' }
   }
@@ -114,10 +118,12 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     lose(this.state)
   }
 
+  /** Writes the records of decisions that were put off to save a disk sync. */
   persistDecided(): void {
     writeRecords(this)
   }
 
+  /** For disaster recovery: returns the commands that can be saved from this replica alone. */
   salvage(): SalvagedLog {
     return salvage(this)
   }
@@ -133,17 +139,27 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
       reportDecision(this, sequence)
       takeSnapshotIfDue(this, sequence)
     }
+    // The status timer compares with this number to see whether the replica is making progress.
     state.decidedBefore = decidedOf(state)
 
-    // Resume ordering where the journal ends. Prepares in the `voting` range may have been sent without being stored.
+    this.resumeOrdering()
+    env.setTimer('status', options.statusInterval, options.statusInterval)
+    env.led(this.status.leader, state.view)
+  }
+
+  /** Continues the current view where the journal ends. */
+  private resumeOrdering(): void {
+    const { state } = this
+
+    // Within the range `voting`, the replica sends prepares before they are on disk. It may have forgotten some of
+    // those, so it must not accept any new pre-prepare in that range.
     state.forgotten = state.voting
+
+    // Find the highest sequence number that has a pre-prepare in this view, in the new-view message or in a slot.
     state.lastOrdered = state.stable.sequence
     proposeInherited(this)
     for (const [sequence, { accepted }] of Object.entries(state.slots))
       if (accepted?.view === state.view) state.lastOrdered = Math.max(state.lastOrdered, Number(sequence))
-
-    env.setTimer('status', options.statusInterval, options.statusInterval)
-    env.led(this.status.leader, state.view)
   }
 
   /**
@@ -154,10 +170,12 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
    * because the replica is waiting for a larger batch. Try again later.
    */
   propose(command: Command): boolean {
-    if (!this.canPipeline(command.bytes.length) && isGathering(this, command)) return false
+    const waitsForLargerBatch = !this.canPipeline(command.bytes.length) && isGathering(this, command)
+    if (waitsForLargerBatch) return false
     return this.request(command, 'operations')
   }
 
+  /** Whether a command of this size may be proposed while this replica's previous one is still in flight. */
   canPipeline(bytes: number): boolean {
     return canPipeline(this, bytes)
   }
@@ -168,6 +186,7 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return this.request({ origin: this.env.self, sequence, checksum: crc32(bytes), bytes }, 'contact')
   }
 
+  /** Signs and sends one of this replica's own commands. Returns false if it cannot yet. */
   protected request(command: Command, content: Content): boolean {
     let isAccepted = false
     this.runHandler(() => {
@@ -185,10 +204,12 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
   /** Requests the next view, as if the primary had timed out. The view changes once f other replicas do the same. */
   resign(): void {
     this.runHandler(() => {
-      if (this.state.changing === undefined && mayVote(this.state, this.env.self)) askForView(this, this.state.view + 1)
+      const isViewChanging = this.state.changing !== undefined
+      if (!isViewChanging && mayVote(this.state, this.env.self)) askForView(this, this.state.view + 1)
     })
   }
 
+  /** Reports that the primary seems to have failed. The view changes once a quorum suspects it. */
   suspectLeader(): void {
     this.runHandler(() => suspectPrimary(this))
   }
@@ -199,7 +220,8 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
    */
   transfer(to?: NodeId): boolean {
     const next = primaryOf(this.state, this.state.view + 1)
-    if (!this.status.leading || (to ?? next) !== next) return false
+    const target = to ?? next
+    if (!this.status.leading || target !== next) return false
 
     this.resign()
     return true
@@ -217,19 +239,23 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     return { code: 'pending', message: 'a membership change needs the consent of a quorum of members' }
   }
 
+  /** Identifies a snapshot of the state after the last decision. PBFT has no terms, so `term` is always 0. */
   snapshotAt(index: Index): SnapshotId {
     assert(index === decidedOf(this.state), 'a snapshot must be taken at the last decision')
     return { index, term: 0, membership: this.state.membership }
   }
 
+  /** Reports that a snapshot is written, so that the requests up to `through` may be discarded. */
   compact(snapshot: SnapshotId, through: Index): void {
     compact(this, snapshot, through)
   }
 
+  /** Whether f + 1 replicas have confirmed this snapshot, so that it may be downloaded. */
   expectsSnapshot(snapshot: SnapshotId): boolean {
     return expectsSnapshot(this, snapshot)
   }
 
+  /** Reports that the file of a snapshot was deleted before the replica came to rely on it. */
   abandonSnapshot(index: Index): void {
     abandonSnapshot(this, index)
   }
@@ -257,27 +283,29 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     }
   }
 
-  /**
-   * Whether to process this message. Votes are exchanged only between voters; other nodes may send requests and catch
-   * up. Votes from another configuration are ignored, because it has different voters and possibly a different quorum
-   * size.
-   */
+  /** Whether to process this message, given its type, its sender and the role of this replica. */
   private accepts(message: SingleMessage, from: NodeId): boolean {
     const { state, env } = this
     const { type } = message
+
     // A joining replica can do nothing until a voter has offered it a snapshot.
     if (isJoining(state)) return type === 'offer' && isVoter(state, from)
 
+    // Each set of voters, a "configuration", has its own range of views. Votes from another configuration do not count
+    // here. A status message is accepted, because it shows that its sender or its receiver needs to catch up.
     if ('view' in message && type !== 'status' && configurationOf(message.view) !== state.configuration) return false
-    if (state.repair !== undefined && callsForVote.has(type)) return false
 
-    if (isVoter(state, from)) return isVoter(state, env.self) || !voteTypes.has(type)
+    // A replica that is under repair after a loss of data must not vote.
+    if (state.repair !== undefined && typesThatCallForVote.has(type)) return false
+
+    if (isVoter(state, from)) return isVoter(state, env.self) || !voterOnlyTypes.has(type)
     return followerTypes.has(type) && followersOf(state).includes(from)
   }
 
   private dispatch(message: SingleMessage, from: NodeId): void {
     switch (message.type) {
       case 'request':
+        // `onRequest` returns the sequence numbers whose pre-prepares were waiting for this request.
         for (const sequence of onRequest(this, message, from)) acceptProposed(this, sequence)
         return undefined
       case 'prePrepare':
@@ -315,7 +343,10 @@ export class Pbft implements ByzantineEngine<PbftState, Message, Durable>, PbftC
     }
   }
 
-  /** Runs a handler, then executes committed requests, orders new ones, completes reads and reports a new primary. */
+  /**
+   * Runs an event's handler, and then every step that the event may have made possible. A step that is not does
+   * nothing.
+   */
   private runHandler(handle: () => void): void {
     const { view } = this.state
     const { leader } = this.status

@@ -4,47 +4,59 @@ import type { Request } from './messages.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { isExecuted, type PbftState, type Queued } from './state.ts'
 
-// Not in the paper, where a client has one request in flight. A member that is far from the others sends several, each
-// with the number of the one before it (`after`). Every replica keeps a member's oldest request in `state.waiting`, and
-// the later ones in that member's queue. The primary orders them in turn.
+// In the PBFT paper, a client has one request in flight. Here the clients are the members themselves, and a member that
+// is far from the others may "pipeline": it sends further requests without waiting. Each of them names the number of
+// the request that it comes `after`, and the primary orders them in that order.
 //
-// Execution is unchanged, so safety does not depend on the queue. Only the waiting request is forwarded and timed, so a
-// faulty member cannot use its queue to get the primary replaced.
+// Every replica keeps a member's oldest request in `state.waiting`, and the later ones in `state.queues`. Backups blame
+// the primary only for a late request in `state.waiting`, so a faulty member cannot use its queue to get the primary
+// replaced. Queued requests are executed like any others, so safety does not depend on the queue.
 
-/** The limits of a member's own queue. Other replicas accept twice as much, because they may execute a little later. */
+/** The limits of a member's own queue. */
 const queueMax = { requests: 16, bytes: 8 * 1024 * 1024 }
 
-/** The number of status intervals for which a member stops pipelining. Enough for `pace.ts` to detect a slow primary. */
+/** A replica accepts twice as much from a peer, because it may execute the peer's requests later than the peer does. */
+const peerQueueMultiple = 2
+
+/**
+ * How long a member stops pipelining after a problem, in status intervals (ticks of the replica's main timer). This is
+ * long enough for the backups to detect a slow primary.
+ */
 const pauseIntervals = 100
 
-const none: readonly Queued[] = []
+const emptyQueue: readonly Queued[] = []
 
 export function queueOf(state: PbftState, origin: NodeId): readonly Queued[] {
-  return state.queues?.[origin] ?? none
+  return state.queues?.[origin] ?? emptyQueue
 }
 
-/** Whether the queue stays within `factor` times `queueMax` if a command of this size is added. */
-function fits(queue: readonly Queued[], bytes: number, factor: number): boolean {
+/** Whether the queue stays within `limitMultiple` times `queueMax` if a command of this size is added. */
+function fits(queue: readonly Queued[], bytes: number, limitMultiple = 1): boolean {
   const total = queue.reduce((sum, { request }) => sum + request.command.bytes.length, bytes)
-  return queue.length < factor * queueMax.requests && total <= factor * queueMax.bytes
+  return queue.length < limitMultiple * queueMax.requests && total <= limitMultiple * queueMax.bytes
 }
 
 /** Whether this member has a request in flight, and may send a command of this size after it. */
 export function canPipeline({ state, env }: PbftContext, bytes: number): boolean {
   const oldest = state.waiting[env.self]?.request
-  // Pipeline only behind operations, not metadata, and only behind a request that we signed since we started.
-  if (oldest?.content !== 'operations' || oldest.command.sequence < state.firstSigned) return false
-  if (state.changing !== undefined || state.pipelinePause !== undefined) return false
+  // Pipeline only behind client operations, not behind the member's own metadata.
+  if (oldest?.content !== 'operations') return false
 
-  // Pipelining only pays off if the replicas are distant.
-  return longestRoundTrip(env, state.replicas) > 0 && fits(queueOf(state, env.self), bytes, 1)
+  const isFromBeforeRestart = oldest.command.sequence < state.firstSigned
+  const isViewChanging = state.changing !== undefined
+  if (isFromBeforeRestart || isViewChanging || state.pipelinePause !== undefined) return false
+
+  // Pipelining only pays off if the replicas are distant. The round trip to a nearby replica is reported as 0.
+  return longestRoundTrip(env, state.replicas) > 0 && fits(queueOf(state, env.self), bytes)
 }
 
 /** Whether a peer's request is new, and its queue has capacity for it. */
 export function canQueue(state: PbftState, { command }: Request): boolean {
   const { origin, sequence, bytes } = command
   const queue = queueOf(state, origin)
-  return fits(queue, bytes.length, 2) && queue.every(({ request }) => request.command.sequence !== sequence)
+  return (
+    fits(queue, bytes.length, peerQueueMultiple) && queue.every(({ request }) => request.command.sequence !== sequence)
+  )
 }
 
 /** Adds a request to its member's queue, which is kept in the member's order even if requests arrive out of order. */
@@ -55,12 +67,18 @@ export function enqueue(state: PbftState, queued: Queued): void {
   advanceQueue(state, origin)
 }
 
-/** Drops the executed requests. The next one becomes the waiting request, unless its predecessor has not arrived. */
+/**
+ * Drops the requests that were executed or whose member was removed. If the member has no waiting request, the first
+ * queued one takes that place, provided that its predecessor has been executed.
+ */
 export function advanceQueue(state: PbftState, origin: NodeId): void {
   const queue = queueOf(state, origin).filter(({ request }) => isMember(state, origin) && !isExecuted(state, request))
 
   const [next] = queue
-  if (next !== undefined && state.waiting[origin] === undefined && next.after <= (state.lastExecuted[origin] ?? 0)) {
+  const lastExecuted = state.lastExecuted[origin] ?? 0
+  if (next !== undefined && state.waiting[origin] === undefined && next.after <= lastExecuted) {
+    // The primary is blamed by `age`, which starts now. We resend by `ageOfOrigin`, which includes the time in the
+    // queue.
     state.waiting[origin] = { request: next.request, digest: next.digest, age: 0, ageOfOrigin: next.age }
     queue.shift()
   }
@@ -74,8 +92,9 @@ export function advanceQueue(state: PbftState, origin: NodeId): void {
 }
 
 /**
- * Returns to one request at a time, because a request is late or was skipped. A faulty primary could otherwise skip the
- * same operation forever, or delay all of them, while backups see steady progress.
+ * Makes this member send one request at a time for a while. Called when one of its requests is late or was skipped.
+ * While requests are pipelined, backups see steady progress even if a faulty primary delays every request, or always
+ * skips the same operation. With a single request in flight, they notice.
  */
 export function pausePipeline({ state, env }: PbftContext, intervals: number = pauseIntervals): void {
   if (queueOf(state, env.self).length > 0) state.pipelinePause = Math.max(state.pipelinePause ?? 0, intervals)

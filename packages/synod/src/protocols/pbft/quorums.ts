@@ -6,15 +6,17 @@ export interface Group {
   readonly replicas: readonly NodeId[]
 }
 
-/** f: the number of faulty replicas that the group tolerates (§3). */
+/** The number of faulty replicas that the group tolerates, called f. A group of n replicas needs n ≥ 3f + 1. */
 export function faultsOf({ replicas }: Group): number {
-  // `witnesses` is f + 1.
+  // `witnesses` is the number of replicas that must include an honest one, which is f + 1.
   return byzantineFaults.witnesses(replicas.length) - 1
 }
 
 /**
- * The smallest size for which any two quorums share f + 1 replicas, and therefore an honest one. This is 2f + 1 if n =
- * 3f + 1. With five replicas and f = 1, two sets of three may share only the faulty replica, so a quorum is four.
+ * The size of a quorum. Any two quorums must share an honest replica, so they must share f + 1 replicas.
+ *
+ * With exactly 3f + 1 replicas, a quorum is 2f + 1, but other groups need more. With five replicas and f = 1, for
+ * example, two sets of three might share only the faulty replica, so a quorum is four.
  */
 export function quorumOf(group: Group): number {
   return byzantineFaults.quorum(group.replicas.length)

@@ -3,31 +3,36 @@ import { mayVote } from './configuration.ts'
 import type { AskCommitted, Sequence, TellCommitted } from './messages.ts'
 import { sendTogether, sendAheadToOthers, type PbftContext } from './pbft-context.ts'
 import { faultsOf, quorumOf, type Group } from './quorums.ts'
-import { isLastExecuted } from './reconfiguration.ts'
-import { decidedOf, type PbftState } from './state.ts'
+import { hasConfigurationEnded } from './reconfiguration.ts'
+import { decidedOf, type PbftState, type PendingRead } from './state.ts'
 
-// Linearizable reads that are not ordered. The paper's read-only optimization (§5.1) lets a faulty replica stall
-// ordered requests (arXiv 2107.11144). Instead, the reader asks all replicas how far they have voted to commit, and
-// serves the read once it has executed that far. Any write that was acknowledged before the read began is decided, so a
-// quorum had already sent commits for it.
+// Linearizable reads that do not go through the log. The reader asks all replicas how far they have voted to commit,
+// and serves the read once it has executed that far. A write that was acknowledged before the read began is decided, so
+// a quorum had already sent commits for it, and the responses cover it.
+//
+// The PBFT paper has a different read-only optimization (§5.1). It is not used, because it lets a faulty replica stall
+// ordered requests (arXiv 2107.11144).
+//
+// Up to f replicas may be faulty. A "configuration" is a numbered period with one set of voters.
 
 /** Starts a read: notes this replica's own response, and asks the others for theirs. Always returns true. */
 export function read(pbft: PbftContext, id: ReadId): boolean {
   const { state, env } = pbft
   const { configuration } = state
   const answers = mayAnswer(pbft, configuration) ? { [env.self]: committedOf(state) } : {}
+  // `request` is set when we next sign a request of our own. See `answerReadsBefore`.
   state.reads.push({ id, answers, request: undefined })
   sendAheadToOthers(pbft, { type: 'askCommitted', id, configuration })
   return true
 }
 
 /**
- * A replica that has executed its configuration's last sequence number stops responding for that configuration. By the
- * time the next one decides anything, a quorum of the old voters has stopped, so no read in the old configuration can
- * miss that decision.
+ * Whether this replica may respond to a read in this configuration. It stops once it has executed the configuration's
+ * last request. By the time the next voters decide anything, a quorum of the old ones has stopped, so a reader that
+ * still asks the old voters cannot get enough responses and miss that decision.
  */
 function mayAnswer({ state, env }: PbftContext, configuration: number): boolean {
-  return mayVote(state, env.self) && configuration === state.configuration && !isLastExecuted(state)
+  return mayVote(state, env.self) && configuration === state.configuration && !hasConfigurationEnded(state)
 }
 
 /** Tells a reader how far this replica has voted to commit. */
@@ -35,7 +40,8 @@ export function onAskCommitted(pbft: PbftContext, { id, configuration }: AskComm
   const { state, env } = pbft
   if (!mayAnswer(pbft, configuration)) return
 
-  // Flush delayed commits, which the reader needs in order to execute as far as this response says.
+  // The reader needs our commits in order to execute as far as this response says, but some may have been held back to
+  // save messages. Sending an empty list sends just those.
   sendTogether(pbft, from, [])
   env.sendAhead(from, { type: 'tellCommitted', id, sequence: committedOf(state) })
 }
@@ -46,33 +52,36 @@ export function onTellCommitted({ state }: PbftContext, { id, sequence }: TellCo
   if (pending !== undefined) pending.answers[from] ??= sequence
 }
 
-/**
- * The highest sequence number that this replica's commit may have helped to decide. Once a view has started, all
- * decisions from earlier views are among the pre-prepares in its new-view message.
- */
+/** The highest sequence number that this replica's commit may have helped to decide. */
 export function committedOf(state: PbftState): Sequence {
   const { view, changing, newView, stable, slots } = state
-  let last = Math.max(decidedOf(state), stable.sequence)
-  if (changing === undefined) last = Math.max(last, newView?.prePrepares.at(-1)?.sequence ?? 0)
+  const hasViewStarted = changing === undefined
+  let highest = Math.max(decidedOf(state), stable.sequence)
 
-  // During a view change, a request that was prepared in any earlier view may have been decided.
-  for (const [sequence, { prepared }] of Object.entries(slots))
-    if (prepared !== undefined && (changing !== undefined || prepared.view === view))
-      last = Math.max(last, Number(sequence))
-  return last
+  // The new-view message that started the view has a pre-prepare for everything that earlier views may have decided.
+  if (hasViewStarted) highest = Math.max(highest, newView?.prePrepares.at(-1)?.sequence ?? 0)
+
+  // A replica commits every request that it has prepared. Those from earlier views count only during a view change,
+  // when there is no new-view message to cover them.
+  for (const [sequence, { prepared }] of Object.entries(slots)) {
+    const counts = prepared !== undefined && (!hasViewStarted || prepared.view === view)
+    if (counts) highest = Math.max(highest, Number(sequence))
+  }
+  return highest
 }
 
 /**
  * Returns a sequence number that covers everything decided before the read began, or undefined if there are too few
  * responses.
  *
- * A decided request has commits from a quorum, of which all but f are honest. With k responses missing, at least quorum
- * − f − k responses cover the request. Taking the response at that rank skips the highest ones, which faulty replicas
- * may have invented.
+ * A decided request has commits from a quorum, of which all but f are honest. If k replicas have not responded, at
+ * least quorum − f − k responses still cover the request. So sort the responses from the highest down, and take the one
+ * at that rank. With four replicas, for example, it is the second highest of four responses, or the highest of three.
+ * Any higher ones, which faulty replicas may have invented, are skipped.
  */
 export function readIndexOf(group: Group, answers: readonly Sequence[]): Sequence | undefined {
-  const missing = group.replicas.length - answers.length
-  const rank = quorumOf(group) - faultsOf(group) - missing
+  const unanswered = group.replicas.length - answers.length
+  const rank = quorumOf(group) - faultsOf(group) - unanswered
   return rank < 1 ? undefined : answers.toSorted((a, b) => b - a)[rank - 1]
 }
 
@@ -94,15 +103,17 @@ export function answerReads({ state, env }: PbftContext): void {
 }
 
 /**
- * Called when our own request with the number `request` has been decided at `sequence`. Completes the reads that began
- * before that request was signed, because it is ordered after everything that they must see.
+ * Completes reads in a second way, without any responses. Called when our own request with the number `requestNumber`
+ * has been decided at `sequence`. That request is ordered after everything that was decided before we signed it, so it
+ * serves every read that began before then.
  */
-export function answerReadsBefore({ state, env }: PbftContext, request: number, sequence: Sequence): void {
-  const isBefore = (firstRequest: number | undefined): boolean => firstRequest !== undefined && firstRequest <= request
-  const answered = state.reads.filter((pending) => isBefore(pending.request))
+export function answerReadsBefore({ state, env }: PbftContext, requestNumber: number, sequence: Sequence): void {
+  // A read's `request` is the number of the first request that we signed after the read began.
+  const beganEarlier = ({ request }: PendingRead): boolean => request !== undefined && request <= requestNumber
+  const answered = state.reads.filter(beganEarlier)
   if (answered.length === 0) return
 
-  state.reads = state.reads.filter((pending) => !isBefore(pending.request))
+  state.reads = state.reads.filter((pending) => !beganEarlier(pending))
   for (const { id } of answered) env.readable(id, sequence)
 }
 

@@ -15,14 +15,18 @@ import { quorumOf } from './quorums.ts'
 import { decidedOf, type Folding, type PbftState } from './state.ts'
 import { stateDigest } from './statements.ts'
 
-// Not in the paper: membership changes. Each member publishes the change that it consents to in its metadata. A change
-// is made once a quorum consents to it, so f faulty replicas cannot add or remove anyone. Everything here depends only
-// on executed requests, so it happens at the same sequence number on all replicas.
+// Membership changes, which the PBFT paper does not have. Each member publishes metadata about itself, its "contact",
+// in which it can consent to a change. The change is made once a quorum consents, so faulty replicas cannot add or
+// remove anyone by themselves. All of this depends only on executed requests, so it happens at the same sequence number
+// on every replica.
 //
-// The voters change in two steps. `replaceVoters` schedules the change for a later checkpoint, and
-// `enterNextConfiguration` completes it once that checkpoint is stable. A member's metadata is called its "contact".
+// A new voter starts as a learner, which follows the log without voting. It is listed in `membership.joining` until it
+// has caught up. The voters then change in two steps:
+// 1. `replaceVoters` schedules the change in `state.next`, for a later checkpoint.
+// 2. `enterNextConfiguration` completes it once a quorum has signed that checkpoint, which is then "stable". This
+//    begins a new "configuration", a numbered period with one set of voters.
 
-/** Called after a request is executed. Only one change to the voters can be in progress at a time. */
+/** Called after a request is executed. Makes any change that has become due, unless another is still scheduled. */
 export function considerChange(pbft: Folding, sequence: Sequence): void {
   const { state, options } = pbft
   if (state.next !== undefined) return
@@ -30,7 +34,8 @@ export function considerChange(pbft: Folding, sequence: Sequence): void {
   const change = agreedChange(pbft)
   if (change !== undefined) applyChange(pbft, change, sequence)
 
-  // A learner sends its first request once it has caught up. Until then it must not count toward any quorum.
+  // A joining learner sends its first request once it has caught up. Until then it must not count toward any quorum. It
+  // also has to wait if the change above has just scheduled other voters.
   const { voters, joining } = state.membership
   const ready = joining.filter((id) => (state.lastExecuted[id] ?? 0) > 0)
   if (state.next === undefined && ready.length > 0) replaceVoters(state, [...voters, ...ready], sequence, options)
@@ -39,10 +44,11 @@ export function considerChange(pbft: Folding, sequence: Sequence): void {
 /** Returns a valid change that a quorum of voters consents to, if there is one. */
 function agreedChange({ state, options }: Folding): MembershipChange | undefined {
   const { contacts } = state.membership
+  // One item for each voter that consents to some change.
   const consents = state.replicas.flatMap((id) => options.consentIn?.(contacts[id] ?? '') ?? [])
   return consents.find((change) => {
-    const same = consents.filter((other) => isSameChange(other, change))
-    return same.length >= quorumOf(state) && changeProblem(state, change) === undefined
+    const matching = consents.filter((other) => isSameChange(other, change))
+    return matching.length >= quorumOf(state) && changeProblem(state, change) === undefined
   })
 }
 
@@ -64,13 +70,7 @@ export function changeProblem(
   switch (type) {
     case 'addVoter':
     case 'addLearner':
-      if (!isNodeId(id) || members.includes(id)) return { code: 'exists', message: `${id} is already a member` }
-      // `lastExecuted` keeps an entry for every former member (`removeMembers`). Such a member must not return, or the
-      // consents from its first addition would add it again after each removal.
-      if (lastExecuted[id] !== undefined)
-        return { code: 'exists', message: `${id} was a member before: to rejoin, it needs a new key` }
-      if (members.length < replicasMax) return undefined
-      return { code: 'exists', message: `a PBFT cluster can have at most ${replicasMax} members` }
+      return additionProblem(members, lastExecuted, id)
     case 'promote':
       if (learners.includes(id) && !joining.includes(id)) return undefined
       return { code: 'not-learner', message: `${id} is not a learner waiting to be promoted` }
@@ -84,34 +84,57 @@ export function changeProblem(
   }
 }
 
-/** Applies an agreed change. A new or promoted voter remains a learner until it has caught up. */
-function applyChange({ state, options }: Folding, change: MembershipChange, sequence: Sequence): void {
-  const { id } = change
-  const { membership } = state
+/** Why this node cannot be added. All reasons share the code `exists`, and only the message tells them apart. */
+function additionProblem(
+  members: readonly NodeId[],
+  lastExecuted: PbftState['lastExecuted'],
+  id: NodeId,
+): ChangeRefused | undefined {
+  if (!isNodeId(id) || members.includes(id)) return { code: 'exists', message: `${id} is already a member` }
 
-  if (change.type === 'remove' && membership.voters.includes(id)) {
-    const others = membership.voters.filter((other) => other !== id)
-    replaceVoters(state, others, sequence, options)
-    return
-  }
-  if (change.type === 'remove') {
+  // `lastExecuted` keeps an entry for every former member. Such a member must not return, or the consents from its
+  // first addition would add it again after each removal.
+  if (lastExecuted[id] !== undefined)
+    return { code: 'exists', message: `${id} was a member before: to rejoin, it needs a new key` }
+
+  if (members.length < replicasMax) return undefined
+  return { code: 'exists', message: `a PBFT cluster can have at most ${replicasMax} members` }
+}
+
+/** Applies an agreed change, which `changeProblem` has accepted. */
+function applyChange(pbft: Folding, change: MembershipChange, sequence: Sequence): void {
+  if (change.type === 'remove') applyRemoval(pbft, change.id, sequence)
+  else applyAdditionOrPromotion(pbft, change, sequence)
+}
+
+/** A learner is removed at once, but removing a voter takes a new configuration. */
+function applyRemoval({ state, options }: Folding, id: NodeId, sequence: Sequence): void {
+  const { voters } = state.membership
+  if (voters.includes(id)) {
+    const remaining = voters.filter((other) => other !== id)
+    replaceVoters(state, remaining, sequence, options)
+  } else {
     removeMembers(state, [id])
-    return
   }
+}
 
+/** In both cases the node is a learner for now. If it is meant to vote, it is marked as joining. */
+function applyAdditionOrPromotion({ state, options }: Folding, change: MembershipChange, sequence: Sequence): void {
+  const { id } = change
+  const isNewMember = change.type !== 'promote'
   const joining = change.type !== 'addLearner'
-  const contact = change.type === 'promote' || !('contact' in change) ? {} : { contact: change.contact }
-  state.membership = applyMembershipSteps(membership, [{ id, become: 'learner', joining, ...contact }])
+  const contact = isNewMember && 'contact' in change ? { contact: change.contact } : {}
+  state.membership = applyMembershipSteps(state.membership, [{ id, become: 'learner', joining, ...contact }])
 
-  // A new member starts from this snapshot.
-  if (change.type !== 'promote') demandSnapshot(state, sequence, options)
+  // A new member has no state, and needs a snapshot to start from.
+  if (isNewMember) demandSnapshot(state, sequence, options)
 }
 
 /** Forces a snapshot at the next checkpoint, and ensures that the checkpoint is reached even if clients are idle. */
 function demandSnapshot(state: PbftState, sequence: Sequence, options: Folding['options']): void {
   // A snapshot is due once `bytesSince` reaches `snapshotBytes`, so pretend that this much has been written.
   state.bytesSince = Math.max(state.bytesSince, options.snapshotBytes)
-  // The primary orders null requests up to `filled`.
+  // An idle primary orders no-op requests until it reaches the sequence number `filled`.
   state.filled = Math.max(state.filled, checkpointFrom(sequence + 1, options.checkpointInterval))
 }
 
@@ -126,8 +149,9 @@ function removeMembers(state: PbftState, ids: readonly NodeId[]): void {
 }
 
 /**
- * Schedules the new voters to take over at a checkpoint at least one window ahead. Any replica that votes beyond that
- * checkpoint has therefore executed the change, and knows the new voters.
+ * Schedules the new voters to take over at a checkpoint at least `window` sequence numbers ahead. No replica votes
+ * further than that above its stable checkpoint, so none can have voted beyond the handover before the change was
+ * agreed.
  */
 function replaceVoters(
   state: PbftState,
@@ -138,9 +162,11 @@ function replaceVoters(
   const { membership } = state
   const at = checkpointFrom(sequence + window, checkpointInterval)
   state.next = { at, voters: voters.toSorted() }
+  // Reach that checkpoint even if clients are idle.
   state.filled = at
 
-  // Until then the membership lists both sets of voters, so that the agreed change is visible.
+  // Until then the membership is "joint": it lists the new voters, and the old ones as `outgoing`. `autoLeave` says
+  // that this ends without a further change.
   const joint = { ...membership, outgoing: membership.voters, autoLeave: true }
   const leaving = membership.voters.filter((id) => !voters.includes(id))
   state.membership = applyMembershipSteps(joint, [
@@ -150,18 +176,18 @@ function replaceVoters(
 }
 
 /**
- * Starts the next configuration once a quorum of the current one has proved that it executed the last sequence number.
- * The old configuration can then decide nothing more, and serves no reads.
+ * Starts the next configuration if it is due: this replica has executed the current one's last request, and a stable
+ * checkpoint proves that a quorum has too. The old voters can then decide nothing more, and serve no reads.
  */
 export function enterNextConfiguration(pbft: Folding): void {
   const { state, env } = pbft
   const { next, membership, stable } = state
-  if (next === undefined || !isLastExecuted(state) || stable.sequence < next.at) return
+  if (next === undefined || !hasConfigurationEnded(state) || stable.sequence < next.at) return
 
-  // The checkpoint at which the new configuration begins.
+  // The new configuration begins at this checkpoint. If that is also the stable one, their digests must agree.
   const since = { sequence: next.at, digest: stateDigest(env, next.at, state), votes: [] }
-  const isSame = stable.sequence !== next.at || stable.digest === since.digest
-  assert(isSame, 'the state digest must match the checkpoint that starts the configuration')
+  const isDigestConsistent = stable.sequence !== next.at || stable.digest === since.digest
+  assert(isDigestConsistent, 'the state digest must match the checkpoint that starts the configuration')
 
   const leaving = membership.outgoing.filter((id) => !next.voters.includes(id))
   state.membership = { ...membership, outgoing: [], autoLeave: false }
@@ -171,16 +197,17 @@ export function enterNextConfiguration(pbft: Folding): void {
   state.since = since
   beginOrdering(state)
 
-  // Keep the proof for replicas that missed the change.
+  // Keep the stable checkpoint as a "seal", with which we can prove the change to replicas that missed it.
   if (stable.sequence === since.sequence) state.seals = [...state.seals, stable]
 
-  // A replica under repair refuses snapshots from earlier configurations, so take a new one.
+  // A replica that has lost its data refuses snapshots from earlier configurations, so take a new one.
   demandSnapshot(state, since.sequence, pbft.options)
+  // Another change may have been waiting for this one to finish.
   considerChange(pbft, since.sequence)
 }
 
 /** Whether this configuration's last sequence number has been executed. */
-export function isLastExecuted(state: PbftState): boolean {
+export function hasConfigurationEnded(state: PbftState): boolean {
   return state.next !== undefined && decidedOf(state) >= state.next.at
 }
 

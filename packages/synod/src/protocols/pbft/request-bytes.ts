@@ -2,30 +2,35 @@ import type { NodeId } from '../../core/index.ts'
 import type { Request, Sequence } from './messages.ts'
 import { decidedOf, type PbftState } from './state.ts'
 
-// Not in the paper: limits on how much data a faulty replica can make another replica store or forward.
+// Limits how much data a faulty replica can make this PBFT replica store or send. The PBFT paper has no such limits.
 
 const mebibyte = 1024 * 1024
 
-/** Larger than any command that a member builds. The request and its certificate still fit in a 16 MiB frame. */
+/** The largest request. No honest member builds a larger one, and with its certificate it fits in a 16 MiB frame. */
 export const requestBytesMax: number = 15 * mebibyte
 
-/** Limit on the total size of undecided requests. Each segment head repeats them. */
+/** Limit on the total size of undecided requests, all of which are copied to the start of each journal segment. */
 const undecidedBytesMax = 64 * mebibyte
 
-/** Requests up to this size are exempt from the limit, because even a full window of them is small. */
-const smallBytes = 64 * 1024
+/**
+ * Smaller requests are exempt from `undecidedBytesMax`. Only a few hundred can be undecided, so they add up to little.
+ */
+const smallRequestBytes = 64 * 1024
 
 /**
- * Whether the replica may store this request for this sequence number. A faulty primary could leave one number
- * undecided and fill the rest of the window. The next number to be decided is always allowed, so every request is
- * eventually accepted.
+ * Whether the replica may store this request for this sequence number.
+ *
+ * Without a limit, a faulty primary could leave one sequence number undecided, and assign huge requests to all later
+ * ones. The next number to be decided is exempt, so that every request is accepted when its turn comes.
  */
 export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Request): boolean {
   const decided = decidedOf(state)
   let bytes = command.bytes.length
-  if (bytes <= smallBytes || sequence <= decided + 1) return true
+  if (bytes <= smallRequestBytes || sequence <= decided + 1) return true
 
-  // Add the sizes of the requests that are stored for all other undecided sequence numbers.
+  // Add the requests of all other undecided sequence numbers. A slot has the `requests` that the replica has accepted
+  // for its number, and may have one that has just `arrived`. That can be one of the same, so the set removes
+  // duplicates.
   for (const [other, { requests, arrived }] of Object.entries(state.slots)) {
     if (Number(other) <= decided || Number(other) === sequence) continue
     const stored = new Set([...Object.values(requests), arrived?.request])
@@ -35,16 +40,19 @@ export function hasRoomFor(state: PbftState, sequence: Sequence, { command }: Re
 }
 
 /** Responses up to this size are not counted, because they cost little more than the query. */
-export const freeBytes = 4096
+export const smallResponseBytes = 4096
 
 /**
- * Whether a response of this size may be sent to a peer. If so, it is charged to the peer's budget for this status
- * interval. A faulty replica could otherwise fetch the largest request thousands of times in one tick. An honest
- * replica that is refused asks again in the next interval.
+ * Charges a response to the peer's budget, and returns whether the response may be sent. The budget is renewed in each
+ * status interval, the period of the replica's main timer.
+ *
+ * A faulty replica could otherwise fetch the largest request thousands of times at once. An honest replica that is
+ * refused asks again in the next interval.
  */
 export function tryChargeResponse(state: PbftState, to: NodeId, bytes: number): boolean {
-  if (bytes <= freeBytes) return true
+  if (bytes <= smallResponseBytes) return true
 
+  // `handedOn` has the bytes that were charged to each peer in this interval.
   const alreadySent = state.handedOn[to] ?? 0
   // The budget is the size of the largest request. The response that crosses it is still sent.
   if (alreadySent > requestBytesMax) return false

@@ -7,30 +7,39 @@ import { hasRoomFor, requestBytesMax } from './request-bytes.ts'
 import { decidedOf, entryAt, isExecuted, type PbftState } from './state.ts'
 import { digestOf, requestStatement } from './statements.ts'
 
-// §4.1, the client. Each member acts as a client: it signs its own commands, sends them to all replicas, and has one
-// request in flight, unless it is distant (`pipelining.ts`). A signed request may be ordered at any later time, so the
+// The client's side of PBFT (§4.1 of the paper), and the requests that a replica holds until they are executed.
+//
+// Each member acts as a client: it signs its own commands, and sends them to all replicas. The member is the request's
+// "origin", and numbers its requests in `command.sequence`. A signed request may be ordered at any later time, so the
 // member resends it unchanged until it or a newer one is executed.
+//
+// A member normally has one request in flight, which every replica keeps in `state.waiting`. A distant member may
+// "pipeline" more requests behind it. Each of those names the request that it comes `after`, and is kept in
+// `state.queues`.
 
 /** Maximum number of times that a command is deferred to collect more operations. */
-const gatheringsMax = 5
+const deferralsMax = 5
+
+/** How long pipelining pauses to make way for the member's metadata, in ticks of the status timer. */
+const contactPauseIntervals = 2
 
 /**
- * Whether the member should propose this command again shortly, with more operations. A request costs the same
- * regardless of how many operations it has. Under load, clients that got their responses together send their next
- * operations soon after. A command that is much smaller than the previous one is therefore deferred while it keeps
- * growing.
+ * Decides whether to defer this command so that it can gather more operations, and remembers the decision.
+ *
+ * A request costs the same however many operations it has. Under load, clients that got their responses together send
+ * their next operations soon after. So a command that is much smaller than the previous one is deferred while it grows.
  */
 export function isGathering({ state }: PbftContext, command: Command): boolean {
   const size = command.bytes.length
-  // `last` is the size of the previous command, `offered` the size of this one when it was last deferred, and `times`
-  // the number of its deferrals.
-  const { last, offered, times } = state.gathering
-  // The command is less than three quarters of the previous one.
-  const isMuchSmaller = 4 * size < 3 * last
-  const isGrowing = size > offered
-  const shouldWait = isMuchSmaller && isGrowing && times < gatheringsMax
+  const { last: previousSize, offered: sizeWhenDeferred, times: deferrals } = state.gathering
 
-  state.gathering = shouldWait ? { last, offered: size, times: times + 1 } : { last: size, offered: 0, times: 0 }
+  // The command is less than three quarters of the previous one.
+  const isMuchSmaller = 4 * size < 3 * previousSize
+  const isGrowing = size > sizeWhenDeferred
+  const shouldWait = isMuchSmaller && isGrowing && deferrals < deferralsMax
+
+  if (shouldWait) state.gathering = { last: previousSize, offered: size, times: deferrals + 1 }
+  else state.gathering = { last: size, offered: 0, times: 0 }
   return shouldWait
 }
 
@@ -41,13 +50,13 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
   // The number of our newest request in flight, or undefined if there is none.
   const after = lastInFlight?.request.command.sequence
 
-  // Metadata is never pipelined, because the member is not told when it is executed. Let the pipeline drain for it.
-  if (content === 'contact') pausePipeline(pbft, 2)
-  if (after !== undefined && (content === 'contact' || !canPipeline(pbft, command.bytes.length))) return false
-  // A request of ours with this number or a higher one is in flight. Another process with our key must have signed it.
-  if (after !== undefined && after >= command.sequence) return false
+  // A request holds either client operations, or the member's own metadata (`contact`). Metadata is never pipelined,
+  // because the member is not told when it is executed. Pause, so that the requests in flight can finish first.
+  if (content === 'contact') pausePipeline(pbft, contactPauseIntervals)
+  if (after !== undefined && !mayFollow(pbft, command, content, after)) return false
+
   if (!isMember(state, env.self)) return false
-  // A learner's first request announces that it has caught up.
+  // The others take a learner's first request as the sign that it has caught up, so it must not send one earlier.
   if (!isVoter(state, env.self) && !state.caughtUp) return false
 
   assert(command.origin === env.self, 'a member signs its own commands only')
@@ -62,56 +71,58 @@ export function request(pbft: PbftContext, command: Command, content: Content): 
     state.waiting[env.self] = { request: signed, digest, age: 0, ageOfOrigin: 0, ageAtPrimary: 0 }
   else enqueue(state, { request: signed, digest, after, age: 0 })
   state.firstSigned = Math.min(state.firstSigned, command.sequence)
-  // Reads in progress can complete when this request is decided (`reads.ts`).
+
+  // The reads in progress began before this request, so they can be served once it is decided.
   for (const pending of state.reads) pending.request ??= command.sequence
 
-  // The primary sends its own request with the pre-prepare (§4.2).
+  // The primary of a running view sends its own request later, together with the pre-prepare (§4.2).
   if (state.changing !== undefined || !isPrimary(pbft)) {
     sendAheadToOthers(pbft, after === undefined ? signed : { ...signed, after })
   }
   return true
 }
 
+/** Whether this command may be pipelined behind our request with the number `after`. */
+function mayFollow(pbft: PbftContext, command: Command, content: Content, after: number): boolean {
+  if (content === 'contact' || !canPipeline(pbft, command.bytes.length)) return false
+
+  // If the request in flight has this number or a higher one, another process with our key must have signed it.
+  return after < command.sequence
+}
+
 /**
- * Handles a request, sent by its member or forwarded. Returns the sequence numbers that were waiting for it. Only the
- * newest unexecuted request from each member is kept, and those that it has pipelined.
+ * Handles a request, sent by its member or forwarded. It is kept for either of two reasons:
+ * - It is new, and must wait to be ordered.
+ * - It is already ordered, and `state.missing` lists a sequence number that cannot proceed without it.
  *
- * A request may have been ordered before its member was removed, and later requests cannot be executed until the
- * replica has it. Its signature is not checked, because it has no effect and the member's key may be gone.
+ * Returns the sequence numbers that were waiting for it.
  */
 export function onRequest(pbft: PbftContext, { after, ...message }: Request, from: NodeId): readonly Sequence[] {
   const { state, env, options } = pbft
   const { command } = message
-  const { origin, sequence } = command
-  const known = state.waiting[origin]
-  const isVoid = isRemoved(state, origin)
-  if (!isVoid && !isMember(state, origin)) return []
+  const { origin } = command
+
+  // A removed member's request has no effect. But if it was ordered before the removal, later requests wait for it.
+  const isFromFormerMember = isRemoved(state, origin)
+  if (!isFromFormerMember && !isMember(state, origin)) return []
   if (command.bytes.length > requestBytesMax) return []
 
-  // A request without `after` would become its member's waiting request. That is refused for our own while we have a
-  // queue, because a peer's copy of a queued request must not replace the one before it. A request with `after` is
-  // pipelined, and is accepted only from its member.
-  const isAdmitted =
-    after === undefined
-      ? origin !== env.self || queueOf(state, origin).length === 0
-      : from === origin && canQueue(state, message)
-  const isNewer =
-    isAdmitted && !isVoid && !isExecuted(state, message) && sequence > (known?.request.command.sequence ?? -1)
-  if (!isNewer && state.missing.length === 0) return []
+  const isNew = !isFromFormerMember && hasPlaceFor(pbft, message, after, from) && isNewRequest(state, message)
+  // Return early where possible, because the digest and the signature are costly.
+  if (!isNew && state.missing.length === 0) return []
 
-  // Even a request that is not newer may be the one that a pre-prepare or a quorum's commits refer to.
   const digest = digestOf(env, command, message.content)
   const awaitingSequences = state.missing.filter(
-    (missing) => isNamed(state, missing, digest) && hasRoomFor(state, missing, message),
+    (missing) => isNeededFor(state, missing, digest) && hasRoomFor(state, missing, message),
   )
-  if (!isNewer && awaitingSequences.length === 0) return []
-  if (!isVoid && !env.verify(origin, requestStatement(options.instance, digest), message.signature)) return []
+  if (!isNew && awaitingSequences.length === 0) return []
 
-  // Only the simulator sets this option, to replay old files in which a request inherited its predecessor's age.
-  const ageOfOrigin = options.blamesUnforwarded === true ? (known?.ageOfOrigin ?? 0) : 0
-  if (isNewer && after !== undefined) enqueue(state, { request: message, digest, after, age: 0 })
-  else if (isNewer) state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
+  // A former member's key may be gone. Its request has no effect, so it needs no check.
+  const isAuthentic =
+    isFromFormerMember || env.verify(origin, requestStatement(options.instance, digest), message.signature)
+  if (!isAuthentic) return []
 
+  if (isNew) keepUntilExecuted(pbft, message, digest, after)
   for (const missing of awaitingSequences) {
     const slot = state.slots[missing]
     if (slot !== undefined) slot.arrived = { digest, request: message }
@@ -120,9 +131,41 @@ export function onRequest(pbft: PbftContext, { after, ...message }: Request, fro
 }
 
 /**
- * Stops waiting for requests that were executed or whose member was removed. If the awaited request is among them, the
- * primary is working, so the view-change timer is reset.
+ * Whether a received request may take its place: in its member's queue if it has `after`, or else in `state.waiting`.
  */
+function hasPlaceFor({ state, env }: PbftContext, message: Request, after: number | undefined, from: NodeId): boolean {
+  const { origin } = message.command
+
+  // `after` is not signed, so it is believed only from the member itself.
+  if (after !== undefined) return from === origin && canQueue(state, message)
+
+  // A peer may send us one of our own queued requests, without `after`. That copy must not replace our waiting request.
+  return origin !== env.self || queueOf(state, origin).length === 0
+}
+
+/** Whether the request is not executed yet, and is newer than its member's waiting request. */
+function isNewRequest(state: PbftState, message: Request): boolean {
+  const { origin, sequence } = message.command
+  const waitingNumber = state.waiting[origin]?.request.command.sequence ?? -1
+  return !isExecuted(state, message) && sequence > waitingNumber
+}
+
+/** Adds a new request to its member's queue, or makes it the member's waiting request. */
+function keepUntilExecuted(pbft: PbftContext, message: Request, digest: Digest, after: number | undefined): void {
+  const { state, options } = pbft
+  const { origin } = message.command
+  if (after !== undefined) {
+    enqueue(state, { request: message, digest, after, age: 0 })
+    return
+  }
+
+  // In old versions, a request inherited the age of the one that it replaced. The simulator sets this option to replay
+  // the runs that those versions recorded.
+  const ageOfOrigin = options.blamesUnforwarded === true ? (state.waiting[origin]?.ageOfOrigin ?? 0) : 0
+  state.waiting[origin] = { request: message, digest, age: 0, ageOfOrigin }
+}
+
+/** Drops the requests that were executed or whose member was removed, and stops any timer that was waiting for them. */
 export function forgetExecuted(pbft: PbftContext): void {
   const { state, env } = pbft
   const inFlight = state.waiting[env.self]?.request.command
@@ -135,22 +178,24 @@ export function forgetExecuted(pbft: PbftContext): void {
 
   if (state.changing !== undefined || isAwaiting(state)) return
 
+  // The primary is making progress, so stop the view-change timer, and let its timeout start from the minimum again.
   state.awaited = undefined
   state.failedViews = 0
   env.clearTimer('viewChange')
 }
 
-/** Whether the view-change timer still has something to wait for. It never starts if requests execute promptly. */
+/** Whether the view-change timer is running for an execution that has not happened yet. */
 function isAwaiting(state: PbftState): boolean {
   const { awaited } = state
-  // The timer is not running, or is waiting for a new-view message rather than for an execution.
-  if (typeof awaited !== 'object') return false
+  if (awaited === undefined || awaited === 'newView') return false
+
+  // The timer waits either for a sequence number to be decided, or for one member's request.
   if ('decided' in awaited) return decidedOf(state) < awaited.decided
   return state.waiting[awaited.origin]?.request.command.sequence === awaited.sequence
 }
 
 /** Whether the pending pre-prepare or the commit certificate for this sequence number refers to this digest. */
-function isNamed({ slots }: PbftState, sequence: Sequence, digest: Digest): boolean {
+function isNeededFor({ slots }: PbftState, sequence: Sequence, digest: Digest): boolean {
   const slot = slots[sequence]
   return slot?.proposed?.digest === digest || slot?.committed?.digest === digest
 }

@@ -10,16 +10,22 @@ import { nullRequest } from './statements.ts'
  */
 export function restoredHead(snapshot: SnapshotId): Durable {
   const { index: sequence, membership } = snapshot
-  // The snapshot stands in for a stable checkpoint. Like the one at which an empty cluster begins, it has no votes, and
-  // a digest of zeros.
+
+  // An empty cluster begins at a checkpoint that has no votes and a digest of all zeros (`nullRequest`). A restored
+  // cluster begins at the same kind of checkpoint, but at the snapshot's sequence number.
   const beginning: StableCheckpoint = { sequence, digest: nullRequest, votes: [] }
   const state = {
     ...initialState(membership.voters),
     membership,
+    // The log is empty, and continues after the snapshot.
     compacted: sequence,
+    // The checkpoint at which the current voters took over.
     since: beginning,
+    // The interval until the next snapshot is counted from here.
     snapshotDue: sequence,
   }
+
+  // No replica has signed for this snapshot, so it has no attestations (`vouchers`).
   const storedSnapshot = { id: snapshot, executed: executedOf(state), vouchers: [] }
   return headOf({ ...state, stable: beginning, snapshot: storedSnapshot })
 }

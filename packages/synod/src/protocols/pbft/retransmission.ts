@@ -10,28 +10,39 @@ import { followersOf, multicast, writeRecords, type PbftContext } from './pbft-c
 import { agePipeline, queueOf } from './pipelining.ts'
 import { primaryOf, quorumOf, weakQuorumOf } from './quorums.ts'
 import { repeatReads } from './reads.ts'
-import { isLastExecuted } from './reconfiguration.ts'
+import { hasConfigurationEnded } from './reconfiguration.ts'
 import { tryChargeResponse } from './request-bytes.ts'
 import { requestOf } from './requests.ts'
-import { ageResponses, isResponseInTransit, noteResponse, resendRequest } from './slow-links.ts'
+import { ageResponses, isResponseInTransit, rememberLargeResponse, resendRequest } from './slow-links.ts'
 import { offerSnapshot } from './snapshots.ts'
-import { decidedOf, entryAt, type PbftState } from './state.ts'
+import { decidedOf, entryAt, type Awaited, type PbftState } from './state.ts'
 import { noteWantedView, sendStatus, watchSilence } from './suspicion.ts'
 import { askForView, startTimer } from './view-change.ts'
 import { repeatVouchers } from './vouchers.ts'
 
-// Recovers from lost messages and helps replicas catch up after downtime (Castro's thesis, §5.2). Each replica
-// periodically reports its progress, receives or fetches what it is missing, and resends its messages while it is
-// stuck. In normal operation nothing is sent twice.
+// Recovers from lost messages, and helps replicas catch up after downtime (§5.2 of Castro's thesis on PBFT).
 //
-// A "claim" is the last decided sequence number that a peer reports in its status. It is not proved, so it is believed
-// only if f + 1 peers make it. The same timer also drives the checks on the primary.
+// A timer fires once in each "status interval". The replica then reports its progress to its peers, which respond with
+// whatever it is missing. If it has decided nothing since the last interval, it also resends its votes. In normal
+// operation nothing is sent twice. The same timer drives the checks on the primary.
+//
+// A "claim" is the last decided sequence number that a peer reports. It comes without proof, and up to f peers may lie,
+// so it is believed only if f + 1 peers make it. `state.claims` has this interval's claims. `state.claimed` is the
+// number that f + 1 peers had reached in the previous interval, or infinity if too few of them reported.
+//
+// A "configuration" is a numbered period with one set of voters. Every view belongs to exactly one configuration.
 
 /** Maximum number of sequence numbers whose votes are resent at once. Later ones follow when these are decided. */
 const repeatedVotesMax = 16
 
 /** Maximum number of requests fetched at once. */
 const fetchedRequestsMax = 16
+
+/** Maximum number of decisions in a response. The receiver verifies each one, so too many would delay its votes. */
+const entriesMax = 64
+
+/** Approximate size of a commit certificate. */
+const certificateBytes = 512
 
 /** Called each status interval. Reports progress, resends what may have been lost, and checks on the primary. */
 export function onStatusTimer(pbft: PbftContext): void {
@@ -42,18 +53,20 @@ export function onStatusTimer(pbft: PbftContext): void {
 
   sendStatus(pbft, followersOf(state))
   forwardLateRequests(pbft)
+  // During a view change, `changing` is our view-change message. Repeat it until the view starts.
   if (changing !== undefined) multicast(pbft, changing)
 
   const isStuck = decided === state.decidedBefore
   if (isStuck && changing === undefined) {
-    for (let next = decided + 1; next <= Math.min(decided + repeatedVotesMax, state.lastOrdered); next++)
-      repeatVotes(pbft, next)
+    for (let sequence = decided + 1; sequence <= Math.min(decided + repeatedVotesMax, state.lastOrdered); sequence++)
+      repeatVotes(pbft, sequence)
   }
 
   // Check for lag too: a faulty replica could send one decision per interval, so that we never appear stuck.
-  if (isStuck || hasLagged(state)) {
+  if (isStuck || isBehindLastInterval(state)) {
     fetchRequests(pbft)
     fetchDecided(pbft)
+    // Ask the next peer next time.
     state.fetches++
   }
 
@@ -65,9 +78,10 @@ export function onStatusTimer(pbft: PbftContext): void {
   watchPrimary(pbft)
   watchPace(pbft, decided - state.decidedBefore)
   watchSilence(pbft)
-  watchProgress(pbft)
+  updateCaughtUp(pbft)
 
-  // Begin the next interval.
+  // Begin the next interval. Each peer may have its status `answered` again, and gets a new budget of bytes
+  // (`handedOn`).
   state.decidedBefore = decided
   state.claims = {}
   state.answered = []
@@ -127,14 +141,13 @@ function fetchDecided(pbft: PbftContext): void {
  * Whether f + 1 replicas, and therefore an honest one, claim to have decided more. If so, this replica must catch up,
  * and cannot blame the primary.
  */
-function isBehind({ state }: PbftContext): boolean {
+function arePeersAheadNow({ state }: PbftContext): boolean {
   const ahead = Object.values(state.claims).filter((decided) => decided > decidedOf(state))
   return ahead.length >= weakQuorumOf(state)
 }
 
 /** Whether this replica is missing a decision that f + 1 replicas reported in the previous status interval. */
-function hasLagged(state: PbftState): boolean {
-  // `claimed` is infinite if fewer than f + 1 replicas reported anything.
+function isBehindLastInterval(state: PbftState): boolean {
   return Number.isFinite(state.claimed) && decidedOf(state) < state.claimed
 }
 
@@ -144,22 +157,27 @@ function hasLagged(state: PbftState): boolean {
  */
 function watchPrimary(pbft: PbftContext): void {
   const { state, env } = pbft
-  if (state.changing !== undefined || state.awaited !== undefined || isBehind(pbft)) return
+  if (state.changing !== undefined || state.awaited !== undefined || arePeersAheadNow(pbft)) return
   if (primaryOf(state, state.view) === env.self || !mayVote(state, env.self)) return
 
-  const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
+  state.awaited = nextDutyOfPrimary(pbft)
+  if (state.awaited !== undefined) startTimer(pbft)
+}
 
-  const decided = decidedOf(state)
-  if (oldest !== undefined && isOverdue(pbft, oldest) && !isLastExecuted(state)) {
+/** What the primary must achieve before the view-change timer expires, or undefined if it owes nothing. */
+function nextDutyOfPrimary(pbft: PbftContext): Awaited | undefined {
+  const { state } = pbft
+
+  // Execute the oldest request, if that is overdue. Once the configuration has ended, the primary can order no more.
+  const [oldest] = Object.values(state.waiting).toSorted((a, b) => b.age - a.age)
+  if (oldest !== undefined && isOverdue(pbft, oldest) && !hasConfigurationEnded(state)) {
     const { origin, sequence } = oldest.request.command
-    state.awaited = { origin, sequence }
-  } else if (decided < state.filled) {
-    // The primary must order null requests for a membership change.
-    state.awaited = { decided: decided + 1 }
-  } else {
-    return
+    return { origin, sequence }
   }
-  startTimer(pbft)
+
+  // A membership change needs decisions up to `filled`, which the primary must supply with no-ops if necessary.
+  const decided = decidedOf(state)
+  return decided < state.filled ? { decided: decided + 1 } : undefined
 }
 
 /**
@@ -170,19 +188,19 @@ function watchPrimary(pbft: PbftContext): void {
 function watchPace(pbft: PbftContext, decided: number): void {
   const { state, env } = pbft
   const isMeasured =
-    state.changing === undefined && mayVote(state, env.self) && !isBehind(pbft) && !isLastExecuted(state)
+    state.changing === undefined && mayVote(state, env.self) && !arePeersAheadNow(pbft) && !hasConfigurationEnded(state)
+  // The environment reports a time only if it is long enough to matter.
   const areDisksSlow = (env.quorumSyncTime?.() ?? 0) > 0
   if (!isMeasured || areDisksSlow) forgetPace(state)
   else if (isPrimarySlow(pbft, decided)) askForView(pbft, state.view + 1)
 }
 
-/**
- * A learner has caught up when it has executed everything that an honest replica had executed in the previous status
- * interval, and has verified a quorum's signatures: either on a request after its snapshot or, because an idle cluster
- * decides none, on the snapshot's checkpoint.
- */
-function watchProgress({ state }: PbftContext): void {
+/** Updates whether this replica has caught up. A learner, which follows the log without voting, waits for that. */
+function updateCaughtUp({ state }: PbftContext): void {
   const decided = decidedOf(state)
+
+  // The replica must have verified a quorum's signatures. It has if its log holds a request. An idle cluster decides
+  // none after the snapshot, so a stable checkpoint at the snapshot counts too.
   const hasVerified = state.log.length > 0 || state.stable.sequence >= decided
   state.caughtUp = !isJoining(state) && hasVerified && decided >= state.claimed
 
@@ -194,6 +212,7 @@ function watchProgress({ state }: PbftContext): void {
 /** Responds with whatever the sender is missing, at most once per status interval. */
 export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void {
   const { state, env } = pbft
+  // Our own status arrives only during a change of voters, and matters only for that.
   noteHandover(pbft, message, from)
   if (from === env.self) return
 
@@ -205,7 +224,8 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
   const { stable, newView } = state
   offerSnapshot(pbft, message, from)
 
-  // A peer in an earlier configuration can verify only the proof that ends that configuration.
+  // A peer in an earlier configuration knows only the old voters, so it cannot verify our current checkpoint. Send it
+  // the "seal" instead: the stable checkpoint with which its configuration ended.
   if (configurationOf(message.view) < state.configuration) {
     const seal = state.seals.find(({ sequence }) => sequence > message.stable)
     if (seal !== undefined) env.send(from, { type: 'stabilized', stable: seal })
@@ -219,7 +239,10 @@ export function onStatus(pbft: PbftContext, message: Status, from: NodeId): void
   if (lacksNewView) env.send(from, newView)
 }
 
-/** Removed voters keep following, and help others catch up, until a quorum of the new voters has stored the change. */
+/**
+ * After a change of voters, the `former` members keep following the log and help others catch up. That ends when a
+ * quorum of the new voters has stored the change.
+ */
 function noteHandover({ state }: PbftContext, { view }: Status, from: NodeId): void {
   if (state.former === undefined || configurationOf(view) < state.configuration) return
   // `crossed` lists the new voters whose status shows that they are in the new configuration.
@@ -230,6 +253,7 @@ function noteHandover({ state }: PbftContext, { view }: Status, from: NodeId): v
 /** Responds with as many of the decided requests after `after` as the limits allow. */
 export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void {
   const { state, env, options } = pbft
+  // Requests up to `compacted` have been discarded. A peer that needs them is offered a snapshot instead.
   if (after < state.compacted || isResponseInTransit(pbft, from, after + 1)) return
 
   const entries: Entry[] = []
@@ -237,7 +261,9 @@ export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void
   for (let sequence = after + 1; sequence <= decidedOf(state); sequence++) {
     const { certificate, request } = present(entryAt(state, sequence), 'a decided request must be in the log')
     bytes += request?.command.bytes.length ?? 0
-    if (entries.length === entriesMax || (entries.length > 0 && bytes > options.maxMessageBytes)) break
+    // The first request is always sent, however large it is.
+    const isFull = entries.length === entriesMax || (entries.length > 0 && bytes > options.maxMessageBytes)
+    if (isFull) break
     entries.push({ certificate, request })
   }
 
@@ -248,13 +274,8 @@ export function onFetch(pbft: PbftContext, { after }: Fetch, from: NodeId): void
   if (entries.length === 0 || !tryChargeResponse(state, from, responseBytes)) return
 
   env.sendAhead(from, { type: 'entries', entries })
-  noteResponse(pbft, from, after + entries.length, responseBytes)
+  rememberLargeResponse(pbft, from, after + entries.length, responseBytes)
 }
-
-/** The receiver verifies a quorum's signatures for each entry, so too many at once would delay its votes. */
-const entriesMax = 64
-/** Approximate size of a commit certificate. */
-const certificateBytes = 512
 
 /** Responds with the request that has this digest, if this replica has it. */
 export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchRequest, from: NodeId): void {
@@ -269,6 +290,8 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
     resendRequest(pbft, from, request)
     return
   }
+
+  // The same goes for a request that we have queued behind that one. It must name the request that it comes `after`.
   const queued = queueOf(state, env.self).find((candidate) => candidate.digest === digest)
   if (queued !== undefined) {
     resendRequest(pbft, from, { ...request, after: queued.after })
@@ -276,11 +299,11 @@ export function onFetchRequest(pbft: PbftContext, { sequence, digest }: FetchReq
   }
 
   env.sendAhead(from, request)
-  noteResponse(pbft, from, sequence, request.command.bytes.length)
+  rememberLargeResponse(pbft, from, sequence, request.command.bytes.length)
 }
 
 /** Fetches from the same peer again if we still lag. Its status for this interval may not have arrived yet. */
 export function fetchMore({ state, env }: PbftContext, from: NodeId): void {
   const after = decidedOf(state)
-  if ((state.claims[from] ?? 0) > after || hasLagged(state)) env.sendAhead(from, { type: 'fetch', after })
+  if ((state.claims[from] ?? 0) > after || isBehindLastInterval(state)) env.sendAhead(from, { type: 'fetch', after })
 }

@@ -2,50 +2,54 @@ import { isInTransit, type NodeId } from '../../core/index.ts'
 import type { Request, Sequence } from './messages.ts'
 import type { PbftContext } from './pbft-context.ts'
 import { faultsOf } from './quorums.ts'
-import { freeBytes } from './request-bytes.ts'
+import { smallResponseBytes } from './request-bytes.ts'
 
-// Not in the paper: a request that is only slow to arrive is not sent again, and the primary is not blamed for it.
-// Delays are counted in status intervals, the period of the timer that resends messages (`retransmission.ts`).
+// On a slow network, a request can be late although nothing has failed. Sending it again would only add to the load,
+// and replacing the primary would not help. This file estimates how much delay the network explains, which the PBFT
+// paper does not consider. The estimates are in status intervals, the period of the timer that resends messages.
 //
-// "Transit" is the delay that the replicas' distance causes, and is zero if they are close. "Transfer" is the time that
-// a request's bytes need on the narrowest link, at any distance.
+// A delay has two causes: the distance between the replicas, and the time to transfer many bytes over a narrow link.
+// `env.roundTrip` reports the distance in milliseconds, and reports 0 for a nearby replica.
 
 /** The narrowest supported link, 10 Mbit/s. */
 const bytesPerMillisecond = 1250
 
 /**
- * The number of status intervals that distance may add to a request: its transfer, and the three phases. The f longest
- * round trips are ignored, because a faulty replica can make its own as long as it likes.
+ * The delay to expect for a request if the replicas are distant: two round trips for the request and its three phases
+ * of voting, plus the time to transfer it. It is 0 if the replicas are nearby.
  */
-export function transitIntervals({ state, env, options }: PbftContext, { command }: Request): number {
+export function distanceIntervals({ state, env, options }: PbftContext, { command }: Request): number {
   const roundTrips = state.replicas.map((id) => env.roundTrip?.(id) ?? 0).toSorted((a, b) => b - a)
+  // A faulty replica can make its own round trip as long as it likes. With up to f faulty replicas, skip the f longest.
   const roundTrip = roundTrips[faultsOf(state)] ?? 0
   if (roundTrip === 0) return 0
 
-  const transitTime = 2 * roundTrip + command.bytes.length / bytesPerMillisecond
-  return Math.round(transitTime / options.statusInterval)
+  const delay = 2 * roundTrip + command.bytes.length / bytesPerMillisecond
+  return Math.round(delay / options.statusInterval)
 }
 
 /**
- * The additional status intervals before a member resends its own request: twice its transfer time, which is capped at
- * the view-change timeout. This applies to nearby replicas too, because their link may still be narrow.
+ * The delay to allow for a request's size, even between nearby replicas. This is twice the time that the narrowest link
+ * needs for the request, where that time is capped at the view-change timeout.
  */
 export function transferIntervals({ options }: PbftContext, { command }: Request): number {
-  const transfer = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
-  return Math.round((2 * transfer) / options.statusInterval)
+  const transferTime = Math.min(command.bytes.length / bytesPerMillisecond, options.viewChangeTimeout)
+  return Math.round((2 * transferTime) / options.statusInterval)
 }
 
 /**
- * The additional status intervals before a backup starts its timer for a request. While a replica is down, the quorum
- * may need a link that `transitIntervals` ignores, so a large request always gets time for its transfer.
+ * The delay that a backup tolerates before it starts to blame the primary for a request.
+ *
+ * `distanceIntervals` alone is not enough. It ignores the slowest links, but while a replica is down, a quorum may need
+ * one of them. So a large request always gets at least the time for its transfer.
  */
 export function graceIntervals(pbft: PbftContext, request: Request): number {
-  return Math.max(2 * transitIntervals(pbft, request), transferIntervals(pbft, request))
+  return Math.max(2 * distanceIntervals(pbft, request), transferIntervals(pbft, request))
 }
 
-/** Whether a request may be sent again now. A large one may not while the link may still be carrying it. */
+/** Whether a request may be sent again now. A large one must wait until the link is no longer carrying earlier data. */
 export function mayResend({ env }: PbftContext, to: NodeId, request: Request): boolean {
-  return request.command.bytes.length <= freeBytes || !isInTransit(env, to)
+  return request.command.bytes.length <= smallResponseBytes || !isInTransit(env, to)
 }
 
 export function resendRequest(pbft: PbftContext, to: NodeId, request: Request): void {
@@ -53,27 +57,38 @@ export function resendRequest(pbft: PbftContext, to: NodeId, request: Request): 
 }
 
 /**
- * Whether a fetch for this sequence number should be ignored, because the link to the peer is congested, or an earlier
- * response with that request may still be on its way. A lagging replica asks again each interval.
+ * Whether to ignore a peer's fetch for this sequence number. A lagging peer repeats its fetch in every interval, so on
+ * a slow link it asks again while our response is still on its way.
  */
 export function isResponseInTransit({ state, env, options }: PbftContext, to: NodeId, sequence: Sequence): boolean {
+  // The backlog is how long the oldest large message to this peer has been in transit, in milliseconds.
   const backlog = env.backlog?.(to) ?? 0
   const roundTrip = env.roundTrip?.(to) ?? 0
-  if (backlog > roundTrip + options.viewChangeTimeout / 2) return true
+  const isCongested = backlog > roundTrip + options.viewChangeTimeout / 2
+  if (isCongested) return true
 
-  const lastSent = state.largeResponses?.[to]?.through ?? 0
-  return sequence <= lastSent && isInTransit(env, to)
+  const wasRecentlySent = sequence <= (state.largeResponses?.[to]?.through ?? 0)
+  return wasRecentlySent && isInTransit(env, to)
 }
 
 /** Remembers a large response with the requests up to `through`, so that it is not sent again while in transit. */
-export function noteResponse({ state, options }: PbftContext, to: NodeId, through: Sequence, bytes: number): void {
-  if (bytes <= freeBytes) return
+export function rememberLargeResponse(
+  { state, options }: PbftContext,
+  to: NodeId,
+  through: Sequence,
+  bytes: number,
+): void {
+  if (bytes <= smallResponseBytes) return
 
+  // Remember the response for as long as its transfer may take, plus one view-change timeout.
   const intervalsLeft = (options.viewChangeTimeout + bytes / bytesPerMillisecond) / options.statusInterval
   state.largeResponses = { ...state.largeResponses, [to]: { through, intervalsLeft } }
 }
 
-/** Called each status interval. Other traffic may keep a link busy forever, so a lost response must expire. */
+/**
+ * Called each status interval, to forget old responses. If a response was lost while other traffic keeps the link busy,
+ * the peer's fetches would otherwise be ignored forever.
+ */
 export function ageResponses({ state }: PbftContext): void {
   for (const [to, response] of Object.entries(state.largeResponses ?? {})) {
     response.intervalsLeft--

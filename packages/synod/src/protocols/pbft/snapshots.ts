@@ -6,14 +6,21 @@ import { record, type PbftContext } from './pbft-context.ts'
 import { weakQuorumOf } from './quorums.ts'
 import { forgetExecuted } from './requests.ts'
 import { decidedOf } from './state.ts'
-import { digestOfSnapshot, equalVouchers, validVouchers, vouchFor } from './vouchers.ts'
+import { digestOfSnapshot, matchingVouchers, validVouchers, vouchFor } from './vouchers.ts'
 
-// Differs from §4.3, where a checkpoint is a full copy of the state. Here a checkpoint is a digest, and only some
-// checkpoints also have a state machine snapshot. All replicas take snapshots at the same sequence numbers, so f + 1 of
-// them can attest to one. An attestation is called a "voucher" (`vouchers.ts`).
+// Snapshots of the state machine, which let a replica discard old requests and let a lagging replica catch up. In the
+// PBFT paper, every checkpoint is a full copy of the state. Here a checkpoint is only a digest, and some checkpoints
+// also have a snapshot. The snapshot's file is handled by the "member", the code around this replica.
 //
-// A replica's own snapshot is in `state.taking` while the member writes it, and in `state.taken` until it is adopted,
-// which discards the requests that it covers. A lagging replica installs a peer's snapshot instead (`onOffer`).
+// Up to f replicas may be faulty, so a snapshot is trusted only if f + 1 replicas attest to it. All replicas take their
+// snapshots at the same sequence numbers, and each signs an attestation, called a "voucher".
+//
+// A replica's own snapshot moves through three fields:
+// 1. `state.taking`, while the member writes it.
+// 2. `state.taken`, while it waits for vouchers, and for a quorum to sign its checkpoint, which is then "stable".
+// 3. `state.snapshot`, once it is "adopted". The requests that it covers are then discarded.
+//
+// A "configuration" is a numbered period with one set of voters.
 
 /**
  * Asks the member for a snapshot if one is due at this sequence number. Called on execution, and again after a restart,
@@ -23,7 +30,7 @@ export function takeSnapshotIfDue({ state, env }: PbftContext, sequence: Sequenc
   const { due } = state
   if (due?.id.index !== sequence) return
 
-  // The member writes one snapshot at a time, and may still be writing an earlier one.
+  // `taking` is a list, because the member may still be writing an earlier snapshot.
   state.taking.push({ snapshot: due, vouchers: {} })
   env.takeSnapshot(due.id)
 }
@@ -31,12 +38,13 @@ export function takeSnapshotIfDue({ state, env }: PbftContext, sequence: Sequenc
 /** Called when the member has written a snapshot and no longer needs the requests up to `through`. */
 export function compact(pbft: PbftContext, id: SnapshotId, through: Index): void {
   const { state } = pbft
-  const begun = state.taking.find((other) => other.snapshot.id.index === id.index)
+  const inProgress = state.taking.find((other) => other.snapshot.id.index === id.index)
   // Ignore a snapshot that we are no longer waiting for, or that is no newer than the adopted one.
-  if (begun === undefined || id.index <= (state.snapshot?.id.index ?? 0)) return
+  if (inProgress === undefined || id.index <= (state.snapshot?.id.index ?? 0)) return
 
   state.taking = state.taking.filter((other) => other.snapshot.id.index > id.index)
-  const taken = { snapshot: { ...begun.snapshot, id }, vouchers: begun.vouchers, through }
+  // The member's `id` replaces ours, because it includes the digest of the file.
+  const taken = { snapshot: { ...inProgress.snapshot, id }, vouchers: inProgress.vouchers, through }
   state.taken.push(taken)
 
   vouchFor(pbft, taken)
@@ -52,7 +60,7 @@ export function adoptSnapshot(pbft: PbftContext): void {
   const { state } = pbft
   for (const taken of state.taken) {
     const { index } = taken.snapshot.id
-    const vouchers = equalVouchers(pbft, taken)
+    const vouchers = matchingVouchers(pbft, taken)
     if (index > state.stable.sequence || vouchers.length < weakQuorumOf(state)) continue
 
     state.taken = state.taken.filter((other) => other.snapshot.id.index > index)
@@ -71,11 +79,13 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
   const { snapshot, compacted } = state
   if (snapshot === undefined) return
 
-  // A joining member cannot replay from the first request, and neither can a replica that has lost its state.
+  // The requests that the peer needs next have been discarded here.
+  const isBehindOurLog = decided < compacted
+  // The peer may be joining, or may have lost its state. It may then be unable to replay from the first request.
   const isNew = decided === 0
-  // The peer lacks the proofs that it would need to move from one configuration to the next.
+  // The peer lacks the proofs that it would need to move from its configuration to the snapshot's.
   const isOutdated = configurationOf(view) < snapshot.executed.configuration
-  if (decided < compacted || isNew || isOutdated) env.sendAhead(to, { type: 'offer', snapshot })
+  if (isBehindOurLog || isNew || isOutdated) env.sendAhead(to, { type: 'offer', snapshot })
 }
 
 /**
@@ -85,37 +95,49 @@ export function offerSnapshot({ state, env }: PbftContext, { decided, view }: St
  * installs it.
  */
 export function onOffer(pbft: PbftContext, { snapshot }: Offer, from: NodeId): void {
-  const { state, env } = pbft
+  const { state } = pbft
   if (snapshot.id.index <= decidedOf(state)) return
-  // An older configuration would make us trust voters that were removed, possibly for being faulty.
+  // A replica that is under repair after a loss of data remembers which configuration it was in. A snapshot from an
+  // older one would make it trust voters that were removed, possibly for being faulty.
   if (snapshot.executed.configuration < (state.repair?.configuration ?? 0)) return
 
   const digest = digestOfSnapshot(pbft, snapshot)
   const known = state.confirmed[digest]
-  const vouchers = withVouchers(pbft, known?.vouchers ?? [], snapshot, digest)
-  const confirmed = { ...snapshot, vouchers }
+  const vouchers = mergeVouchers(pbft, known?.vouchers ?? [], snapshot, digest)
+  const offered = { ...snapshot, vouchers }
 
-  if (known !== undefined) {
-    state.confirmed[digest] = confirmed
-    // Wait for the proof that the checkpoint is stable, or we would discard certificates that a view change must
-    // report. Requests prepared in an earlier configuration are decided or lost by now.
-    const isLater = isJoining(state) || snapshot.executed.configuration > state.configuration
-    if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, confirmed)
-    return
-  }
+  if (known === undefined) countOffer(pbft, offered, digest, from)
+  else installIfSafe(pbft, offered, digest)
+}
 
+/** The first stage: notes the offer, and confirms the snapshot once f + 1 replicas support it. */
+function countOffer({ state, env }: PbftContext, snapshot: Snapshot, digest: Digest, from: NodeId): void {
   state.offers[from] = digest
-  const hasAttested = (id: NodeId): boolean => vouchers.some(({ signer }) => signer === id)
+
+  const hasAttested = (id: NodeId): boolean => snapshot.vouchers.some(({ signer }) => signer === id)
   // Count only current voters. An offer from a removed faulty replica would otherwise add to those from f current ones.
-  const same = state.replicas.filter((id) => hasAttested(id) || (id !== env.self && state.offers[id] === digest))
-  if (same.length >= weakQuorumOf(state)) state.confirmed[digest] = confirmed
+  const supporters = state.replicas.filter((id) => hasAttested(id) || (id !== env.self && state.offers[id] === digest))
+  if (supporters.length >= weakQuorumOf(state)) state.confirmed[digest] = snapshot
+}
+
+/** The second stage: installs a confirmed snapshot, unless a view change may still need what that would discard. */
+function installIfSafe(pbft: PbftContext, snapshot: Snapshot, digest: Digest): void {
+  const { state } = pbft
+  // This copy may have more vouchers than the stored one.
+  state.confirmed[digest] = snapshot
+
+  // A view change must report the requests that we have prepared above the stable checkpoint, so wait until that has
+  // reached the snapshot. There is no need to wait if the snapshot is from a later configuration: our own configuration
+  // is then over, and has no more view changes.
+  const isLater = isJoining(state) || snapshot.executed.configuration > state.configuration
+  if (isLater || snapshot.id.index <= state.stable.sequence) install(pbft, snapshot)
 }
 
 /**
  * Collects attestations across offers. Faulty replicas may offer a genuine snapshot without its attestations, which the
  * next lagging replica needs.
  */
-function withVouchers(
+function mergeVouchers(
   pbft: PbftContext,
   known: readonly Signed[],
   { id, vouchers }: Snapshot,
@@ -145,6 +167,7 @@ function install(pbft: PbftContext, snapshot: Snapshot): void {
   forgetExecuted(pbft)
   env.reconfigured(state.membership, id.index)
   env.install(id)
-  // The next pre-prepare may have been held back by the limit on undecided bytes.
+  // A replica limits the total size of its undecided requests, and may have put off the next pre-prepare for that
+  // reason.
   acceptProposed(pbft, id.index + 1)
 }

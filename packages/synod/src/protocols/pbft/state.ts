@@ -31,6 +31,16 @@ import type {
 import type { PbftOptions } from './options.ts'
 import { nullRequest } from './statements.ts'
 
+// The state of a PBFT replica. Terms:
+// - Up to f replicas may be faulty. In each "view", one replica is the primary and the others are backups.
+// - A request is ordered in three phases: pre-prepare, prepare and commit. It is then "decided", and is executed.
+// - Every member signs its own requests and numbers them. It may "pipeline" several behind its oldest one.
+// - At a checkpoint, each replica signs the digest of its state. The checkpoint is "stable" once a quorum has.
+// - A "configuration" is a numbered period with one set of voters. A learner follows the log without voting.
+// - A "status interval" is the period of the timer with which a replica reports its progress and resends messages.
+// - A "repair" follows a loss of data on disk: the replica starts over, and catches up without voting.
+// - Persistent fields are rebuilt from the journal after a restart. Volatile ones start empty.
+
 /** A replica's state for one sequence number above its stable checkpoint. */
 export interface Slot {
   // Persistent
@@ -49,7 +59,10 @@ export interface Slot {
 
   /** A pre-prepare for the current view that has not been accepted yet, usually because its request is missing. */
   proposed: PrePrepare | undefined
-  /** A request that is kept because `proposed` or `committed` refers to it, even if its member has a newer one. */
+  /**
+   * A received request that `proposed` or `committed` refers to. It is kept here, because a newer request from the same
+   * member would replace it in `PbftState.waiting`.
+   */
   arrived: { readonly digest: Digest; readonly request: Request } | undefined
   /** The latest prepare from each backup. */
   prepares: Record<NodeId, Prepare>
@@ -59,8 +72,9 @@ export interface Slot {
   committed: CommitCertificate | undefined
 }
 
-/** A decided request. `executed` is false if this or a newer request from the same member was already executed. */
+/** A decided request. */
 export interface LoggedEntry extends Entry {
+  /** Whether it took effect. It did not if it is a no-op or a duplicate, or if its member has been removed. */
   readonly executed: boolean
   /** The membership with which it was executed. */
   readonly membership: Membership
@@ -76,12 +90,12 @@ export interface Waiting {
   ageOfOrigin: number
   /**
    * Number of status intervals since the request was sent to this view's primary, or was seen to be ordered. Undefined
-   * while the primary may not have it. See `forwarding.ts`.
+   * while the primary may not have it, and so cannot be blamed for the delay.
    */
   ageAtPrimary?: number | undefined
 }
 
-/** A request that follows its member's waiting request. See `pipelining.ts`. */
+/** A pipelined request, which follows its member's waiting request. */
 export interface Queued {
   readonly request: Request
   readonly digest: Digest
@@ -91,10 +105,13 @@ export interface Queued {
   age: number
 }
 
-/** The event that the view-change timer is waiting for: a new-view message, a request's execution, or a decision. */
+/** The event that the view-change timer is waiting for. */
 export type Awaited =
+  /** The new-view message that starts the requested view. */
   | 'newView'
+  /** The execution of the request that the member `origin` has numbered `sequence`. */
   | { readonly origin: NodeId; readonly sequence: number }
+  /** A decision for this sequence number. */
   | { readonly decided: Sequence }
 
 /** A linearizable read in progress. */
@@ -102,7 +119,7 @@ export interface PendingRead {
   readonly id: ReadId
   /** How far each replica has voted to commit. */
   answers: Record<NodeId, Sequence>
-  /** The number of our first request that was signed after the read began. */
+  /** The number of our first request that was signed after the read began. Its decision also completes the read. */
   request: number | undefined
 }
 
@@ -111,7 +128,7 @@ export interface PbftState {
   /** The voters, sorted. Empty until the first record is restored. A joining member uses `options.introduced`. */
   replicas: readonly NodeId[]
 
-  // Persistent: only changed by applying a record that is persisted (durable.ts).
+  // Persistent. These fields change only when a journal record is applied.
 
   /** The highest view that the replica has requested or entered. */
   view: View
@@ -119,16 +136,16 @@ export interface PbftState {
   changing: ViewChange | undefined
   /** The new-view message that started the latest view. Undefined in a configuration's first view. */
   newView: NewView | undefined
-  /** The latest stable checkpoint. Its sequence number is the low watermark, h. */
+  /** The latest stable checkpoint. The replica votes only on a limited window of sequence numbers after it. */
   stable: StableCheckpoint
   /**
-   * The final stable checkpoints of earlier configurations, for replicas that missed a membership change. Such a
-   * replica can verify only the proof for its own configuration, so all proofs needed to follow the log are kept.
+   * The stable checkpoint with which each earlier configuration ended. A replica that missed membership changes knows
+   * only its old voters, so it must verify these one after another.
    */
   seals: readonly StableCheckpoint[]
   /** The newest checkpoint that the replica has voted for. */
   checkpoint: Checkpoint | undefined
-  /** The range in which the replica may send prepares before they are on disk. */
+  /** The range of sequence numbers for which the replica may send a prepare before that prepare is on disk. */
   voting: Voting | undefined
   /** Slots above `stable`, by sequence number. */
   slots: Record<Sequence, Slot>
@@ -138,112 +155,151 @@ export interface PbftState {
   compacted: Sequence
   /** The latest snapshot on disk. */
   snapshot: Snapshot | undefined
-  /** A digest of all decided requests. This field and the following ones, through `filled`, form `ExecutedState`. */
+  /** A digest of all decided requests. */
   history: Digest
   /** The number of each member's last executed request. Former members keep their entry. */
   lastExecuted: Record<NodeId, number>
   membership: Membership
   /** The sequence number at which the latest snapshot became due. */
   snapshotDue: Sequence
-  /** The size of the requests since `snapshotDue`. It is raised artificially to force a snapshot. */
+  /** The size of the requests since `snapshotDue`. To force a snapshot, it is raised to the limit. */
   bytesSince: number
-  /** How often the voters have changed. */
+  /** The number of the current configuration, which is how often the voters have changed. */
   configuration: number
   /** The checkpoint at which the current voters took over. */
   since: StableCheckpoint
   /** A change of voters that is agreed, but has not taken effect yet. */
   next: NextVoters | undefined
-  /** The primary must reach this sequence number, with null requests if necessary. */
+  /** A membership change needs the checkpoint at this sequence number, so an idle primary orders no-ops up to it. */
   filled: Sequence
-  /** The latest snapshot that became due since the journal's first record, whether or not it was taken. */
+  /** The description of the snapshot that became due last, whether or not it was taken. */
   due: Snapshot | undefined
   /** The initial membership, which lets a repair replay from the first request. */
   first: Membership | undefined
-  /** Set while the replica is recovering from data loss and must not vote. See `repair.ts`. */
+  /** Set during a repair. */
   repair: Repair | undefined
 
-  // Volatile
+  // Volatile: the journal and repairs
 
-  /** The number of the first request that the replica has signed since it started, or infinity if there is none. */
-  firstSigned: number
-  /** During a repair, the highest view and sequence number that a lost vote can have. Undefined until known. */
-  bound: Voting | undefined
   /** Records that have been applied to the state, and will be written with the next record. */
   unwritten: Durable[]
-  /** The part of `voting` that is known to be durable. */
+  /** The part of `voting` that is known to be on disk. */
   promised: Voting | undefined
   /** The value of `voting` at startup. The replica may have sent and forgotten prepares in this range. */
   forgotten: Voting | undefined
-  /** For each sequence number, the replicas that have not been sent our commit yet. */
-  unsaid: Record<Sequence, readonly NodeId[]>
-  /** For each replica, the durable commits to send with the next message. */
-  heldBack: Record<NodeId, Commit[]>
-  /** The sizes of this member's last command and of the deferred one, and the number of deferrals. */
-  gathering: { readonly last: number; readonly offered: number; readonly times: number }
-  /** Each member's newest request that has not been executed, apart from those in `queues`. */
+  /** During a repair, the highest view and sequence number that a lost vote can have. Undefined until known. */
+  bound: Voting | undefined
+
+  // Volatile: requests that have not been executed
+
+  /** The number of the first request that the replica has signed since it started, or infinity if there is none. */
+  firstSigned: number
+  /** A small command is deferred a few times, so that it can gather more operations. This tracks those deferrals. */
+  gathering: {
+    /** The size of this member's previous command. */
+    readonly last: number
+    /** The size of the current command when it was last deferred. */
+    readonly offered: number
+    /** How often the current command has been deferred. */
+    readonly times: number
+  }
+  /** One request for each member, which is the next of that member's requests to be executed. */
   waiting: Record<NodeId, Waiting>
   /** Each member's pipelined requests, oldest first. */
   queues?: Record<NodeId, readonly Queued[]>
   /** The number of status intervals until this member may pipeline requests again. */
   pipelinePause?: number | undefined
-  /** Sequence numbers for which the replica has a pre-prepare or commits, but not the request. */
-  missing: Sequence[]
+
+  // Volatile: ordering and reads
+
   /** The highest sequence number that has a pre-prepare in this view. */
   lastOrdered: Sequence
+  /** Sequence numbers for which the replica has a pre-prepare or commits, but not the request. */
+  missing: Sequence[]
+  /**
+   * To save messages, a commit goes at once only to the replicas that are waiting for it. For each sequence number,
+   * this lists the other replicas, until the commit is on disk and moves to `heldBack`.
+   */
+  unsaid: Record<Sequence, readonly NodeId[]>
+  /** For each replica, the commits to send along with the next message. */
+  heldBack: Record<NodeId, Commit[]>
   /** Votes for checkpoints above the stable one. */
   checkpoints: Record<Sequence, Record<NodeId, Checkpoint>>
+  reads: PendingRead[]
+
+  // Volatile: watching and replacing the primary
+
   /** The latest view-change message from each replica. */
   viewChanges: Record<NodeId, ViewChange>
-  /** The last view in which the primary stopped waiting for view-change messages whose requests it has. */
+  /**
+   * A new primary prefers view-change messages that name only requests which it has, and waits briefly for a quorum of
+   * those. This is the last view in which that wait ran out.
+   */
   waitedFor: View
   /** The event that the view-change timer is waiting for, or undefined if the timer is not running. */
   awaited: Awaited | undefined
   /** The number of view changes since an awaited request was executed. Each doubles the timeout. */
   failedViews: number
-  /** Set while this backup believes that the primary has failed, but has not left the view. See `suspicion.ts`. */
+  /** Set while this backup believes that the primary has failed, and is waiting for a quorum to agree. */
   suspectsPrimary?: true | undefined
   /** The number of status intervals since the primary's last message. */
   silentIntervals?: number | undefined
   /** The later view that each peer named in its last status message. */
   wantedViews?: Record<NodeId, View> | undefined
+  /** The current measurement of the primary's speed. */
+  pace: {
+    /** The status intervals that requests have waited, in total. */
+    waited: number
+    /** The number of requests that were decided meanwhile. */
+    decided: number
+  }
+  /** The latest average wait of a request under each primary, in status intervals. */
+  waits: Record<NodeId, number>
+
+  // Volatile: catching up, and helping peers to catch up
+
   /** The last decided sequence number that each peer has reported in this status interval. */
   claims: Record<NodeId, Sequence>
-  /** Peers whose status message has been handled in this status interval. */
-  answered: NodeId[]
-  /** Bytes of requests and decisions sent to each peer in this status interval. */
-  handedOn: Record<NodeId, number>
-  /** For each peer, the last sequence number in a recent large response to it. */
-  largeResponses?: Record<NodeId, { readonly through: Sequence; intervalsLeft: number }>
+  /** The highest number that f + 1 of the previous interval's `claims` reached, or infinity if there were too few. */
+  claimed: Sequence
+  /** Whether this replica has caught up with the others. A learner sends no requests until then. */
+  caughtUp: boolean
   /** The last decided sequence number when the status timer last fired. */
   decidedBefore: Sequence
   /** Number of status intervals in which the replica was stuck or lagging. Selects the next peer to fetch from. */
   fetches: number
-  reads: PendingRead[]
-  /** Snapshots that the member is writing, each with the executed state at its start. */
+  /** Peers whose status message has been handled in this status interval. */
+  answered: NodeId[]
+  /** Bytes of requests and decisions sent to each peer in this status interval. */
+  handedOn: Record<NodeId, number>
+  /** A recent large response to each peer: its last sequence number, and for how long it is not to be repeated. */
+  largeResponses?: Record<NodeId, { readonly through: Sequence; intervalsLeft: number }>
+
+  // Volatile: snapshots
+
+  /** Our snapshots that are being written. */
   taking: OwnSnapshot[]
-  /** Written snapshots that await f + 1 attestations and a stable checkpoint. `through` is as in `compact`. */
+  /**
+   * Our written snapshots that still need a stable checkpoint and the attestations of f + 1 replicas. The requests up
+   * to `through` are discarded once they have both.
+   */
   taken: (OwnSnapshot & { readonly through: Sequence })[]
   /** The digest of the snapshot that each replica offered last. */
   offers: Record<NodeId, Digest>
   /** Snapshots that f + 1 replicas have offered or attested to, by digest. */
   confirmed: Record<Digest, Snapshot>
+
+  // Volatile: the handover to new voters
+
   /** The previous membership, kept until a quorum of the new voters has the new configuration on disk. */
   former: Membership | undefined
   /** The voters that have the new configuration on disk, which may include this replica. */
   crossed: NodeId[]
-  /** The current measurement of the primary's latency: the intervals that requests waited, and the decisions. */
-  pace: { waited: number; decided: number }
-  /** The latest average wait of a request under each primary, in status intervals. */
-  waits: Record<NodeId, number>
-  /** Whether this replica has caught up with the others. A learner sends no requests until then. */
-  caughtUp: boolean
-  /** The sequence number that f + 1 replicas had executed in the previous status interval, or infinity if unknown. */
-  claimed: Sequence
 }
 
 /** A recovery from data loss, with the newest voters that the damaged disk named. */
 export interface Repair extends KnownVoters {
-  /** False while replaying records that follow a gap in the journal, which are ignored. */
+  /** False from the gap in the journal until the record that begins the repair. Records in between are not applied. */
   readonly isBegun: boolean
 }
 
@@ -256,6 +312,7 @@ export interface OwnSnapshot {
 
 /** The state of a replica that has no records yet. */
 export function initialState(replicas: readonly NodeId[]): PbftState {
+  // Before the first request there is nothing to digest, so the all-zero digest of the no-op request stands in.
   const beginning: StableCheckpoint = { sequence: 0, digest: nullRequest, votes: [] }
   return {
     replicas: replicas.toSorted(),
@@ -366,7 +423,7 @@ export function isExecuted({ lastExecuted }: PbftState, { command }: Request): b
   return command.sequence <= (lastExecuted[command.origin] ?? 0)
 }
 
-/** Everything needed to apply a record. */
+/** Everything needed to apply ("fold") a journal record to the state. */
 export interface Folding {
   readonly state: PbftState
   readonly env: Digests

@@ -22,23 +22,28 @@ import type {
   Vouch,
 } from './messages.ts'
 
-// The byte strings that replicas sign. Each starts with the protocol and cluster names, so that a signature cannot be
-// replayed elsewhere, and with the kind of statement, so that a vote is not valid as a checkpoint. The signer is not
+// A "statement" is the byte string that a replica signs. This file builds and verifies the statements, and computes the
+// digests in them.
+//
+// Each statement starts with the names of the protocol and the cluster (`instance`), so that its signature cannot be
+// replayed elsewhere. Then comes its kind, so that a vote is not valid as a checkpoint, for example. The signer is not
 // included, because the key identifies it.
 
-/** The digest of the null request, which has no effect and fills gaps in a new view. It has no known preimage. */
+/** Stands for the digest of the null request, a no-op that fills gaps. No real request is known to have this digest. */
 export const nullRequest: Digest = '0'.repeat(64)
 
-/** The byte that identifies each kind of statement. The numbers are signed, so they must never change. */
-const kinds = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, newView: 7, snapshot: 8 } as const
+/** The byte that identifies each kind of statement. Signatures cover it, so these values must never change. */
+const kindBytes = { request: 1, vote: 2, keys: 3, checkpoint: 5, viewChange: 6, newView: 7, snapshot: 8 } as const
 
-/**
- * Reused between calls, because allocating a buffer takes longer than writing a statement. The bytes that have been
- * written are the first `length` of the writer's `control` buffer.
- */
+// Allocating a buffer takes longer than writing a statement. So everything is written in one reused `scratch` writer,
+// and finished statements are copied from there into a slab, which hands out parts of a large buffer.
 const scratch = new Writer()
-/** Finished statements are copied here, out of `scratch`. */
-const statements = new Slab()
+const finishedStatements = new Slab()
+
+/** Returns the writer's content without a copy. `control` is the writer's buffer. */
+function bytesOf(out: Writer): Uint8Array {
+  return out.control.subarray(0, out.length)
+}
 
 function emptyWriter(): Writer {
   scratch.reset()
@@ -46,24 +51,24 @@ function emptyWriter(): Writer {
 }
 
 /** Builds a statement from the common prefix and the fields that `write` appends. */
-function statement(instance: string, kind: keyof typeof kinds, write: (out: Writer) => void): Uint8Array {
+function statement(instance: string, kind: keyof typeof kindBytes, write: (out: Writer) => void): Uint8Array {
   const out = emptyWriter()
   out.text('synod pbft 1')
   out.text(instance)
-  out.u8(kinds[kind])
+  out.u8(kindBytes[kind])
   write(out)
-  return statements.copy(out.control, out.length)
+  return finishedStatements.copy(out.control, out.length)
 }
 
 /** Digests a request. The command's bytes are hashed separately, so that large commands are not copied. */
 export function digestOf(env: Digests, { origin, sequence, bytes }: Command, content: Content = 'operations'): Digest {
   const out = emptyWriter()
-  // The usual kind of content is implied. Only the other kind, metadata, is named in the digest.
+  // A request holds client operations or a member's metadata. Only the rare kind, metadata, is named in the digest.
   if (content !== 'operations') out.text(content)
   out.text(origin)
   out.u53(sequence)
   out.text(env.digest(bytes))
-  return env.digest(out.control.subarray(0, out.length))
+  return env.digest(bytesOf(out))
 }
 
 export function requestStatement(instance: string, digest: Digest): Uint8Array {
@@ -72,11 +77,16 @@ export function requestStatement(instance: string, digest: Digest): Uint8Array {
 
 export type Phase = 'prePrepare' | 'prepare' | 'commit'
 
-// Not in the paper: a replica votes twice for a proposal, but signs only once. With its pre-prepare or prepare it signs
-// a lock, which is the digest of a secret key. Its commit reveals the key. Together they prove the commit to anyone, as
-// a second signature would, and a replica that has verified the first vote needs only a hash for the second.
-// Pre-prepare and prepare share one statement, and differ only in whether the signer is the view's primary.
+// A replica votes twice for a proposal: first with a pre-prepare or a prepare, and then with a commit. Signatures are
+// costly, so unlike in the paper, one signature serves both votes:
+// 1. The replica derives a secret "key" for the proposal. The hash of that key is the "lock".
+// 2. Its first vote carries the lock, and a signature of the proposal and the lock.
+// 3. Its commit carries the key, and the same signature. Only this replica could have known the key, so that proves the
+//    commit to anyone. A receiver that has already verified the signature needs to compute only one hash.
+//
+// A pre-prepare and a prepare have the same statement. They differ only in whether the signer is the view's primary.
 
+/** The length of a key in bytes. Keys and locks are both hashes, so a lock has the same length. */
 const keyLength = 32
 
 function voteStatement(instance: string, { view, sequence, digest }: Proposal, lock: Uint8Array): Uint8Array {
@@ -88,18 +98,17 @@ function voteStatement(instance: string, { view, sequence, digest }: Proposal, l
   })
 }
 
-/**
- * Derives the key that the commit for this proposal reveals. It is deterministic, so that it survives a restart. Its
- * secret is this replica's signature of a fixed statement, which is never sent.
- */
+/** Derives the key for this proposal. It is deterministic, so the replica finds the same key after a restart. */
 function keyOf({ env, options }: Signing, { view, sequence, digest }: Proposal): Uint8Array {
+  // The secret is our signature of a statement without any fields. Nobody else can compute it, and it is never sent.
   const secret = env.sign(statement(options.instance, 'keys', () => {}))
+
   const out = emptyWriter()
   out.bytes(secret)
   out.u53(view)
   out.u53(sequence)
   out.text(digest)
-  return digestBytes(env, out.control.subarray(0, out.length))
+  return digestBytes(env, bytesOf(out))
 }
 
 /** Hashes the bytes, and returns the digest as bytes instead of hexadecimal digits. */
@@ -107,7 +116,12 @@ function digestBytes(env: Digests, bytes: Uint8Array): Uint8Array {
   const words = wordsOf(env.digest(bytes))
   const result = new Uint8Array(keyLength)
   // Split each 32-bit word into four bytes, the most significant first.
-  for (let i = 0; i < keyLength; i++) result[i] = (words[i >> 2] ?? 0) >>> (24 - 8 * (i & 3))
+  for (let i = 0; i < keyLength; i++) {
+    const word = words[i >> 2] ?? 0
+    const byteInWord = i & 3
+    // The array keeps only the lowest eight bits of the value.
+    result[i] = word >>> (24 - 8 * byteInWord)
+  }
   return result
 }
 
@@ -121,7 +135,10 @@ export function checkpointStatement(
   })
 }
 
-/** Includes the index, because a replica verifies attestations before it knows its own snapshot's digest. */
+/**
+ * States that the signer has written the snapshot at `index`. The index is signed too, because a receiver files the
+ * statement under its own snapshot with that index before it knows that snapshot's digest.
+ */
 export function snapshotStatement(instance: string, { index, digest }: Pick<Vouch, 'index' | 'digest'>): Uint8Array {
   return statement(instance, 'snapshot', (out) => {
     out.u53(index)
@@ -148,8 +165,8 @@ export function viewChangeStatement(
 }
 
 /**
- * Covers the view-change messages (V in the paper) through their signatures. The pre-prepares (O) are left out: they
- * follow from the view-change messages, and each is signed itself.
+ * Covers the view-change messages through their signatures. The pre-prepares are left out: they follow from the
+ * view-change messages, and each is signed itself.
  */
 export function newViewStatement(
   instance: string,
@@ -177,7 +194,10 @@ export interface Signing {
   readonly options: { readonly instance: string }
 }
 
-/** A pre-prepare, prepare or commit. `signature` is the lock (the key, in a commit), then the signature of the lock. */
+/**
+ * A pre-prepare, prepare or commit. The first `keyLength` bytes of `signature` are the key in a commit, and otherwise
+ * the lock. The signature proper follows them.
+ */
 export type PhaseMessage<P extends Phase> = Proposal & { readonly type: P; readonly signature: Signature }
 
 /** Signs this replica's pre-prepare, prepare or commit for a proposal. */
@@ -190,11 +210,11 @@ export function signedPhase<P extends Phase>(
   const proposal = { view, sequence, digest }
   const key = keyOf(signing, proposal)
   const lock = digestBytes(env, key)
-  const signed = env.sign(voteStatement(options.instance, proposal, lock))
+  const lockSignature = env.sign(voteStatement(options.instance, proposal, lock))
 
-  const signature = new Uint8Array(keyLength + signed.length)
+  const signature = new Uint8Array(keyLength + lockSignature.length)
   signature.set(type === 'commit' ? key : lock)
-  signature.set(signed, keyLength)
+  signature.set(lockSignature, keyLength)
   return { type, view, sequence, digest, signature }
 }
 
@@ -208,7 +228,7 @@ export function isPhaseSignedBy(
 ): boolean {
   if (signature.length <= keyLength) return false
 
-  // Copies cost less than views here: a view makes V8 move a short array's bytes off the heap.
+  // `slice` is faster than `subarray` here, which would make V8 move a short array's bytes off the heap.
   const lockOrKey = signature.slice(0, keyLength)
   const lock = phase === 'commit' ? digestBytes(env, lockOrKey) : lockOrKey
   return env.verify(signer, voteStatement(options.instance, proposal, lock), signature.slice(keyLength))
@@ -218,7 +238,10 @@ export function isViewChangeSigned({ env, options }: Verifying, message: ViewCha
   return env.verify(message.signer, viewChangeStatement(options.instance, message), message.signature)
 }
 
-/** The digest of a replica's state after it has executed everything up to a sequence number. */
+/**
+ * The digest of a replica's state after it has executed everything up to `sequence`. `history` is the digest of those
+ * requests, and `lastExecuted` has each member's latest request number.
+ */
 export function stateDigest(
   env: Digests,
   sequence: Sequence,
@@ -231,7 +254,7 @@ export function stateDigest(
     out.text(origin)
     out.u53(lastExecuted[origin] ?? 0)
   }
-  return env.digest(out.control.subarray(0, out.length))
+  return env.digest(bytesOf(out))
 }
 
 /** Extends the history digest by one request. Equal digests imply the same requests in the same order. */
@@ -239,5 +262,5 @@ export function extendedHistory(env: Digests, history: Digest, digest: Digest): 
   const out = emptyWriter()
   out.text(history)
   out.text(digest)
-  return env.digest(out.control.subarray(0, out.length))
+  return env.digest(bytesOf(out))
 }

@@ -6,21 +6,20 @@ import { primaryOf, quorumOf } from './quorums.ts'
 import { decidedOf } from './state.ts'
 import { currentTimeout, onViewChangeTimeout } from './view-change.ts'
 
-// Not in the paper, where only a waiting request makes a backup replace the primary. Here a backup also suspects a
-// primary that is silent or has closed its connections.
+// In the PBFT paper, a backup replaces the primary only if a request is kept waiting. Here it also "suspects" a primary
+// that is silent or has closed its connections.
 //
-// A view-change message cannot be taken back, so a backup whose own link is at fault must not send one. It first names
-// the next view in its status messages, which commits it to nothing, and leaves the view once a quorum has done the
-// same. A view change needs that quorum anyway.
+// A view-change message cannot be taken back, so a backup must not send one if its own link may be at fault. Instead,
+// it names the next view in the status message that it sends periodically, which commits it to nothing. It leaves the
+// view once a quorum has done the same. A view change needs that quorum anyway.
 
-/**
- * Whether this replica would like to leave its view: it suspects the primary, or it cannot vote here. After a restart,
- * it abstains from the range of sequence numbers in which it may have `forgotten` its prepares (`ordering.ts`).
- */
+/** Whether this replica would like to leave its view, but has not yet sent a view-change message (`changing`). */
 function wantsNextView({ state, env, options }: PbftContext): boolean {
   if (state.changing !== undefined) return false
   if (state.suspectsPrimary === true) return true
 
+  // After a restart, a replica cannot vote on the sequence numbers for which it may have `forgotten` its votes. That
+  // holds only for the view that it was in, so a new view lets it vote again sooner.
   const { forgotten } = state
   const abstains = forgotten?.view === state.view && decidedOf(state) < forgotten.through
   return options.fastFailover === true && abstains && mayVote(state, env.self)
@@ -40,16 +39,15 @@ function statusOf(pbft: PbftContext): Status {
   }
 }
 
-/**
- * Sends this replica's status, normally without waiting for the disk. While new voters are taking over from `former`
- * ones, the status tells its receivers that this replica has stored the new configuration. It then waits for the disk,
- * and goes to this replica too.
- */
+/** Sends this replica's status message. */
 export function sendStatus(pbft: PbftContext, receivers: readonly NodeId[]): void {
   const { state, env } = pbft
   const status = statusOf(pbft)
-  const isHandingOver = state.former !== undefined
 
+  // After a change of voters, the `former` members stay until a quorum of the new ones has stored the change. A status
+  // message counts as that confirmation, also at this replica itself, so it must wait for the disk (`send`). At all
+  // other times it goes to the peers at once (`sendAhead`).
+  const isHandingOver = state.former !== undefined
   for (const id of receivers) {
     if (isHandingOver) env.send(id, status)
     else if (id !== env.self) env.sendAhead(id, status)
@@ -67,7 +65,10 @@ export function suspectPrimary(pbft: PbftContext): void {
   leaveIfQuorumSuspects(pbft)
 }
 
-/** Called each status interval. A working primary sends its status just as often, even in an idle cluster. */
+/**
+ * Called each time that the status timer fires. Suspects a primary that has been silent for the view-change timeout.
+ * Even in an idle cluster, a working primary sends its own status in every interval.
+ */
 export function watchSilence(pbft: PbftContext): void {
   const { state, options } = pbft
   if (options.fastFailover !== true) return
@@ -78,8 +79,12 @@ export function watchSilence(pbft: PbftContext): void {
 
 /** Any message from the primary ends the suspicion. */
 export function noteMessageFrom({ state }: PbftContext, from: NodeId): void {
-  if (state.suspectsPrimary === undefined && state.silentIntervals === undefined) return
+  const hasNothingToReset = state.suspectsPrimary === undefined && state.silentIntervals === undefined
+  if (hasNothingToReset) return
+
+  // A replica that knows no voters yet has no primary.
   if (state.replicas.length === 0 || from !== primaryOf(state, state.view)) return
+
   state.suspectsPrimary = undefined
   state.silentIntervals = undefined
 }
@@ -87,6 +92,8 @@ export function noteMessageFrom({ state }: PbftContext, from: NodeId): void {
 /** Notes the view that a peer wants. Its next status message replaces the note. */
 export function noteWantedView(pbft: PbftContext, { view }: Status, from: NodeId): void {
   const { state } = pbft
+  // View numbers also jump when the voters change. A view of such a later "configuration" is not a wish for a view
+  // change.
   if (view > state.view && configurationOf(view) === state.configuration) {
     state.wantedViews ??= {}
     state.wantedViews[from] = view

@@ -1,33 +1,36 @@
 import { Writer, type Digest, type NodeId } from '../../core/index.ts'
-import { writeSnapshot } from './codec.ts'
+import { writeSnapshot } from './codec-fields.ts'
 import type { Signed, Snapshot, Vouch } from './messages.ts'
 import { replicasMax } from './options.ts'
 import { followersOf, type PbftContext } from './pbft-context.ts'
 import type { OwnSnapshot } from './state.ts'
 import { snapshotStatement, type Verifying } from './statements.ts'
 
-// Not in the paper. A member that is busy or out of disk space skips a snapshot, so honest replicas may have different
-// ones. Each replica therefore signs an attestation (a "voucher" in the code) for every snapshot that it writes. With
-// f + 1 attestations, a single replica can prove a snapshot to a lagging one. No replica discards requests until it has
-// them.
+// A "voucher" is a replica's signed attestation that it has written a certain snapshot. The PBFT paper has none.
+//
+// Up to f replicas may be faulty, so a lagging replica needs the word of f + 1 before it trusts a snapshot. It cannot
+// count on f + 1 peers having the same one, because a replica that is busy or out of disk space skips a snapshot. With
+// f + 1 vouchers, a single peer can prove its snapshot. No replica discards requests until it has that many.
 //
 // The replica's own snapshots are in `state.taking` while they are written, in `state.taken` while they collect
-// attestations, and finally in `state.snapshot`.
+// vouchers, and finally in `state.snapshot`.
 
-/** All releases must compute the same digest, so it always uses the encoding of format version 3. */
+/** The digest that a voucher signs. It covers the snapshot's description, without the vouchers themselves. */
 export function digestOfSnapshot({ env }: Verifying, snapshot: Snapshot): Digest {
   const out = new Writer(1024)
+  // All releases must compute the same digest, so the format version is fixed.
   out.version = 3
   writeSnapshot({ ...snapshot, vouchers: [] }, out)
   return env.digest(out.control.slice(0, out.length))
 }
 
-/** Returns the attestations that have a valid signature from one of `signers`, at most one per signer. */
+/** Returns the vouchers that have a valid signature from one of `signers`, at most one per signer. */
 export function validVouchers(
   { env, options }: PbftContext,
   { index, digest, vouchers }: Pick<Vouch, 'index' | 'digest' | 'vouchers'>,
   signers: readonly NodeId[],
 ): Signed[] {
+  // An honest peer sends at most one voucher for each replica.
   if (vouchers.length > replicasMax) return []
 
   const statement = snapshotStatement(options.instance, { index, digest })
@@ -37,23 +40,25 @@ export function validVouchers(
   })
 }
 
-/** Signs and sends an attestation for a snapshot that the member has written. */
-export function vouchFor(pbft: PbftContext, local: OwnSnapshot): void {
+/** Signs and sends a voucher for a snapshot that this replica has finished writing. */
+export function vouchFor(pbft: PbftContext, own: OwnSnapshot): void {
   const { env, options } = pbft
-  const digest = digestOfSnapshot(pbft, local.snapshot)
-  const statement = snapshotStatement(options.instance, { index: local.snapshot.id.index, digest })
-  local.vouchers[env.self] = { digest, signature: env.sign(statement) }
-  sendVoucher(pbft, local)
+  const digest = digestOfSnapshot(pbft, own.snapshot)
+  const statement = snapshotStatement(options.instance, { index: own.snapshot.id.index, digest })
+  own.vouchers[env.self] = { digest, signature: env.sign(statement) }
+  sendVoucher(pbft, own)
 }
 
-/** Resends attestations, which may have been lost or arrived before the peers reached the snapshot. */
+/** Resends our vouchers, which may have been lost, or may have arrived before the peers reached the snapshot. */
 export function repeatVouchers(pbft: PbftContext): void {
-  for (const local of pbft.state.taken) sendVoucher(pbft, local)
+  for (const own of pbft.state.taken) sendVoucher(pbft, own)
 }
 
 /**
- * Sends our attestation to all peers, and asks for theirs. Nothing is sent until the snapshot's checkpoint is stable,
- * because a replica that installs the snapshot never votes for that checkpoint.
+ * Sends our voucher to all peers, and asks for theirs.
+ *
+ * Nothing is sent until a quorum has voted for the checkpoint at the snapshot, which is then "stable". A peer that
+ * installs the snapshot skips that checkpoint and never votes for it, so the quorum might otherwise never be reached.
  */
 function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSnapshot): void {
   const voucher = vouchers[env.self]
@@ -70,32 +75,38 @@ function sendVoucher({ state, env }: PbftContext, { snapshot, vouchers }: OwnSna
   for (const id of followersOf(state)) if (id !== env.self) env.sendAhead(id, message)
 }
 
-/**
- * Handles a peer's attestations. If the peer `asks` about the snapshot that we have adopted, it gets the attestations
- * that we hold. Otherwise we keep the peer's, even for a snapshot that we are still writing: by the time that we
- * finish, the peer may have stopped sending them.
- */
-export function onVouch(pbft: PbftContext, { index, digest, vouchers, asks }: Vouch, from: NodeId): void {
+/** Handles a peer's vouchers, and its request for ours. */
+export function onVouch(pbft: PbftContext, message: Vouch, from: NodeId): void {
   const { state, env } = pbft
+  const { index, digest, asks } = message
   const { snapshot } = state
-  if (asks && snapshot?.id.index === index) {
+
+  const hasAllVouchers = snapshot?.id.index === index
+  if (asks && hasAllVouchers)
     env.sendAhead(from, { type: 'vouch', index, digest, vouchers: snapshot.vouchers, asks: false })
-    return
-  }
-
-  const local = [...state.taking, ...state.taken].find((candidate) => candidate.snapshot.id.index === index)
-  if (local === undefined) return
-
-  const lacking = state.replicas.filter((id) => local.vouchers[id] === undefined)
-  for (const { signer, signature } of validVouchers(pbft, { index, digest, vouchers }, lacking))
-    local.vouchers[signer] = { digest, signature }
+  else collectVouchers(pbft, message)
 }
 
-/** Returns the attestations from current voters that match this replica's own. */
-export function equalVouchers({ state, env }: PbftContext, { vouchers }: OwnSnapshot): Signed[] {
+/**
+ * Keeps a peer's vouchers for one of our unfinished snapshots. That includes a snapshot that we are still writing,
+ * because the peer may have stopped sending them by the time that we finish.
+ */
+function collectVouchers(pbft: PbftContext, message: Vouch): void {
+  const { state } = pbft
+  const { index, digest } = message
+  const own = [...state.taking, ...state.taken].find((candidate) => candidate.snapshot.id.index === index)
+  if (own === undefined) return
+
+  const missingSigners = state.replicas.filter((id) => own.vouchers[id] === undefined)
+  for (const { signer, signature } of validVouchers(pbft, message, missingSigners))
+    own.vouchers[signer] = { digest, signature }
+}
+
+/** Returns the vouchers from current voters that are for the same digest as this replica's own. */
+export function matchingVouchers({ state, env }: PbftContext, { vouchers }: OwnSnapshot): Signed[] {
   return state.replicas.flatMap((signer) => {
     const voucher = vouchers[signer]
-    const isEqual = voucher !== undefined && voucher.digest === vouchers[env.self]?.digest
-    return isEqual ? [{ signer, signature: voucher.signature }] : []
+    const isMatching = voucher !== undefined && voucher.digest === vouchers[env.self]?.digest
+    return isMatching ? [{ signer, signature: voucher.signature }] : []
   })
 }
