@@ -1,39 +1,47 @@
 /**
- * Synod's own two tables in a member's SQLite database. `synod_state` has the _bookmark_: how much of the log the
- * database contains, and its checksums. `synod_records` has sessions, effects, timers and the like, as texts by key.
- * `SqliteStorage` writes both with each save, and reads them when it opens a database.
+ * Reads and writes Synod's own two tables in a member's SQLite database:
+ *
+ * - `synod_state` holds the _bookmark_: how much of the replicated log the database contains, and its checksums.
+ * - `synod_records` holds sessions, effects, timers and the like, as texts by key.
  *
  * @module
  */
 import type { DatabaseSync } from 'node:sqlite'
 import { StorageFailure } from '../machine/index.ts'
 
-/** Synod's own row in the database. It is committed in the same transaction as the data that it describes. */
+/**
+ * The bookmark is committed in the same transaction as the data that it describes. Members compare its checksums to
+ * find out whether their databases have diverged.
+ */
 export interface Bookmark {
   /** The index of the last applied log entry. It is 0 in a simulation. */
   readonly index: number
-  /** The running checksum of the data. */
+  /** The main checksum of the user's rows, which is updated with each change. */
   readonly sum: number
-  /** The fingerprints of the migrations that have run. */
+  /** A hash of each migration that has run. */
   readonly migrations: readonly number[]
-  /**
-   * The checksum of the rows that the latest migration has written. It is null, for unknown, if a release that does not
-   * keep it has written the database since.
-   */
+
+  // Early releases do not maintain the three checksums below. Once such a release has written the database, they are
+  // unknown.
+
+  /** The checksum of the rows that the latest migration has written, or null if it is unknown. */
   readonly migrationSum: number | null
-  /** The running checksum of what `sum` omits. It is null after such a release too, until all members reset it. */
+  /** The checksum of the data that `sum` does not cover. If it is unknown, it stays null until all members reset it. */
   readonly extraSum: number | null
-  /** Added to `sum`, it makes that the same on all Node.js versions. It is known and reset together with `extraSum`. */
+  /**
+   * `sum` can differ between Node.js versions, but `sum + correction` does not. The correction is valid only while
+   * `extraSum` is known, and is reset together with that.
+   */
   readonly correction: number
 }
 
 export const emptyBookmark: Bookmark = { index: 0, sum: 0, migrations: [], migrationSum: 0, extraSum: 0, correction: 0 }
 
-/** The format's version, which is also the key of the first row. */
-const format = 1
+// The primary key of `synod_state` is the column `format`. The main row has the version of the format as its key.
+const formatVersion = 1
 
-// Each further checksum has a row of its own, with one of these keys in the column `format`. Releases from before these
-// checksums use only the first row, and leave the others out of date.
+// The later checksums each have an extra row, with one of these keys and only the column `sum` set. Early releases read
+// and write only the main row, which comes first, so they leave these rows out of date.
 const migrationSumKey = 101
 const extraSumKey = 102
 const correctionKey = 103
@@ -48,18 +56,21 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
   if (row === undefined) throw incompatible('was not created by Synod; import it with `backupFromDatabase` instead')
 
   const { applied, sum, migrations } = row
-  if (row['format'] !== format)
-    throw incompatible(`has format version ${String(row['format'])}, but this release supports version ${format}`)
+  if (row['format'] !== formatVersion)
+    throw incompatible(
+      `has format version ${String(row['format'])}, but this release supports version ${formatVersion}`,
+    )
 
-  const sumAt = (key: number): number | null => {
+  const extraRowSum = (key: number): number | null => {
+    // The row cannot be trusted if an early release has written the database since.
     const found = db.prepare('SELECT sum FROM synod_state WHERE format = ?').get(key)?.['sum']
     return typeof found === 'number' && lastWriterOf(db) === 'keeps-checksum' ? found : null
   }
 
   return {
-    migrationSum: sumAt(migrationSumKey),
-    extraSum: sumAt(extraSumKey),
-    correction: sumAt(correctionKey) ?? 0,
+    migrationSum: extraRowSum(migrationSumKey),
+    extraSum: extraRowSum(extraSumKey),
+    correction: extraRowSum(correctionKey) ?? 0,
     index: Number(applied),
     sum: Number(sum),
     migrations: String(migrations).split(' ').filter(Boolean).map(Number),
@@ -67,16 +78,19 @@ export function readBookmark(db: DatabaseSync): Bookmark | undefined {
 }
 
 /**
- * Tells whether the release that has written the bookmark keeps the checksum of the pages up to date. Such a release ends
- * `migrations` with a space, which earlier ones ignore, and remove with their first commit. The writer is `unknown` if
- * the bookmark is missing or damaged.
+ * Tells whether the release that last wrote the bookmark keeps all checksums up to date, or is an earlier one.
+ *
+ * The mark of a newer release is a space at the end of the column `migrations`. Earlier releases ignore that space when
+ * they read, and drop it with their first commit. The result is `unknown` if the bookmark is missing or damaged.
  */
 export function lastWriterOf(db: DatabaseSync): 'keeps-checksum' | 'earlier-release' | 'unknown' {
   if (db.prepare(`SELECT 1 FROM sqlite_master WHERE name = 'synod_state'`).get() === undefined) return 'unknown'
 
   const migrations = String(db.prepare('SELECT * FROM synod_state').get()?.['migrations'])
   if (migrations.endsWith(' ')) return 'keeps-checksum'
-  return /^[\d ]*$/.test(migrations) ? 'earlier-release' : 'unknown'
+
+  const isListOfNumbers = /^[\d ]*$/.test(migrations)
+  return isListOfNumbers ? 'earlier-release' : 'unknown'
 }
 
 function incompatible(problem: string): StorageFailure {
@@ -91,22 +105,22 @@ export function writeBookmark(db: DatabaseSync, bookmark: Bookmark): void {
   )
 
   const put = db.prepare('REPLACE INTO synod_state VALUES (?, ?, ?, ?)')
-  // The space after the fingerprints is the mark that `lastWriterOf` looks for.
-  put.run(format, index, sum, `${migrations.join(' ')} `)
+  // The trailing space is the mark that `lastWriterOf` looks for.
+  put.run(formatVersion, index, sum, `${migrations.join(' ')} `)
   put.run(migrationSumKey, null, migrationSum, null)
   put.run(extraSumKey, null, extraSum, null)
   put.run(correctionKey, null, correction, null)
 }
 
-/** Returns the records of `StorageProgress`. The database must have a bookmark. */
+/** Returns all records. The database must have a bookmark, or else the table does not exist. */
 export function readRecords(db: DatabaseSync): Map<string, string> {
   const rows = db.prepare('SELECT key, value FROM synod_records').all()
   return new Map(rows.map(({ key, value }) => [String(key), String(value)]))
 }
 
-/** An undefined value deletes its record. The database must have a bookmark. */
+/** Writes the changed records, and deletes those whose value is undefined. The database must have a bookmark. */
 export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, string | undefined>): void {
-  // REPLACE would give the row a new rowid, and thus write to the table's index too.
+  // An upsert is cheaper than REPLACE, which would give the row a new rowid, and thus write to the table's index too.
   const put = db.prepare('INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value')
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
 
@@ -119,19 +133,32 @@ export function writeRecords(db: DatabaseSync, changes: ReadonlyMap<string, stri
 const recordsPerStep = 500
 
 /**
- * Makes the stored records equal to `records`. It works in steps, because there may be many. A peer's copy has nearly
- * all of them already.
+ * Makes the stored records equal to `records`, in a database that was copied from a peer. There may be many records, so
+ * it yields after each batch.
  */
 export function* replaceRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): Generator<void> {
-  const page = db.prepare(`SELECT rowid, key FROM synod_records WHERE rowid > ? ORDER BY rowid LIMIT ${recordsPerStep}`)
+  yield* deleteOtherRecords(db, records)
+  yield* writeDifferingRecords(db, records)
+}
+
+function* deleteOtherRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): Generator<void> {
+  const batchAfter = db.prepare(
+    `SELECT rowid, key FROM synod_records WHERE rowid > ? ORDER BY rowid LIMIT ${recordsPerStep}`,
+  )
   const remove = db.prepare('DELETE FROM synod_records WHERE key = ?')
 
-  // First delete the records that should not exist, a batch at a time. Then write those that differ.
-  for (let rows = page.all(0); rows.length > 0; rows = page.all(Number(rows.at(-1)?.['rowid']))) {
+  let rows = batchAfter.all(0)
+  while (rows.length > 0) {
     for (const { key } of rows) if (!records.has(String(key))) remove.run(String(key))
     if (rows.length === recordsPerStep) yield
-  }
 
+    const lastRowid = Number(rows.at(-1)?.['rowid'])
+    rows = batchAfter.all(lastRowid)
+  }
+}
+
+/** A peer's copy has nearly all records already, so a row is written only if its value differs. */
+function* writeDifferingRecords(db: DatabaseSync, records: ReadonlyMap<string, string>): Generator<void> {
   const put = db.prepare(
     'INSERT INTO synod_records VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value WHERE value <> excluded.value',
   )

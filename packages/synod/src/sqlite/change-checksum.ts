@@ -2,7 +2,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import { groupsOf, hashed, hashedWhole, hasNul, isEmptyBlob, wholeValue } from './row-hash.ts'
 import { columnsOf, identifier, tablesOf } from './tables.ts'
 
-/** The checksums at one moment, to which a rollback returns. */
+/** The three checksums of a `ChangeChecksum` at one moment. */
 export interface RowSums {
   readonly sum: number
   readonly wholeSum: number
@@ -10,41 +10,57 @@ export interface RowSums {
 }
 
 /**
- * A running checksum of the data, which members compare to detect divergence. Temporary triggers keep it: each inserted
- * row adds its hash, and each deleted row subtracts it. It depends neither on the text of the SQL nor on the layout of
- * the file, and costs nothing to read.
+ * A running checksum of the rows in a database, which members compare to detect that they have diverged.
  *
- * The hash behind `sum` cannot change, because members compare it with released builds. It has two gaps: it omits text
- * after a NUL, and mishandles an empty blob on some Node.js versions. `wholeSum` and `correction` make up for those.
+ * Temporary triggers keep it up to date: an inserted row adds its hash, a deleted row subtracts it, and an update does
+ * both. So the checksum depends neither on the text of the SQL nor on the layout of the file, and costs nothing to
+ * read. All sums are unsigned 32-bit integers, which `>>> 0` maintains.
+ *
+ * The hash behind `sum` has two flaws, which cannot be fixed because members compare `sum` with released builds:
+ *
+ * 1. It ignores the part of a text after a NUL character.
+ * 2. On some Node.js versions, it ignores the values before an empty blob.
+ *
+ * So two more sums are kept for the rows that these flaws affect.
  */
 export class ChangeChecksum {
   sum = 0
-  /** A complete checksum of the rows that `sum` covers only in part, since the database was opened. */
+  /** The sum of a flawless hash of the rows with a NUL or an empty blob, since the database was opened. */
   wholeSum = 0
-  /** Adding this to `sum` makes it independent of how this Node.js version hashes an empty blob. */
+  /** Adding this to `sum` cancels the second flaw, so that the result is the same on all Node.js versions. */
   correction = 0
   private readonly db: DatabaseSync
 
   constructor(db: DatabaseSync) {
     this.db = db
-    const seesNul = passesWholeText(db)
+    this.defineTriggerFunctions()
+  }
 
-    // The triggers call this for each row, with 1 for a new row and -1 for an old one. It returns 1 if a text may contain
-    // a NUL, and NULL otherwise. Only then do they search the row in SQL, which is much slower.
+  /**
+   * Defines the SQL functions through which the triggers report rows. Their first argument is 1 for a new row, and -1
+   * for an old one.
+   */
+  private defineTriggerFunctions(): void {
+    const { db } = this
+    const canSeeNul = passesWholeText(db)
+
+    // This is called for every row. It returns NULL if the row certainly has no text with a NUL. Otherwise it returns
+    // 1, and the trigger searches the row in SQL, which is much slower.
     db.function('synod_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       const hash = Number(sign) * values.reduce(hashed, 0)
       this.add(hash)
 
-      const mayHaveNul = !seesNul || values.some(isTextWithNul) ? 1 : null
-      if (!values.some(isEmptyBlob)) return mayHaveNul
+      if (values.some(isEmptyBlob)) {
+        const wholeHash = Number(sign) * values.reduce(hashedWhole, 0)
+        this.wholeSum = (this.wholeSum + wholeHash) >>> 0
+        this.correction = (this.correction + wholeHash - hash) >>> 0
+      }
 
-      const whole = Number(sign) * values.reduce(hashedWhole, 0)
-      this.wholeSum = (this.wholeSum + whole) >>> 0
-      this.correction = (this.correction + whole - hash) >>> 0
-      return mayHaveNul
+      const mayHaveNul = !canSeeNul || values.some(isTextWithNul)
+      return mayHaveNul ? 1 : null
     })
 
-    // The triggers also call this for a row with a NUL, and pass such texts as blobs.
+    // This is called if that search finds a NUL. The trigger passes such texts as blobs, so that they arrive whole.
     db.function('synod_whole_row', { varargs: true, useBigIntArguments: true }, (sign, ...values) => {
       this.wholeSum = (this.wholeSum + Number(sign) * values.reduce(hashedWhole, 0)) >>> 0
       return null
@@ -63,8 +79,8 @@ export class ChangeChecksum {
   }
 
   /**
-   * Like `rewind`, after a statement has failed. If the statement keeps some rows, as with OR FAIL, `wholeSum` still
-   * counts them.
+   * Like `rewind`, after a statement has failed. Such a statement may keep the rows that it had changed so far, as with
+   * OR FAIL. `sum` forgets those rows like all others, so their hashes are moved to `wholeSum`.
    */
   rewindStatement(before: RowSums): void {
     const added = totalOf(this) - totalOf(before)
@@ -87,25 +103,13 @@ export class ChangeChecksum {
   private watchTable(table: string, hasRowid: boolean): void {
     const columns = [...(hasRowid ? ['_rowid_'] : []), ...columnsOf(this.db, table)]
 
-    const hashingSql = (row: 'new' | 'old'): string => {
-      const sign = row === 'new' ? 1 : -1
-      const fields = columns.map((column) => `${row}.${column}`)
-
-      let sql = ''
-      // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function.
-      for (const { seed, values } of groupsOf(table, fields))
-        sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
-                WHEN ${values.map(hasNul).join(' OR ')}
-                THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
-      return sql
-    }
-
-    // After the largest rowid, SQLite picks rowids at random, and members would differ. So that rowid is refused.
-    const limit = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
+    // Once a table has the largest possible rowid, SQLite picks further rowids at random, and members would diverge.
+    const refuseLargestRowid = `SELECT RAISE(ABORT, 'the largest 64-bit integer is not allowed as a rowid')
                    WHERE new._rowid_ = 9223372036854775807;`
-    const added = hashingSql('new') + (hasRowid ? limit : '')
+    const addNewRow = hashingSql(table, columns, 'new') + (hasRowid ? refuseLargestRowid : '')
+    const subtractOldRow = hashingSql(table, columns, 'old')
 
-    const bodies = { INSERT: added, UPDATE: hashingSql('old') + added, DELETE: hashingSql('old') }
+    const bodies = { INSERT: addNewRow, UPDATE: subtractOldRow + addNewRow, DELETE: subtractOldRow }
     for (const [event, body] of Object.entries(bodies)) {
       const name = identifier(`synod_${event}_${table}`)
       this.db.exec(`CREATE TEMP TRIGGER ${name} AFTER ${event} ON main.${identifier(table)} BEGIN ${body} END`)
@@ -119,13 +123,27 @@ export class ChangeChecksum {
   }
 }
 
+/** Returns the statements with which a trigger adds its new row to the checksums, or subtracts its old row. */
+function hashingSql(table: string, columns: readonly string[], row: 'new' | 'old'): string {
+  const sign = row === 'new' ? 1 : -1
+  const fields = columns.map((column) => `${row}.${column}`)
+
+  let sql = ''
+  // A wide row is hashed in several groups of columns, because SQLite limits the arguments of a function.
+  for (const { seed, values } of groupsOf(table, fields))
+    sql += `SELECT CASE WHEN synod_row(${sign}, ${seed}, ${values.join()}) IS NULL THEN NULL
+                WHEN ${values.map(hasNul).join(' OR ')}
+                THEN synod_whole_row(${sign}, ${seed}, ${values.map(wholeValue).join()}) END;`
+  return sql
+}
+
 function isTextWithNul(value: unknown): boolean {
   return typeof value === 'string' && value.includes('\0')
 }
 
 /**
- * Whether a function gets a text beyond its first NUL, which some versions of Node.js cut off. The caller replaces the
- * probing function afterwards.
+ * Some versions of Node.js cut a text off at its first NUL when they pass it to a function. This finds out whether the
+ * current one passes the whole text. The probe borrows the name `synod_row`, which the real function then takes over.
  */
 function passesWholeText(db: DatabaseSync): boolean {
   db.function('synod_row', { varargs: true }, (text) => Number(isTextWithNul(text)))

@@ -1,3 +1,20 @@
+/**
+ * SQLite has no checksums on its pages, and would serve a byte that the disk has changed. This module keeps a checksum
+ * of all pages in the database's header, so that a scan of the file can detect damage.
+ *
+ * The checksum is the sum of the pages' hashes. A commit adds the hashes of the pages that it has written, and
+ * subtracts those of the pages that they replace, as read from the disk. So damage stays visible even if SQLite
+ * rewrites the page.
+ *
+ * Which pages a commit writes is known only afterwards. Each commit is therefore followed by a second one, which stores
+ * the new sum. Two fields of SQLite's header are used: `user_version` holds the sum, and `application_id` says whether
+ * that second commit has happened.
+ *
+ * SQLite first appends a commit's pages to its write-ahead log (WAL), as _frames_. A _checkpoint_ later copies them
+ * into the database file.
+ *
+ * @module
+ */
 import { statSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import type { StorageFailure } from '../machine/index.ts'
@@ -9,8 +26,6 @@ import { PageSource } from './page-source.ts'
 import { PageSum } from './page-sum.ts'
 import { Pages } from './pages.ts'
 
-// Two fields of SQLite's header are used: `user_version` holds the checksum, and `application_id` says how recent it is.
-
 /** The `application_id` ("Synd") if `user_version` has the sum of the last commit. */
 const sumIsCurrent = 0x53796e64
 /** The `application_id` ("sYND") if `user_version` still has the sum of the commit before. */
@@ -21,35 +36,30 @@ const pageCountOffset = 28
 const userVersionOffset = 60
 const applicationIdOffset = 68
 
-/**
- * A database file with a checksum of all its pages in its header. SQLite has none, and would serve a changed byte.
- * `FileMedium` commits through this class, and calls `verify` in the background to scan the file for damage.
- *
- * A commit adds the hashes of the pages that it has written, and subtracts those of the pages that they replace, as
- * read from the disk. Damage thus remains visible after SQLite has rewritten the page. The pages are known only after
- * the commit, so a second commit stores the sum.
- *
- * SQLite first appends a commit's pages to its write-ahead log (WAL), as _frames_. A _checkpoint_ copies them to the file.
- */
+/** A database file with a checksum. Its owner must commit through `commit`, and calls `verify` to scan for damage. */
 export class CheckedFile {
+  /** The connection that writes. */
   readonly db: DatabaseSync
   readonly files: OpenFiles
-  /** Its read transactions keep checkpoints from overwriting the pages that are being read. */
+  /** A second connection, whose read transactions keep checkpoints from overwriting the pages that are being hashed. */
   private readonly reader: DatabaseSync
+  /** Reads pages directly from the database file and the WAL. */
   private readonly pages: Pages
   private readonly buffer = new Uint8Array(chunkBytes)
-  /** Undefined until the first scan, if the file has no checksum. */
+  /** The checksum as of the last commit. If the file has none, it is undefined until the first scan is complete. */
   private sum: number | undefined
-  /** The scan in progress: the sum of the pages that it has read so far. */
+  /** The scan in progress: how many pages it has read, and their sum. */
   private scan: PageSum
   private failure: StorageFailure | undefined
 
   /** Opens or creates the database. `settings` is SQL with further pragmas for the writing connection. */
   constructor(path: string, settings: string) {
+    // What has to be closed again if a later step fails.
     const opened: { close(): void }[] = []
     try {
       this.db = openDatabase(path)
       opened.push(this.db)
+      // Auto-vacuum, which lets the file shrink, can be switched on only while the database is empty.
       if (statSync(path).size === 0) this.db.exec('PRAGMA auto_vacuum = INCREMENTAL')
       this.db.exec(`PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; ${settings}`)
 
@@ -63,24 +73,28 @@ export class CheckedFile {
       this.pages = new Pages(this.files)
       this.scan = new PageSum(this.files.pageBytes)
 
-      // A release without checksums leaves an outdated sum in the header. If the writer is unknown, the header decides.
+      // A release without checksums leaves an outdated sum in the header, which must be ignored. If it is unknown
+      // which release wrote last, the sum counts only if the header marks it as current.
       const hasStoredSum = writer === 'keeps-checksum' || (writer === 'unknown' && applicationId === sumIsCurrent)
-      if (hasStoredSum) this.resume(applicationId)
+      if (hasStoredSum) this.loadStoredSum(applicationId)
     } catch (error) {
       for (const each of opened) each.close()
       throw error
     }
   }
 
-  /** Reads the stored sum, and completes it after a crash between the two commits. */
-  private resume(applicationId: number): void {
+  /** Reads the sum from the header. After a crash between the two commits, it makes up for the second one. */
+  private loadStoredSum(applicationId: number): void {
     const { frames, copied } = this.files.walState()
-    // After that crash, another program may have run a checkpoint. The replaced pages are then gone, so the sum cannot
-    // be completed. It stays unknown, and the next scan computes it anew.
-    if (applicationId === sumIsPrevious && copied === frames) return
+    const lacksSecondCommit = applicationId === sumIsPrevious
+
+    // Updating the sum needs the pages that the first commit has replaced. They are gone if another program has run a
+    // checkpoint since the crash. The sum then stays unknown, and the next scan computes it anew.
+    const isFullyCheckpointed = copied === frames
+    if (lacksSecondCommit && isFullyCheckpointed) return
 
     this.sum = this.pragma('user_version')
-    if (applicationId !== sumIsPrevious) return
+    if (!lacksSecondCommit) return
 
     this.pages.advance(this.pages.framesBeforeLastCommit())
     this.storeSum(this.sum)
@@ -91,7 +105,7 @@ export class CheckedFile {
     return this.sum !== undefined
   }
 
-  /** Commits the open transaction. */
+  /** Commits the open transaction, and then the new checksum. */
   commit(): void {
     const sum = this.knownSum()
     this.whileReading(() => {
@@ -106,7 +120,9 @@ export class CheckedFile {
     return this.sum
   }
 
-  /** Updates the sum with the pages of the last commit, and stores it in a second commit. */
+  /**
+   * Updates the sum with the pages of the last commit, and stores it. `pages` must show the state before that commit.
+   */
   private storeSum(before: number): void {
     const { pages, scan } = this
     const buffer = this.buffer.subarray(0, this.files.pageBytes)
@@ -125,16 +141,22 @@ export class CheckedFile {
       const added = frame !== undefined && page < count ? scan.hash(page, pages.readFrame(frame, buffer)) : 0
       const replaced = page < countBefore ? scan.hash(page, pages.read(page, buffer)) : 0
       const change = added - replaced
+
+      // If the scan in progress has passed this page already, its sum must follow the change too.
       scan.adjust(page, change)
       sum = (sum + change) | 0
     }
 
+    // If the file has shrunk, the scan may be beyond its new end.
     scan.pages = Math.min(scan.pages, count)
     this.sum = sum
     this.db.exec(`BEGIN; ${headerWith(sumIsCurrent, sum)}; COMMIT`)
   }
 
-  /** Scans about this many more bytes. Returns true if that completes a scan of the file, and throws if it is damaged. */
+  /**
+   * Continues the scan by about this many bytes. Returns true if it has reached the end of the file, and throws if the
+   * sum then shows damage.
+   */
   verify(bytes: number): boolean {
     return this.whileReading((count) => {
       const { scan, files } = this
@@ -144,8 +166,9 @@ export class CheckedFile {
       }
       if (scan.pages < count) return false
 
+      // A file without a checksum adopts the result of its first scan.
       this.sum ??= scan.sum
-      this.compare(scan.sum, this.sum)
+      this.checkSum(scan.sum, this.sum)
       this.scan = new PageSum(files.pageBytes)
       return true
     })
@@ -156,13 +179,17 @@ export class CheckedFile {
     this.verify(Infinity)
   }
 
-  /** Returns the pages as of the last commit. The source throws instead of ending if they are damaged. */
+  /**
+   * Returns a stream of the pages as of the last commit. If they are damaged, it throws in place of reporting its end.
+   */
   snapshot(): PageSource {
     const expected = this.knownSum()
-    return this.whileReading(() => new PageSource(this.files, this.pages.clone(), (sum) => this.compare(sum, expected)))
+    return this.whileReading(
+      () => new PageSource(this.files, this.pages.clone(), (sum) => this.checkSum(sum, expected)),
+    )
   }
 
-  private compare(found: number, expected: number): void {
+  private checkSum(found: number, expected: number): void {
     if (found === expected) return
 
     this.failure = damaged('its pages do not match their checksum')
@@ -170,16 +197,16 @@ export class CheckedFile {
   }
 
   /** Throws if damage was found, or a commit has failed. */
-  check(): void {
+  throwIfFailed(): void {
     if (this.failure !== undefined) throw this.failure
   }
 
   /**
-   * Calls `work` in a read transaction, with `pages` at the last commit. After a failure the transaction stays open, so
-   * that no checkpoint copies a commit that lacks its sum.
+   * Calls `work` in a read transaction, with `pages` showing the last commit. After a failure, the transaction is left
+   * open on purpose: it keeps checkpoints from copying a commit whose sum was never stored.
    */
   private whileReading<Result>(work: (pageCount: number) => Result): Result {
-    this.check()
+    this.throwIfFailed()
 
     try {
       this.reader.exec('BEGIN')
@@ -205,8 +232,8 @@ export class CheckedFile {
   }
 
   /**
-   * The connection that is closed last runs a checkpoint, unless it is read-only. After a failure that is the reader,
-   * so damaged files are left as they were found.
+   * SQLite runs a checkpoint when the last connection closes, unless that connection is read-only. So normally the
+   * writer is closed last. After a failure, the reader is, which leaves the damaged files as they were found.
    */
   close(): void {
     const { db, reader } = this
@@ -218,7 +245,7 @@ export class CheckedFile {
   }
 }
 
-/** The fields that store the checksum in a file that SQLite does not have open. */
+/** Returns the bytes to write into the header of a closed database file, to give it this checksum. */
 export function headerStamp(sum: number): { readonly offset: number; readonly bytes: Uint8Array }[] {
   const field = (value: number): Uint8Array => {
     const bytes = Buffer.alloc(4)

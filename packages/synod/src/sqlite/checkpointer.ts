@@ -1,14 +1,28 @@
+/**
+ * SQLite appends each commit to its write-ahead log (WAL), one _frame_ per page. A _checkpoint_ copies frames into the
+ * database file. Its writes and syncs would block the event loop, so this module runs checkpoints on a worker thread.
+ *
+ * The WAL _starts over_ from its beginning only if a transaction begins while all frames are copied. Under load that
+ * never happens by itself, because new frames arrive during each checkpoint, and the WAL would grow forever. So once
+ * the WAL is long, commands wait for one _final_ checkpoint.
+ *
+ * @module
+ */
 import { Worker } from 'node:worker_threads'
 import type { OpenFiles } from './open-files.ts'
 
-/** A checkpoint is due when this many pages are only in the WAL. */
+/** A checkpoint is due when this many frames have not been copied yet. */
 const checkpointFrames = 1000
 /** The WAL should start over when it has this many frames. */
 const restartFrames = 8000
 
+/** After this many final checkpoints without the WAL starting over, another program's read must be preventing it. */
+const finalAttemptsMax = 3
+
+/** The settings with which a checkpoint syncs its writes, on every connection that may run one. */
 export const durability = 'PRAGMA synchronous = NORMAL; PRAGMA checkpoint_fullfsync = ON'
 
-// The states of the worker, which both threads access atomically.
+// The states of the worker. Both threads access the current one atomically, in shared memory.
 const idle = 0
 const requested = 1
 const running = 2
@@ -31,11 +45,7 @@ const program = `
     }
   })`
 
-/**
- * SQLite appends each commit to its write-ahead log (WAL), one _frame_ per page. A _checkpoint_ copies the frames into
- * the database file. This class runs checkpoints on another thread, because their writes and syncs would block the
- * event loop. `FileMedium` calls `advance` after each commit.
- */
+/** Decides when a checkpoint is due, and has the worker run it. The owner calls `advance` after each commit. */
 export class Checkpointer {
   private readonly files: OpenFiles
   private readonly state = new Int32Array(new SharedArrayBuffer(4))
@@ -43,13 +53,13 @@ export class Checkpointer {
   private failure: Error | undefined
   /** How many frames the previous checkpoint had to copy. */
   private lastBacklog = Infinity
-  /** Whether the latest checkpoint is a _final_ one, for which commands wait so that the WAL can start over. */
+  /** Whether the latest checkpoint is a final one. */
   private isFinal = false
-  /**
-   * How many final checkpoints have run since the WAL last started over. `salt` is a number in the WAL's header, which
-   * changes when it starts over.
-   */
-  private attempts = { salt: 0, count: 0 }
+  /** How many final checkpoints have run since the WAL last started over. */
+  private finalAttempts = 0
+  /** The WAL's salt, as last seen. That number in its header changes each time that it starts over. */
+  private salt = 0
+  /** The callbacks of `whenIdle`. */
   private readonly waiting: (() => void)[] = []
 
   constructor(files: OpenFiles) {
@@ -65,9 +75,9 @@ export class Checkpointer {
     return this.isFinal && this.isBusy
   }
 
-  /** Whether several final checkpoints have not let the WAL start over, so that an outside reader must be holding it. */
+  /** Whether another program seems to hold a read transaction, which keeps the WAL from starting over. */
   get isObstructed(): boolean {
-    return this.attempts.count > 3
+    return this.finalAttempts > finalAttemptsMax
   }
 
   /** Calls `wake` when the checkpoint in progress has ended, failed or been cancelled, and possibly earlier. */
@@ -89,15 +99,19 @@ export class Checkpointer {
     if (this.isBusy) return
 
     const { frames, copied, salt } = this.files.walState()
-    if (salt !== this.attempts.salt) this.attempts = { salt, count: 0 }
+    if (salt !== this.salt) {
+      this.salt = salt
+      this.finalAttempts = 0
+    }
 
+    // Commands should wait only briefly, so a final checkpoint begins when few frames are left to copy. But if the
+    // backlog does not shrink, the worker cannot keep up, and commands have to wait for all of it.
     const backlog = frames - copied
-    // The WAL starts over only if a transaction begins while it is completely copied, which never happens under load.
-    // Commands therefore wait while the worker copies the last few frames, or all of them if it cannot keep up.
-    this.isFinal = frames >= restartFrames && (backlog < checkpointFrames || backlog >= this.lastBacklog)
-    if (!this.isFinal && backlog < checkpointFrames) return
+    const isBacklogSmall = backlog < checkpointFrames
+    this.isFinal = frames >= restartFrames && (isBacklogSmall || backlog >= this.lastBacklog)
+    if (!this.isFinal && isBacklogSmall) return
 
-    if (this.isFinal) this.attempts.count++
+    if (this.isFinal) this.finalAttempts++
     this.lastBacklog = this.isFinal ? Infinity : backlog
     this.request()
   }
@@ -113,12 +127,12 @@ export class Checkpointer {
   }
 
   /**
-   * Called instead of `advance` while a snapshot is being read. That keeps checkpoints from progressing, so this forgets
-   * the backlog and the attempts, which then say nothing about the worker's speed or an outside reader.
+   * Called instead of `advance` while a snapshot is being read. The snapshot's read transaction holds checkpoints back.
+   * That must not be mistaken for a slow worker, or for a read by another program, so both measurements are reset.
    */
   pause(): void {
     this.lastBacklog = Infinity
-    this.attempts.count = 0
+    this.finalAttempts = 0
   }
 
   private startWorker(): Worker {

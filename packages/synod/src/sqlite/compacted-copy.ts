@@ -1,9 +1,14 @@
 /**
- * Makes the compacted copy of a database that goes into a backup, so that deleted data does not. It writes the pages to
- * a scratch file, lets a worker thread run VACUUM INTO on that, adds the checksum, and streams the result.
+ * A database file still contains the remains of deleted rows, and those must not end up in a backup. So a backup gets a
+ * compacted copy, which is made in four steps:
  *
- * A snapshot is read synchronously, so each step is a generator that yields `nothingYet`, an empty chunk, while it
- * waits.
+ * 1. Write the database's pages to a scratch file.
+ * 2. Let a worker thread run VACUUM INTO, which writes a second, compacted file.
+ * 3. Store the checksum of that file's pages in its header.
+ * 4. Stream the file.
+ *
+ * The result is a `SnapshotSource`, whose reader asks for chunks synchronously, and cannot await anything. So each step
+ * is a generator that yields `nothingYet`, an empty chunk, for as long as it has to wait.
  *
  * @module
  */
@@ -16,14 +21,18 @@ import { PageSum } from './page-sum.ts'
 import { nothingYet, ScratchFile } from './scratch-file.ts'
 
 const pageBytes = 4096
-/** These two bytes of the header are 1 for a rollback journal, and 2 for a WAL. */
-const journalOffset = 18
+/** Where the two bytes that select the journal mode are in a database's header. */
+const journalModeOffset = 18
+const rollbackJournalMode = Uint8Array.of(1, 1)
+const walMode = Uint8Array.of(2, 2)
 /** The caller pauses while a scratch file is read or written, so each operation takes several chunks. */
 const batchBytes = 8 * chunkBytes
 
 /**
- * Unlike VACUUM, VACUUM INTO keeps the rowids. The records hold the results of recent commands, and a restore replaces
- * them anyway. The program is a string so that it needs no file of its own, which a bundler might leave out.
+ * The worker's code. It is a string so that it needs no file of its own, which a bundler might leave out.
+ *
+ * It first empties `synod_records`, which holds the results of recent commands, and which a restore replaces anyway. It
+ * uses VACUUM INTO because a plain VACUUM may change rowids.
  */
 const program = `
   const { workerData: { from, to } } = process.getBuiltinModule('node:worker_threads')
@@ -38,8 +47,8 @@ const program = `
   process.getBuiltinModule('node:fs').rmSync(from)`
 
 /**
- * Returns the database without free pages and the remains of deleted rows. It leaves files in the directory `scratch`, and
- * returns empty chunks until the first page is ready.
+ * Returns a compacted copy of the database whose pages `pages` streams. Its temporary files go into the directory
+ * `scratch`, which the caller must clean up.
  */
 export function compactedSnapshot(pages: SnapshotSource, scratch: string): SnapshotSource {
   function* chunks(): Generator<Uint8Array, undefined> {
@@ -53,8 +62,9 @@ export function compactedSnapshot(pages: SnapshotSource, scratch: string): Snaps
         yield nothingYet
       }
 
-      // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may lack.
-      yield* file.write(Uint8Array.of(1, 1), journalOffset)
+      // Switch the copy to a rollback journal. A WAL needs shared memory, which the file system of the backups may
+      // lack.
+      yield* file.write(rollbackJournalMode, journalModeOffset)
       yield* file.close()
     } finally {
       file.discard()
@@ -66,7 +76,7 @@ export function compactedSnapshot(pages: SnapshotSource, scratch: string): Snaps
   return sourceOf(chunks(), pages)
 }
 
-/** Returns undefined at the end. An empty chunk ends a batch early, because the source asks for a pause. */
+/** Joins the next few chunks. Returns undefined at the end of the source. */
 function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
   const chunks: Uint8Array[] = []
 
@@ -74,6 +84,7 @@ function nextBatch(pages: SnapshotSource): Uint8Array | undefined {
     const chunk = pages.next()
     if (chunk === undefined) break
     chunks.push(chunk)
+    // With an empty chunk, the source asks for a pause.
     if (chunk.length === 0) break
     length += chunk.length
   }
@@ -86,7 +97,10 @@ export function compactedFile(path: string): SnapshotSource {
   return sourceOf(compact(path))
 }
 
-/** Wraps the chunks as a snapshot. They share a buffer, so each is copied unless the caller only borrows it. */
+/**
+ * Turns a generator of chunks into a `SnapshotSource`. The chunks share one buffer, so each is copied, unless the
+ * reader passes `isBorrowed` to say that it is done with a chunk before it asks for the next.
+ */
 function sourceOf(chunks: Generator<Uint8Array, undefined>, input?: SnapshotSource): SnapshotSource {
   return {
     next(isBorrowed = false) {
@@ -105,10 +119,10 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
   const to = `${from}-compacted`
   const file = new ScratchFile(to)
   try {
+    // Create the file here, with private permissions, before SQLite fills it.
     yield* file.created()
     yield* vacuum(from, to)
-    // Switch the copy to WAL mode, and below, store the checksum of its pages in its header.
-    yield* file.write(Uint8Array.of(2, 2), journalOffset)
+    yield* file.write(walMode, journalModeOffset)
 
     const pages = new PageSum(pageBytes)
     for (const chunk of chunksOf(file)) {
@@ -126,19 +140,20 @@ function* compact(from: string): Generator<Uint8Array, undefined> {
 /** Runs `program` on a worker thread, and yields empty chunks until that has exited. */
 function* vacuum(from: string, to: string): Generator<Uint8Array> {
   const worker = new Worker(program, { eval: true, workerData: { from, to }, execArgv: ['--no-warnings'] })
-  const end: { code?: number; error?: Error } = {}
-  worker.on('error', (error: Error) => (end.error = error))
-  worker.on('exit', (code) => (end.code = code))
+  // The listeners fill this in while the generator is suspended.
+  const exit: { code?: number; error?: Error } = {}
+  worker.on('error', (error: Error) => (exit.error = error))
+  worker.on('exit', (code) => (exit.code = code))
 
   try {
-    while (end.code === undefined) yield nothingYet
+    while (exit.code === undefined) yield nothingYet
   } finally {
     void worker.terminate()
   }
 
-  if (end.code !== 0)
-    throw new Error(`cannot compact the database into ${to}: ${end.error?.message ?? 'the thread has ended'}`, {
-      cause: end.error,
+  if (exit.code !== 0)
+    throw new Error(`cannot compact the database into ${to}: ${exit.error?.message ?? 'the thread has ended'}`, {
+      cause: exit.error,
     })
 }
 

@@ -20,47 +20,54 @@ import { VirtualRowids } from './virtual-rowids.ts'
 /** The number of prepared statements that are kept for each role. */
 const cachedMax = 500
 /** The memory that the redo log needs for one random number. */
-const drawBytes = 8
+const bytesPerDraw = 8
 
 /**
- * Runs the user's SQL for `SqliteStorage`, under the rules that keep members identical.
+ * Runs the user's SQL on one SQLite connection, in such a way that all members end up with the same data.
  *
- * - Commands are savepoints in one long transaction, which each save commits. Reads use the same connection, so they
- *   see every applied command, whether or not it is committed to the file yet.
- * - Each statement runs in a _role_: a read, a command or a migration. SQLite calls the authorizer for each part of a
- *   statement, and that refuses what the role may not do.
- * - Some errors make SQLite roll back the whole transaction, with the earlier commands in it. The _redo log_ has every
- *   step of the transaction, and repeating it brings them back.
+ * - A _change_ is one command or one migration. Each change is a savepoint within one long transaction, which is
+ *   committed only when the member saves its state. Reads use the same connection, so they see every applied change.
+ * - Each statement runs in a _role_: `read`, `apply` (for a command) or `migration`. While SQLite prepares a statement,
+ *   it calls our _authorizer_ for each table, column and function. The authorizer refuses what the role may not do.
+ * - After some errors, SQLite rolls back the whole transaction, including the earlier commands in it. The _redo log_
+ *   keeps every step of the transaction as a function, so that those commands can be brought back.
  * - Checksums follow each change, so that members can compare their data.
+ * - SQL's date and random functions take their values from the running command's `Inputs`.
+ *
+ * `rules.cluster` says which behaviors all members have agreed to switch on. Until then, this class must behave exactly
+ * as earlier releases do.
  */
 export class Connection {
   readonly db: DatabaseSync
+  /** The checksum of the ordinary tables. */
   readonly checksum: ChangeChecksum
   /** The names of the columns with REAL affinity, in any table. */
   floatColumns: ReadonlySet<string> = new Set()
-  /** The migrations that have run here, and whose SQL is refused at cluster level 0. See the rule `allMigrations`. */
-  readonly newScripts: Set<string> = new Set()
-  /** The checksum of the virtual tables. */
-  private readonly virtual: VirtualChecksum
+  /** The migrations that have run here, and that use SQL which the earliest release of Synod refuses. */
+  readonly scriptsNeedingUpgrade: Set<string> = new Set()
+  /** The checksum of the virtual tables, such as full-text indexes. */
+  private readonly virtualChecksum: VirtualChecksum
+  /** Detects that a virtual table has reached the largest rowid, after which SQLite would pick rowids at random. */
   private readonly rowids = new VirtualRowids((sql) => this.runInternal(sql, (query) => query.get() !== undefined))
   /** The checksum of the rows that a migration has written. */
-  private readonly migrated: MigrationChecksum
+  private readonly migrationChecksum: MigrationChecksum
   private readonly disk: Disk
   private readonly rules: RulesInForce
   private readonly redo = new RedoLog()
+  /** The prepared statements by their SQL, separately for each role and for Synod's own statements. */
   private readonly cached: Record<Role | 'internal', Map<string, StatementSync>> = {
     read: new Map(),
     apply: new Map(),
     migration: new Map(),
     internal: new Map(),
   }
-  /** Undefined while Synod runs its own statements. */
+  /** The role of the running statement. Undefined while Synod runs its own statements, which may do anything. */
   private role: Role | undefined
   private inputs: Inputs = { now: 0, random: () => 0 }
   private tables: SpecialTables = { shadows: new Set(), cascading: new Set() }
   /** Why the authorizer has refused the running statement. SQLite's own message does not say. */
   private refusal: string | undefined
-  /** A failure may have rolled back earlier commands, so nothing runs after it, even if `apply` has caught it. */
+  /** Set once the storage has failed. Earlier commands may be lost then, so nothing runs any more. */
   private failure: StorageFailure | undefined
   /** SQLite has rolled back the transaction, or refuses to commit it. */
   private isTransactionLost = false
@@ -72,12 +79,13 @@ export class Connection {
   /** Whether the current change is a migration. */
   private hasMigrated = false
   /**
-   * Whether the current change may have left stale settings, such as statistics, in SQLite's memory. See settings.ts.
+   * Whether the current change may have written settings that SQLite caches in memory, such as the planner's
+   * statistics. SQLite does not reliably notice that, so they have to be reloaded.
    */
   private hasChangedSettings = false
   /** How often the settings were reloaded. */
-  private reloads = 0
-  /** The last argument of `hoistDates`. */
+  private reloadCount = 0
+  /** The current setting of `setDateHoisting`. */
   private hoistsDates: boolean | undefined
   /** Set while a migration runs. */
   private foreignKeys: MigrationForeignKeys | undefined
@@ -88,17 +96,17 @@ export class Connection {
     this.rules = rules
 
     this.checksum = new ChangeChecksum(db)
-    this.virtual = new VirtualChecksum(db)
-    this.migrated = new MigrationChecksum(db)
+    this.virtualChecksum = new VirtualChecksum(db)
+    this.migrationChecksum = new MigrationChecksum(db)
 
     replaceRandomFunctions(db, () => this.inputs)
-    this.hoistDates(true)
+    this.setDateHoisting(true)
     this.installAuthorizer()
 
     // `openSavepoint` writes to this table, to put SQLite's counters into a known state.
     db.exec('CREATE TEMP TABLE synod_reset (unused)')
     this.checksum.watch()
-    this.virtual.watch()
+    this.virtualChecksum.watch()
     this.readSchema()
   }
 
@@ -111,18 +119,22 @@ export class Connection {
     this.db.setAuthorizer((action, ...names) => {
       if (this.role === undefined) return SQLITE_OK
 
-      // For a write, the first name is that of the table.
+      // The meaning of the first two names depends on the action. For a write, `first` is the table. `inside` is the
+      // trigger or view that contains this part of the statement.
       const [first = '', second = '', database = '', inside = ''] = names.map((name) => name?.toLowerCase())
-      if (this.role === 'migration' && writes.has(action)) this.migrated.noteWrite(first)
+      if (this.role === 'migration' && writes.has(action)) this.migrationChecksum.noteWrite(first)
       if (action === SQLITE_INSERT || action === SQLITE_UPDATE) this.rowids.noteWrite(first)
       if (writes.has(action) && holdsSettings(first, this.tables)) this.hasChangedSettings = true
 
       const access = { action, first, second, database, inside }
+      // While a migration drops a table, it must not see the rows that refer to that table.
       if (this.foreignKeys?.hides(access, this.tables.cascading) === true) return SQLITE_IGNORE
 
       const refusal = refusalOfAccess(access, this.role, this.tables)
-      // ANALYZE would also visit Synod's tables, which is refused. A new cluster's migration cannot be rejected, so there
-      // it skips them. A later migration stays refused, because released builds refuse it, and all members must agree.
+
+      // A plain ANALYZE also visits Synod's own tables, which is refused. The migrations of a new cluster cannot be
+      // rejected, so there those tables are just skipped. In a later migration, the refusal must stay: released builds
+      // refuse it too, and all members must agree.
       if (refusal !== undefined && action === SQLITE_ANALYZE && this.inputs.isInitial === true) return SQLITE_IGNORE
 
       this.refusal ??= refusal
@@ -130,17 +142,17 @@ export class Connection {
     })
   }
 
-  /** A running checksum of the changes through this connection that `checksum.sum` omits. Null if it has missed some. */
+  /** Returns the checksum of the changes that `checksum.sum` does not cover, or null if some changes were missed. */
   extraSum(): number | null {
-    const virtual = this.orFail(() => this.virtual.read())
-    return virtual === null ? null : (this.checksum.wholeSum + virtual) >>> 0
+    const virtualSum = this.orFail(() => this.virtualChecksum.read())
+    return virtualSum === null ? null : (this.checksum.wholeSum + virtualSum) >>> 0
   }
 
   /**
-   * Allows or forbids _hoisting_: that SQLite evaluates a date function with constant arguments once, and not for each
-   * row. A change makes it prepare all statements again.
+   * Allows or forbids _hoisting_, in which SQLite evaluates a date function with constant arguments only once, instead
+   * of once per row. Changing the setting is costly, because SQLite then prepares all statements again.
    */
-  private hoistDates(isAllowed: boolean): void {
+  private setDateHoisting(isAllowed: boolean): void {
     if (isAllowed !== this.hoistsDates) this.orFail(() => replaceDateFunctions(this.db, () => this.inputs, isAllowed))
     this.hoistsDates = isAllowed
   }
@@ -164,21 +176,21 @@ export class Connection {
   /** Runs Synod's own SQL. */
   private runInternal<Result>(sql: string, use: (statement: StatementSync) => Result): Result {
     return this.orFail(() => {
-      const statement = this.cached.internal.get(sql) ?? this.remember('internal', sql, this.db.prepare(sql))
+      const statement = this.cached.internal.get(sql) ?? this.cacheStatement('internal', sql, this.db.prepare(sql))
       return use(statement)
     })
   }
 
   private exec(sql: string): void {
-    // `run` would throw if the last inserted rowid is beyond 2^53.
+    // This uses `get`, because `run` would throw if the last inserted rowid is beyond 2^53.
     this.runInternal(sql, (statement) => statement.get())
   }
 
   private readonly openSavepoint = (): void => {
     if (!this.db.isTransaction) this.exec('BEGIN')
     this.exec('SAVEPOINT change')
-    // This write sets `last_insert_rowid()` and `changes()` to fixed values. A command could otherwise tell from them
-    // whether this member has just restarted.
+    // This write gives `last_insert_rowid()` and `changes()` fixed values. Without it, they would depend on whether the
+    // member has just restarted, so a command that reads them could have different results on different members.
     this.exec('REPLACE INTO temp.synod_reset (rowid) VALUES (0)')
   }
 
@@ -195,7 +207,7 @@ export class Connection {
    */
   private reload(): void {
     this.orFail(() => reloadSettings(this.db))
-    this.reloads++
+    this.reloadCount++
     this.readSchema()
   }
 
@@ -208,13 +220,16 @@ export class Connection {
     this.hasMigrated = false
   }
 
+  /** Ends the current change, and keeps its effects. */
   keep(): void {
     this.releaseSavepoint()
     this.redo.add(this.releaseSavepoint)
   }
 
+  /** Ends the current change, and rolls it back. */
   undo(): void {
-    if (this.hasMigrated) this.orFail(() => this.virtual.unwatch())
+    // Undoing a migration changes the schema, so the virtual tables are not watched until that is done.
+    if (this.hasMigrated) this.orFail(() => this.virtualChecksum.unwatch())
 
     this.nestedSums.length = 0
     this.exec('ROLLBACK TO change')
@@ -224,7 +239,7 @@ export class Connection {
     if (!this.hasMigrated) return
 
     this.readSchema()
-    this.orFail(() => this.virtual.watch())
+    this.orFail(() => this.virtualChecksum.watch())
   }
 
   /**
@@ -235,10 +250,11 @@ export class Connection {
     const wasInTransaction = this.db.isTransaction
     const sums = this.checksum.mark()
     const redo = this.redo.mark()
-    const reloadsBefore = this.reloads
+    const reloadsBefore = this.reloadCount
 
     const open = (): void => {
-      // This is repeated if the transaction is lost. Without BEGIN, releasing the savepoint would then commit.
+      // The redo log may call this again after the transaction was lost. It then needs BEGIN too, or else releasing
+      // the savepoint would commit.
       if (!this.db.isTransaction) this.exec('BEGIN')
       if (wasInTransaction) this.exec('SAVEPOINT speculation')
     }
@@ -248,11 +264,11 @@ export class Connection {
     try {
       work()
     } finally {
-      // A transaction that began here also ends here. Left open, it would block checks and shrinking of the database file
-      // until the next save, which may never come.
+      // A transaction that began here also ends here. Left open, it would block checks and shrinking of the database
+      // file until the next save, which may never come.
       this.exec(wasInTransaction ? 'ROLLBACK TO speculation' : 'ROLLBACK')
       if (wasInTransaction) this.exec('RELEASE speculation')
-      if (this.reloads !== reloadsBefore) this.reload()
+      if (this.reloadCount !== reloadsBefore) this.reload()
 
       this.redo.rewind(redo)
       this.checksum.rewind(sums)
@@ -263,23 +279,25 @@ export class Connection {
   nested(boundary: Boundary): void {
     if (boundary === 'begin') {
       this.nestedSums.push(this.checksum.mark())
-      this.execRepeatably('SAVEPOINT nested')
+      this.execWithRedo('SAVEPOINT nested')
       return
     }
 
     const sums = present(this.nestedSums.pop(), 'a nested transaction has begun')
     if (boundary === 'undo') {
-      this.execRepeatably('ROLLBACK TO nested')
+      this.execWithRedo('ROLLBACK TO nested')
       this.checksum.rewind(sums)
     }
-    this.execRepeatably('RELEASE nested')
+    this.execWithRedo('RELEASE nested')
 
-    if (boundary !== 'undo' || !this.hasChangedSettings) return
-    this.reload()
-    this.redo.add(() => this.reload())
+    // The undone part may have written settings, which SQLite would keep in memory.
+    if (boundary === 'undo' && this.hasChangedSettings) {
+      this.reload()
+      this.redo.add(() => this.reload())
+    }
   }
 
-  private execRepeatably(sql: string): void {
+  private execWithRedo(sql: string): void {
     this.exec(sql)
     this.redo.add(() => this.exec(sql))
   }
@@ -290,7 +308,7 @@ export class Connection {
     if (!this.db.isTransaction) this.exec('BEGIN')
 
     try {
-      this.virtual.commit()
+      this.virtualChecksum.commit()
       finish(this.db)
       this.redo.clear()
     } catch (error) {
@@ -305,7 +323,7 @@ export class Connection {
 
   /** Runs a read, or only prepares a statement. */
   query<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
-    if (this.rules.cluster.hoistedDates) this.hoistDates(true)
+    if (this.rules.cluster.hoistedDates) this.setDateHoisting(true)
     try {
       return this.run(role, inputs, sql, use)
     } catch (error) {
@@ -315,27 +333,33 @@ export class Connection {
   }
 
   /**
-   * Runs a statement of a command. The redo log keeps `use`, and may call it again. `bytes` is the size of the parameters
-   * that it keeps in memory.
+   * Runs a statement of a command, by passing it to `use`. The redo log keeps `use`, and may call it again. `bytes` is
+   * the size of the parameters that `use` keeps in memory.
    */
   write<Result>(inputs: Inputs, sql: string, use: (statement: StatementSync) => Result, bytes: number): Result {
-    // Hoisting can change the plan, and whether a call that fails is reached. A repetition must use the same rule.
+    // Hoisting can change the query plan, and whether a failing call is reached at all. So the setting is read here,
+    // once, and a repetition uses the same one.
     const { hoistedDates } = this.rules.cluster
-    return this.repeatable(inputs, bytes, (given) => {
-      this.hoistDates(hoistedDates)
+    return this.runWithRedo(inputs, bytes, (given) => {
+      this.setDateHoisting(hoistedDates)
       return this.run('apply', given, sql, use)
     })
   }
 
-  /** Returns why a command must be rejected after `write` has run this statement, even if that has thrown. */
+  /**
+   * Called after `write`, even if that has thrown. Returns a reason to reject the command, if the statement gave one.
+   */
   refusalAfter(sql: string): string | undefined {
     const statement = this.cached.apply.get(sql)
     if (statement === undefined || !this.rules.cluster.virtualRowidLimit) return undefined
     return this.rowids.refusalAfter(statement)
   }
 
-  /** Runs `work`, and adds it to the redo log. It is added even if `work` throws, because OR FAIL keeps earlier changes. */
-  private repeatable<Result>(
+  /**
+   * Runs `work`, and adds it to the redo log. It is added even if it throws, because a failed statement may keep some
+   * of its changes, as with OR FAIL.
+   */
+  private runWithRedo<Result>(
     { now, random, isInitial = false }: Inputs,
     bytes: number,
     work: (inputs: Inputs) => Result,
@@ -344,19 +368,19 @@ export class Connection {
     const draws: number[] = []
     const draw = (): number => {
       const drawn = random()
-      if (draws.length * drawBytes <= redoBytesMax) draws.push(drawn)
+      if (draws.length * bytesPerDraw <= redoBytesMax) draws.push(drawn)
       return drawn
     }
 
     // A repetition must end as the first attempt did: with the same error, or with none.
     let thrown: string | undefined
     const repeat = (): void => {
-      let at = 0
+      let nextDraw = 0
       try {
         work({
           now,
           isInitial,
-          random: () => present(draws[at++], 'a repeated statement draws the same random numbers'),
+          random: () => present(draws[nextDraw++], 'a repeated statement draws the same random numbers'),
         })
       } catch (error) {
         if (String(error) === thrown) return
@@ -367,18 +391,19 @@ export class Connection {
 
     try {
       const result = work({ now, isInitial, random: draw })
-      this.redo.add(repeat, bytes + drawBytes * draws.length)
+      this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
       return result
     } catch (error) {
       thrown = String(error)
       if (this.isTransactionLost) this.restoreTransaction(error)
-      else this.redo.add(repeat, bytes + drawBytes * draws.length)
+      else this.redo.add(repeat, bytes + bytesPerDraw * draws.length)
       throw error
     }
   }
 
   /** Brings back the steps of a transaction that SQLite has rolled back. */
   private restoreTransaction(cause: unknown): void {
+    // Repeating the steps fires the triggers again. The checksums already include those rows, so they are restored.
     const sums = this.checksum.mark()
     this.isTransactionLost = false
     if (!this.redo.isComplete) throw this.fail(cause)
@@ -386,7 +411,7 @@ export class Connection {
     try {
       if (this.db.isTransaction) this.exec('ROLLBACK')
       this.reload()
-      this.virtual.rollback()
+      this.virtualChecksum.rollback()
       this.redo.repeat()
     } catch (error) {
       throw this.fail(error)
@@ -395,6 +420,7 @@ export class Connection {
     this.checksum.rewind(sums)
   }
 
+  /** Passes the prepared statement for `sql` to `use`. It is taken from the cache, or else checked and prepared. */
   private run<Result>(role: Role, inputs: Inputs, sql: string, use: (statement: StatementSync) => Result): Result {
     return this.runAs(role, inputs, () => {
       const known = this.cached[role].get(sql)
@@ -405,42 +431,44 @@ export class Connection {
       if (firstWordOf(rest) !== undefined)
         throw new Error('`prepare` takes one statement, but the SQL contains several')
 
-      return use(this.remember(role, sql, statement))
+      return use(this.cacheStatement(role, sql, statement))
     })
   }
 
   /** Runs all statements of a migration, between `begin` and `keep` or `undo`. Returns a checksum of its rows. */
   migrate(sql: string, inputs: Inputs): number {
     this.hasMigrated = true
-    this.repeatable(inputs, 0, (given) => this.runScript(sql, given))
-    return this.orFail(() => this.migrated.finish())
+    this.runWithRedo(inputs, 0, (given) => this.runScript(sql, given))
+    return this.orFail(() => this.migrationChecksum.finish())
   }
 
   private runScript(sql: string, inputs: Inputs): void {
     // Renaming a table or dropping an index also changes which statistics apply.
     this.hasChangedSettings = true
 
-    // Neither triggers nor sessions may watch the tables while the schema changes.
+    // The checksums' triggers and recordings would get in the way of changes to the schema.
     this.runAs(undefined, inputs, () => this.checksum.unwatch())
     this.orFail(() => {
-      this.virtual.unwatch()
-      this.migrated.begin()
+      this.virtualChecksum.unwatch()
+      this.migrationChecksum.begin()
     })
 
-    this.hoistDates(false)
+    // With hoisting, SQLite would accept a date function in an index or a generated column, where 'now' corrupts data.
+    this.setDateHoisting(false)
     const keys = new MigrationForeignKeys(this.db)
     this.foreignKeys = keys
     try {
       let rest = withoutByteOrderMark(sql)
       while (firstWordOf(rest) !== undefined) {
-        // `runPragma` returns 0 unless the next statement is a pragma for foreign keys, which it then has emulated.
+        // Pragmas for foreign keys do not work inside a transaction, so `runPragma` emulates them. For any other
+        // statement, it does nothing and returns 0.
         const pragmaLength = this.orFail(() => keys.runPragma(rest))
-        const length = pragmaLength > 0 ? pragmaLength : this.runFirst(rest, inputs, keys)
+        const length = pragmaLength > 0 ? pragmaLength : this.runMigrationStatement(rest, inputs, keys)
         rest = rest.slice(length)
       }
 
-      // Cluster level 0 allows neither suspended foreign keys nor a byte-order mark.
-      if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.newScripts.add(sql)
+      // The earliest release allows neither suspended foreign keys nor a byte-order mark.
+      if (keys.isSuspended || sql !== withoutByteOrderMark(sql)) this.scriptsNeedingUpgrade.add(sql)
       if (keys.isSuspended) this.runAs(undefined, inputs, () => checkForeignKeys(this.db))
     } finally {
       this.foreignKeys = undefined
@@ -448,21 +476,21 @@ export class Connection {
     }
 
     this.runAs(undefined, inputs, () => this.checksum.watch())
-    this.orFail(() => this.virtual.watch())
+    this.orFail(() => this.virtualChecksum.watch())
   }
 
   /** Runs the next statement of a migration, and returns its length. */
-  private runFirst(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
+  private runMigrationStatement(sql: string, inputs: Inputs, keys: MigrationForeignKeys): number {
     const statement = this.runAs('migration', inputs, () => this.prepareFirst(sql, 'migration'))
     this.runAs(undefined, inputs, () => keys.beforeStatement(statement.sourceSQL))
     this.runAs('migration', inputs, () => statement.all())
 
-    // A new cluster's migration cannot be rejected.
+    // The migrations of a new cluster are exempt from this check, because they cannot be rejected.
     if (this.rules.cluster.virtualRowidLimit && inputs.isInitial !== true) refuse(this.rowids.refusalAfter(statement))
 
     this.runAs(undefined, inputs, () => keys.afterStatement())
     this.readSchema()
-    this.orFail(() => this.migrated.afterStatement())
+    this.orFail(() => this.migrationChecksum.afterStatement())
     return statement.sourceSQL.length
   }
 
@@ -471,6 +499,7 @@ export class Connection {
     const names = (sql: string): Set<string> =>
       new Set(this.runInternal(sql, (query) => query.all().map(({ name }) => String(name).toLowerCase())))
 
+    // A `rootpage` of 0 marks a virtual table.
     this.floatColumns = names(
       `SELECT field.name FROM sqlite_master AS owner, pragma_table_xinfo(owner.name) AS field
        WHERE owner.type = 'table' AND owner.rootpage > 0
@@ -486,7 +515,7 @@ export class Connection {
     }
 
     this.rowids.setSchema(this.orFail(() => tablesOf(this.db)))
-    // With other triggers, a statement may write to other tables.
+    // `rowids` has noted which tables each cached statement writes to. New triggers may have changed that.
     this.cached.apply.clear()
   }
 
@@ -517,10 +546,12 @@ export class Connection {
       this.role = undefined
       const statementError = this.statementError(error, role)
 
+      // The failed statement's rows are gone, so its effect on the checksums has to go too.
       this.isTransactionLost = wasInTransaction && (!this.db.isTransaction || isCorruption(error))
       if (this.isTransactionLost) this.checksum.rewind(sums)
       else this.orFail(() => this.checksum.rewindStatement(sums))
 
+      // If the authorizer has caused the error, its reason is more helpful than SQLite's message.
       refuse(this.refusal)
       throw statementError
     } finally {
@@ -528,7 +559,7 @@ export class Connection {
     }
   }
 
-  /** Returns the error with which only the statement fails. Throws if the error is a failure of the storage. */
+  /** Returns the error to throw if only the statement has failed. If the storage itself has failed, this throws. */
   private statementError(error: unknown, role: Role | undefined): unknown {
     try {
       const statementError = statementErrorOf(error, role, this.db, this.disk)
@@ -540,7 +571,7 @@ export class Connection {
   }
 
   /** Caches a prepared statement, in place of the oldest one if the cache is full. */
-  private remember(role: Role | 'internal', sql: string, statement: StatementSync): StatementSync {
+  private cacheStatement(role: Role | 'internal', sql: string, statement: StatementSync): StatementSync {
     const cache = this.cached[role]
     const [oldest] = cache.keys()
     if (cache.size >= cachedMax && oldest !== undefined) cache.delete(oldest)
@@ -549,6 +580,7 @@ export class Connection {
   }
 }
 
+/** Throws an error with this reason, if there is one. */
 function refuse(reason: string | undefined): void {
   if (reason !== undefined) throw new Error(reason)
 }

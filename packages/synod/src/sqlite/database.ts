@@ -1,6 +1,6 @@
 /**
  * The database that a user's commands and queries get. The first half of this file is its public interface. The second
- * half wraps Node.js's statements, and checks and copies their parameters.
+ * half implements `prepare` on top of Node.js's statements, whose parameters it checks and copies.
  *
  * @module
  */
@@ -20,7 +20,9 @@ export type SqlParameters = SqlValue[] | [named: Readonly<Record<string, SqlValu
 export interface PrepareOptions {
   /** Returns integers as `bigint`. Without it, reading an integer beyond 2^53 throws. */
   readonly readBigInts?: boolean
-  /** Returns each row as an array. An object keeps only the last of several columns with the same name, as in a join. */
+  /**
+   * Returns each row as an array. An object keeps only the last of several columns with the same name, as in a join.
+   */
   readonly returnArrays?: boolean
 }
 
@@ -34,7 +36,10 @@ export interface Query<Row> {
 
 /** A prepared statement that may write. */
 export interface Statement<Row> extends Query<Row> {
-  /** Runs the statement. `lastInsertRowid` is 0 until the current command has inserted a row, and a `bigint` beyond 2^53. */
+  /**
+   * Runs the statement. `lastInsertRowid` is 0 until the current command has inserted a row. It is a `bigint` if it is
+   * beyond 2^53.
+   */
   run(...parameters: SqlParameters): { changes: number; lastInsertRowid: number | bigint }
 }
 
@@ -54,26 +59,34 @@ export interface Database extends ReadonlyDatabase {
   prepare<Row = SqlValue[]>(sql: string, options: PrepareOptions & { readonly returnArrays: true }): Statement<Row>
   /** Prepares one SELECT, INSERT, UPDATE or DELETE. Statements are cached, so call this wherever you need one. */
   prepare<Row = SqlRow>(sql: string, options?: PrepareOptions): Statement<Row>
-  /** Calls `work`, and undoes its changes to the database if it throws. The command may catch the error and continue. */
+  /**
+   * Calls `work`, and undoes its changes to the database if it throws. The command may catch the error and continue.
+   */
   transaction<Result>(work: () => Result): Result
 }
 
 /**
- * Prepares `sql` on whichever connection is current, and passes the statement to `use`. A user's statement thus
- * outlives a restored snapshot. `bound` is absent if the statement is only prepared.
+ * Prepares `sql`, and passes the native statement to `use`. `bound` describes the call, and is absent if the statement
+ * is only being prepared.
+ *
+ * A user's statement goes through the runner on every call, and keeps no native statement. So it still works after a
+ * restored snapshot has replaced the connection.
  */
 export type Runner = <Result>(sql: string, use: (statement: NativeStatement) => Result, bound?: Bound) => Result
 
 export type Method = keyof Statement<unknown>
 
-/** One call of a statement, with copies of its parameters. */
+/** One call of a statement, with copies of the parameters that are bound to it. */
 export interface Bound {
   readonly method: Method
   readonly readBigInts: boolean
   readonly parameters: readonly unknown[]
-  /** The total length of the texts and blobs. */
+  /** The total length of the texts and blobs among the parameters. */
   readonly bytes: number
 }
+
+/** Parameters that have been checked. The type `never[]` lets them be passed to any overload of a native method. */
+type CheckedParameters = never[]
 
 /** The part of Node.js's `StatementSync` that is used here. */
 interface NativeStatement {
@@ -89,15 +102,17 @@ interface NativeStatement {
 export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
   return {
     prepare<Row>(sql: string, { readBigInts = false, returnArrays = false }: PrepareOptions = {}): Statement<Row> {
-      // Invalid SQL throws now, and not at the first call.
+      // Prepare the statement without running it, so that invalid SQL throws now, and not at the first call.
       runner(sql, () => undefined)
 
+      /** Copies and checks the parameters, and lets `use` call one method of the native statement with them. */
       const call = <Result>(
         method: Method,
         given: readonly unknown[],
-        use: (statement: NativeStatement, parameters: never[]) => Result,
+        use: (statement: NativeStatement, parameters: CheckedParameters) => Result,
       ): Result => {
-        // `run` always reads big integers. Node.js would otherwise throw for a large rowid, after the statement has run.
+        // `run` always reads big integers. Node.js would otherwise throw for a large rowid, after the statement has
+        // run.
         const bound = boundOf(method, readBigInts || method === 'run', given)
         const run = (statement: NativeStatement): Result => {
           statement.setReadBigInts(bound.readBigInts)
@@ -111,19 +126,20 @@ export function databaseOn(runner: Runner): Pick<Database, 'prepare'> {
         return runner(sql, run, bound)
       }
 
-      // Node.js returns rows without a prototype.
-      const plain = (row: object): Row => (returnArrays ? row : { ...row }) as Row
+      // Node.js returns objects without a prototype, so they are copied into ordinary ones.
+      const ordinaryRow = (row: object): Row => (returnArrays ? row : { ...row }) as Row
 
       return {
         get(...parameters) {
           const row = call('get', parameters, (statement, values) => statement.get(...values))
-          return row && plain(row)
+          return row && ordinaryRow(row)
         },
-        all: (...parameters) => call('all', parameters, (statement, values) => statement.all(...values)).map(plain),
+        all: (...parameters) =>
+          call('all', parameters, (statement, values) => statement.all(...values)).map(ordinaryRow),
         run(...parameters) {
           const result = call('run', parameters, (statement, values) => statement.run(...values))
-          const isNumber = !readBigInts && Number.isSafeInteger(Number(result.lastInsertRowid))
-          const lastInsertRowid = isNumber ? Number(result.lastInsertRowid) : result.lastInsertRowid
+          const fitsNumber = !readBigInts && Number.isSafeInteger(Number(result.lastInsertRowid))
+          const lastInsertRowid = fitsNumber ? Number(result.lastInsertRowid) : result.lastInsertRowid
           return { changes: Number(result.changes), lastInsertRowid }
         },
       }
@@ -152,36 +168,46 @@ function boundOf(method: Method, readBigInts: boolean, given: readonly unknown[]
   return { method, readBigInts, parameters, bytes }
 }
 
-/** Node.js would bind NULL for a `Date` or an array, and its versions treat booleans and `undefined` differently. */
-function checkParameters(parameters: readonly unknown[], statement: NativeStatement): never[] {
+/**
+ * Throws unless all parameters are present, and have types that SQLite can store. Node.js itself would silently bind
+ * NULL for a `Date` or an array, and its versions treat booleans and `undefined` differently.
+ */
+function checkParameters(parameters: readonly unknown[], statement: NativeStatement): CheckedParameters {
   for (const [at, value] of parameters.entries()) {
-    if (at > 0 || !isPlainObject(value)) checkValue(value, at + 1)
-    else for (const [name, named] of Object.entries(value)) checkValue(named, name)
+    // Only the first parameter may be an object with named ones. Error messages count positions from 1.
+    if (at === 0 && isPlainObject(value)) {
+      for (const [name, named] of Object.entries(value)) checkValue(named, name)
+    } else {
+      checkValue(value, at + 1)
+    }
   }
 
   checkComplete(parameters, statement)
-  return parameters as never[]
+  return parameters as CheckedParameters
 }
 
-const placeholders = new WeakMap<NativeStatement, Placeholders>()
+const placeholderCache = new WeakMap<NativeStatement, Placeholders>()
 
-/** Node.js would bind NULL for a missing parameter. */
+/** Throws if a parameter is missing, for which Node.js would silently bind NULL. */
 function checkComplete(parameters: readonly unknown[], statement: NativeStatement): void {
-  let needed = placeholders.get(statement)
+  let needed = placeholderCache.get(statement)
   if (needed === undefined) {
     needed = placeholdersOf(statement.sourceSQL)
-    placeholders.set(statement, needed)
+    placeholderCache.set(statement, needed)
   }
 
   const named = isPlainObject(parameters[0]) ? parameters[0] : undefined
-  const given = parameters.length - (named === undefined ? 0 : 1)
-  const isGiven = (name: string): boolean => named !== undefined && Object.hasOwn(named, name)
+  const positionalCount = parameters.length - (named === undefined ? 0 : 1)
+  if (positionalCount < needed.positional) throw missingParameter(positionalCount + 1)
 
-  // A named parameter may be given with or without its prefix.
-  // `missing` is the position of the first missing `?`, counted from 1, or else the first missing name.
-  const missing =
-    given < needed.positional ? given + 1 : needed.names.find((name) => !isGiven(name) && !isGiven(name.slice(1)))
-  if (missing !== undefined) throw new TypeError(`SQL parameter ${missing} is missing: pass null to store NULL`)
+  // A named parameter may be given with or without its prefix: `:id` or `id`.
+  const isGiven = (name: string): boolean => named !== undefined && Object.hasOwn(named, name)
+  const missingName = needed.names.find((name) => !isGiven(name) && !isGiven(name.slice(1)))
+  if (missingName !== undefined) throw missingParameter(missingName)
+}
+
+function missingParameter(nameOrPosition: string | number): TypeError {
+  return new TypeError(`SQL parameter ${nameOrPosition} is missing: pass null to store NULL`)
 }
 
 /** Adds the remedy to Node.js's error for an integer beyond 2^53. */

@@ -9,7 +9,10 @@
 import { isInstance } from '../core/index.ts'
 import { openDatabase } from './node-sqlite.ts'
 
-/** Names this process's SQLite, followed in parentheses by its behavior where versions are known to differ. */
+/**
+ * Returns this process's SQLite version and dialect, such as `SQLite 3.50.4 (15-digit floats, text keeps NUL)`. It
+ * finds out the dialect by trying both behaviors.
+ */
 export function libraryName(): string {
   const db = openDatabase(':memory:')
   const { version, float, text } = {
@@ -24,9 +27,11 @@ export function libraryName(): string {
 }
 
 /**
- * Matches a comment, a quoted text or name, `||`, a parameter, a number with a point, a word, or any other character.
+ * Matches one token of SQL. The alternatives are, in order: a line comment, a block comment, four kinds of quoted text
+ * or name, `||`, a positional parameter, two forms of a number with a point, a word or named parameter, and any other
+ * character.
  */
-const token =
+const tokenPattern =
   /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|\|\||\?\d*|\d*\.\d+|\d+\.|[:@]?[\w$\u0080-\uffff]+|\S/g
 /** The functions that turn their arguments into text or JSON. */
 const makesText =
@@ -35,40 +40,48 @@ const makesText =
 const makesFloat = /^(avg|total|round|julianday|sqrt|pow|power|exp|ln|log|pi)$/
 /** The functions whose result does not show the digits of a float argument. */
 const hidesFloat = /^(printf|format|count|typeof|date|time|datetime|strftime)$/
+/** The tokens at which one expression ends, and another may begin. */
 const endsExpression = /^([,=]|select|from|where|set|on|and|or|by|having|when|then|else|returning|limit)$/
 
-/** The part of a statement between two parentheses. */
+/** The part of a statement between a pair of parentheses, or the whole statement. */
 interface Group {
-  /** The word before the opening parenthesis. */
+  /** The word before the opening parenthesis, which for a function call is the function's name. */
   readonly name: string
+  /** Whether a float has occurred anywhere in the group so far. */
   hasFloat: boolean
-  /** Its current expression. */
+  /** What has occurred in the expression that is being read. */
   expression: { hasFloat?: boolean; hasConcatenation?: boolean }
 }
 
 /**
- * Returns why a statement is refused while the members' SQLite versions behave differently, or undefined if it is not.
- * `floatColumns` has the names of the columns that hold floats. It does not run the statement, so every version decides
- * alike. The rules decide the outcome of commands in the log, so they must never change.
+ * Returns why a statement must be refused while the members have different dialects, or undefined if it is safe.
+ * `floatColumns` has the names of the columns that hold floats.
+ *
+ * This looks only at the statement's text and parameters, without running it, so that every dialect decides alike. The
+ * result decides the outcome of commands in the log, so these rules must never change.
  */
 export function refusalAmongDialects(
   sql: string,
   parameters: readonly unknown[],
   floatColumns: ReadonlySet<string>,
 ): string | undefined {
+  // The first parameter may be an object with the named ones.
   const [first] = parameters
   const hasNames = typeof first === 'object' && first !== null && !isInstance(first, Uint8Array)
   const named = new Map<string, unknown>(hasNames ? Object.entries(first) : [])
   const positional = parameters.slice(hasNames ? 1 : 0)
 
-  const tokens = (sql.match(token) ?? []).filter((text) => !/^(--|\/\*)/.test(text))
+  const isComment = /^(--|\/\*)/
+  const tokens = (sql.match(tokenPattern) ?? []).filter((text) => !isComment.test(text))
 
+  // A NUL can come from a parameter, or from a call such as `char(65, 0)`.
   const hasNul = [...named.values(), ...positional].some((value) => typeof value === 'string' && value.includes('\0'))
   const callsCharWithZero = / char \( (\d+ , )*0 [,)]/i
   if (hasNul || callsCharWithZero.test(tokens.join(' ')))
     return refusal('text with a NUL character', 'store it as a blob')
 
-  // This is called once for each token, in order. A bare `?` takes the position after the highest one so far.
+  // Tells whether a token stands for a float. It must be called once for each token, in order, because it counts the
+  // parameters: a bare `?` takes the position after the highest one so far.
   let highestPosition = 0
   const isFloat = (text: string): boolean => {
     const isNamedParameter = /^[:@$]/.test(text)
@@ -93,14 +106,14 @@ function unquoted(name: string): string {
   return name.replace(/^["`[](.*).$/, '$1')
 }
 
-/** Node.js binds every number as a float, but all versions write a small integer alike. */
+/** Node.js binds every number as a float. But all dialects write a small integer alike, so that does not count. */
 function isFloatValue(value: unknown): boolean {
   return typeof value === 'number' && (!Number.isInteger(value) || Math.abs(value) >= 1e15)
 }
 
 /**
- * Whether a float seems to be concatenated, cast to text, or passed to a function that makes text. It does not parse
- * the SQL, but follows the parentheses, and notes for each group whether a float occurs in it.
+ * Whether a float seems to be concatenated, cast to text, or passed to a function that makes text. This does not parse
+ * the SQL. It only follows the parentheses, and notes for each group whether a float occurs in it.
  */
 function convertsFloat(tokens: readonly string[], isFloat: (token: string) => boolean): boolean {
   const outer: Group[] = []
@@ -115,12 +128,9 @@ function convertsFloat(tokens: readonly string[], isFloat: (token: string) => bo
       outer.push(group)
       group = { name: previousWord, hasFloat: false, expression: {} }
     } else if (word === ')') {
-      const { name, hasFloat } = group
-      const isCast = name === 'cast'
-      // In a cast, the word before the closing parenthesis is the type.
-      if (hasFloat && (isCast ? /^(text|blob)$/.test(previousWord) : makesText.test(name))) return true
+      if (turnsFloatIntoText(group, previousWord)) return true
 
-      yieldsFloat = isCast ? previousWord === 'real' : makesFloat.test(name) || (hasFloat && !hidesFloat.test(name))
+      yieldsFloat = resultIsFloat(group, previousWord)
       group = outer.pop() ?? group
     } else if (word === '||') {
       group.expression.hasConcatenation = true
@@ -136,6 +146,18 @@ function convertsFloat(tokens: readonly string[], isFloat: (token: string) => bo
     previousWord = word
   }
   return false
+}
+
+/** Judges a complete group. If it is a cast, such as `CAST(price AS TEXT)`, its last word is the type. */
+function turnsFloatIntoText({ name, hasFloat }: Group, lastWord: string): boolean {
+  if (!hasFloat) return false
+  return name === 'cast' ? /^(text|blob)$/.test(lastWord) : makesText.test(name)
+}
+
+/** Whether a complete group counts as a float in the expression around it. */
+function resultIsFloat({ name, hasFloat }: Group, lastWord: string): boolean {
+  if (name === 'cast') return lastWord === 'real'
+  return makesFloat.test(name) || (hasFloat && !hidesFloat.test(name))
 }
 
 function refusal(what: string, remedy: string): string {

@@ -11,31 +11,34 @@ const corruptIndexCode = 779
 export type Disk = Pick<Medium, 'mayLackSpace' | 'verifyAll'>
 
 /**
- * Decides whether an error of the user's SQL is the statement's own, or a failure of this member's storage, which stops
- * the member. Returns the error with which only the statement fails, or undefined if the storage has failed.
+ * When the user's SQL fails, there are two possibilities. The statement itself may be wrong, and then only its command
+ * is rejected. Or this member's storage has failed, and then the member must stop. This function returns the error to
+ * throw in the first case, and undefined in the second.
  *
- * SQLite uses the codes of disk faults also for some errors that SQL causes. Taken for faults, those would stop every
- * member, and again on every replay.
+ * The error code alone does not always tell, because SQLite also reports some mistakes in SQL as disk faults. If those
+ * were taken for real faults, one command would stop every member, and would do so again at each restart.
  */
 export function statementErrorOf(error: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): unknown {
+  // An error is "local" if its code points at this machine, as with an I/O error or a full disk.
   if (!isLocalError(error)) return error
   if (isCorruption(error)) return indexErrorOf(error, role, db, disk)
-  // A read has changed nothing, so even a fault of the disk fails only that read.
+  // A read has changed nothing, so even a real fault of the disk fails only that read.
   if (role === 'read') return error
   return codeOf(error) === fullCode ? sequenceErrorOf(error, role, db, disk) : undefined
 }
 
 /**
- * SQLite reports corruption if an index does not match its table. Commands can do that to a full-text index, and a new
- * SQLite version to an index on an expression. Returns the statement's error if that explains the report, and otherwise
- * undefined.
+ * SQLite reports corruption if an index does not match its table, and that can happen on a healthy disk. Commands can
+ * cause it in a full-text index, and a new SQLite version can cause it in an index on an expression. Returns the
+ * statement's error if that explains the report, and otherwise undefined.
  */
 function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
   // A virtual table, such as a full-text index, has no root page.
   const virtualTables = `sqlite_master WHERE type = 'table' AND rootpage = 0`
-  if (codeOf(cause) !== corruptIndexCode && !hasRow(db, virtualTables)) return undefined
+  const mayBeIndex = codeOf(cause) === corruptIndexCode || hasRow(db, virtualTables)
+  if (!mayBeIndex) return undefined
 
-  // This throws if the file is really damaged. A read changes nothing, so it can leave that to the background scan.
+  // Rule out real damage, for which `verifyAll` throws. A read can leave that slow check to the background scan.
   if (role !== 'read') disk.verifyAll?.()
 
   return new Error('a full-text index or an index on an expression does not match its table: rebuild the index', {
@@ -50,8 +53,9 @@ function indexErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, 
 function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSync, disk: Disk): Error | undefined {
   const hasSequences = hasRow(db, `sqlite_master WHERE name = 'sqlite_sequence'`)
   const isExhausted = hasSequences && hasRow(db, 'sqlite_sequence WHERE CAST(seq AS INTEGER) = 9223372036854775807')
-  // A statement or a migration may also exhaust a sequence by itself, which leaves no trace once it is rolled back.
-  // That is assumed if there can be a sequence, and the disk has enough space.
+
+  // The failed statement may itself have used up the numbers, which leaves no trace after its rollback. Assume so if
+  // the disk has enough space, and a sequence exists or a migration may have just created one.
   const mayHaveBeenExhausted = (hasSequences || role === 'migration') && disk.mayLackSpace?.() !== true
   if (!isExhausted && !mayHaveBeenExhausted) return undefined
 
@@ -60,6 +64,7 @@ function sequenceErrorOf(cause: unknown, role: Role | undefined, db: DatabaseSyn
   })
 }
 
+/** `from` is the rest of a query after FROM: a table, and optionally a condition. */
 function hasRow(db: DatabaseSync, from: string): boolean {
   return db.prepare(`SELECT 1 FROM ${from}`).get() !== undefined
 }

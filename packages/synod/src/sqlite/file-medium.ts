@@ -1,3 +1,12 @@
+/**
+ * Keeps a member's SQLite database as the file `state.sqlite` in its data directory, and looks after that file: it runs
+ * checkpoints, returns free pages to the file system, scans for damage, and replaces the file with a peer's snapshot.
+ *
+ * SQLite appends each commit to a second file, the write-ahead log (WAL). A _checkpoint_ copies the WAL's pages into
+ * the database file, after which the WAL can _start over_ from its beginning. An open read transaction delays both.
+ *
+ * @module
+ */
 import { closeSync, existsSync, openSync, renameSync, rmSync, statfsSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
@@ -18,20 +27,21 @@ const databaseName = 'state.sqlite'
 const walBytesMax = 64 * 2 ** 20
 
 /**
- * Commits are not synced, since the member's journal has the commands. A power loss can only undo the last transactions.
- * A negative `cache_size` is in KiB.
+ * Commits are not synced, so a power loss can undo the last transactions. That is safe, because the member's journal
+ * still has their commands. A negative `cache_size` is in KiB, so the cache has 32 MiB.
  */
 const settings = `${durability}; PRAGMA journal_size_limit = ${walBytesMax}; PRAGMA cache_size = -${32 * 1024}`
 
 /** This many bytes of the database are verified before it serves anything. The background scan reads the rest. */
 const verifiedAtStart = 256 * 2 ** 20
+/** How many bytes one step of the background scan reads. */
 const verifiedPerStep = 2 ** 20
 /**
- * The pause after a background scan, counted in calls of `verify`, of which there are 20 a second. It is five seconds,
- * plus nine times as long as the scan took.
+ * The pause between two background scans, counted in calls of `verify`. There are 20 calls a second, so the pause is
+ * five seconds, plus nine times as long as the last scan took.
  */
-const pause = { base: 100, perStep: 9 }
-/** A disk with less free space than this, beyond twice the database, counts as possibly full. */
+const scanPause = { base: 100, perStep: 9 }
+/** The disk counts as possibly full unless it has room for twice the database, plus this many bytes. */
 const spareBytes = 256 * 2 ** 20
 
 interface Opened {
@@ -39,22 +49,19 @@ interface Opened {
   readonly checkpointer: Checkpointer
 }
 
-/**
- * Keeps the database of `SqliteStorage` as `state.sqlite` in the member's data directory, and looks after that file. It
- * runs checkpoints of the write-ahead log (WAL), returns free pages, scans for damage, and replaces the file with a
- * snapshot.
- */
 export class FileMedium implements Medium {
   private readonly path: string
+  /** Tells SQLite to stop using this data directory for its temporary files. */
   private readonly releaseTemporaryFiles: () => void
   private opened: Opened
   /** The snapshots that may still be being read. */
-  private sources: PageSource[] = []
+  private snapshots: PageSource[] = []
   private incoming: IncomingFile | undefined
-  /** This start has created the file, and has saved nothing in it. */
+  /** Whether this start has created the file, and has saved nothing in it yet. Such a file is deleted on closing. */
   private isUnused: boolean
-  /** How many steps the background scan has taken, and how many calls of `verify` it still skips. */
+  /** How many steps the current background scan has taken. */
   private scanSteps = 0
+  /** How many more calls of `verify` pass before the next scan begins. */
   private pauseLeft = 0
   private readonly log: Logger | undefined
   /** The size of the WAL at which `reportObstruction` next warns. */
@@ -65,7 +72,7 @@ export class FileMedium implements Medium {
     this.path = resolve(directory, databaseName)
     this.isUnused = !existsSync(this.path)
 
-    // SQLite would delete the WAL, which has the newest commits.
+    // A WAL without its database cannot be opened: SQLite would delete it, and with it the newest commits.
     if (sizeOf(this.path) === 0 && sizeOf(`${this.path}-wal`) > 0)
       throw damaged('it is missing, but its -wal file is there: put the database back')
 
@@ -77,7 +84,7 @@ export class FileMedium implements Medium {
       const { file } = this.opened
       // A file without a checksum is read completely, which computes one.
       const isScanComplete = file.verify(file.hasChecksum ? verifiedAtStart : Infinity)
-      if (isScanComplete) this.pauseLeft = pause.base
+      if (isScanComplete) this.pauseLeft = scanPause.base
       this.releaseTemporaryFiles = keepTemporaryFilesIn(dirname(this.path))
     } catch (error) {
       this.closeDatabase()
@@ -104,8 +111,10 @@ export class FileMedium implements Medium {
     this.isUnused = false
 
     this.checkFilesExist()
-    this.sources = this.sources.filter((source) => source.isOpen)
-    if (this.sources.length === 0) this.opened.checkpointer.advance()
+
+    // A snapshot that is being read holds a read transaction, so a checkpoint could not make progress.
+    this.snapshots = this.snapshots.filter((source) => source.isOpen)
+    if (this.snapshots.length === 0) this.opened.checkpointer.advance()
     else this.opened.checkpointer.pause()
     this.reportObstruction()
   }
@@ -114,6 +123,7 @@ export class FileMedium implements Medium {
   private reportObstruction(): void {
     const { file, checkpointer } = this.opened
     const walBytes = checkpointer.isObstructed ? file.files.walState().frames * file.files.pageBytes : 0
+    // Once the obstruction is over, the next one begins with the lowest threshold again.
     if (walBytes === 0) this.warnAtBytes = walBytesMax
     if (walBytes < this.warnAtBytes) return
 
@@ -125,9 +135,9 @@ export class FileMedium implements Medium {
     )
   }
 
-  /** Moving pages while checkpoints cannot proceed would only fill the WAL. */
+  /** Shrinking moves pages through the WAL. While checkpoints cannot proceed, that would only fill the WAL. */
   private get mayShrink(): boolean {
-    return !this.isBusy && !this.opened.checkpointer.isObstructed && !this.sources.some((source) => source.isOpen)
+    return !this.isBusy && !this.opened.checkpointer.isObstructed && !this.snapshots.some((source) => source.isOpen)
   }
 
   /** Continues to return free pages when no commands arrive. No transaction may be open. */
@@ -136,6 +146,7 @@ export class FileMedium implements Medium {
 
     const { db } = this
     if (hasExcessPages(db)) {
+      // `commit` releases the pages, so an empty transaction is enough.
       db.exec('BEGIN')
       this.commit()
       return
@@ -143,13 +154,16 @@ export class FileMedium implements Medium {
 
     const { file, checkpointer } = this.opened
     const pages = Number(db.prepare('PRAGMA page_count').get()?.['page_count'])
-    // Only a complete checkpoint cuts the file.
+    // The database has given up pages, but its file becomes shorter only with a complete checkpoint.
     if (sizeOf(this.path) > pages * file.files.pageBytes) checkpointer.request()
   }
 
-  /** Runs one step of the background scan, and of shrinking. It may replace `db`, unless a transaction is open. */
+  /**
+   * Called periodically. Runs one step of the background scan, and one of shrinking. Unless a transaction is open, it
+   * may reopen the database, which replaces `db`.
+   */
   verify(): void {
-    this.opened.file.check()
+    this.opened.file.throwIfFailed()
     if (!this.db.isTransaction) {
       this.checkFilesExist()
       this.shrink()
@@ -161,7 +175,7 @@ export class FileMedium implements Medium {
     const isScanComplete = this.opened.file.verify(verifiedPerStep)
     if (!isScanComplete) return
 
-    this.pauseLeft = pause.base + pause.perStep * this.scanSteps
+    this.pauseLeft = scanPause.base + scanPause.perStep * this.scanSteps
     this.scanSteps = 0
   }
 
@@ -170,20 +184,21 @@ export class FileMedium implements Medium {
   }
 
   mayLackSpace(): boolean {
-    const { bavail, bsize } = statfsSync(this.path)
-    return bavail * bsize < spareBytes + 2 * (sizeOf(this.path) + sizeOf(`${this.path}-wal`))
+    const { bavail: freeBlocks, bsize: blockBytes } = statfsSync(this.path)
+    return freeBlocks * blockBytes < spareBytes + 2 * (sizeOf(this.path) + sizeOf(`${this.path}-wal`))
   }
 
   /**
-   * Notices if another program has deleted the files. A crash would lose the commits in a deleted WAL, so they are
-   * moved to the database, which then gets a new WAL.
+   * Notices if another program has deleted the files. A deleted database is fatal. A deleted WAL is still readable
+   * through the open descriptor, but a crash would lose its commits. So they are copied to the database, which is then
+   * reopened.
    */
   private checkFilesExist(): void {
     const { file, checkpointer } = this.opened
     if (file.files.hasLostDatabase) throw damaged('it was deleted or replaced while the member was running')
     if (!file.files.hasLostWal) return
 
-    for (const source of this.sources) source.close()
+    for (const source of this.snapshots) source.close()
     checkpointer.close()
     file.checkpoint()
     file.close()
@@ -197,25 +212,31 @@ export class FileMedium implements Medium {
 
   snapshot(): SnapshotSource {
     const source = this.opened.file.snapshot()
-    this.sources.push(source)
+    this.snapshots.push(source)
     return source
   }
 
-  /** Receives a snapshot in a second file, verifies it, edits it with `adjust`, and then replaces the database with it. */
+  /**
+   * Receives a snapshot in a second file, verifies it, edits it with `adjust`, and then replaces the database with it.
+   * The caller uses the sink in this order: `write` for each chunk, `prepare` until it returns false, and `finish`.
+   */
   install(adjust: Edit): SnapshotSink {
     this.incoming?.close()
-    // A member deletes files with this suffix when it starts.
+    // If a crash leaves this file behind, the member deletes it at its next start, because of its suffix.
     const incoming = new IncomingFile(`${this.path}-aside`)
     this.incoming = incoming
 
+    // The state becomes a `Malformed` error if the received copy turns out to be damaged. `finish` throws that.
     let state: 'verifying' | 'adjusted' | Malformed = 'verifying'
 
-    /** Returns true if there is more to verify. */
+    /** Does one step of verifying or adjusting the copy. Returns true if more steps are needed. */
     const verifyMore = (): boolean => {
       if (state !== 'verifying') return false
 
       try {
-        if (!incoming.verifyAndEdit(adjust)) return true
+        const isDone = incoming.verifyAndEdit(adjust)
+        if (!isDone) return true
+
         state = 'adjusted'
         // Start a checkpoint in the background. Otherwise closing the old database would copy its WAL on this thread.
         this.opened.checkpointer.request()
@@ -223,7 +244,7 @@ export class FileMedium implements Medium {
         incoming.close()
         const failure = failureOf(error)
         if (failure.code !== 'corrupt') throw failure
-        // This member's own database is not at fault.
+        // Only the copy is damaged. That must not stop this member, as a failure of its own storage would.
         state = new Malformed(`the copy of ${failure.message}`)
       }
       return false
@@ -231,10 +252,10 @@ export class FileMedium implements Medium {
 
     return {
       write: (bytes) => orFail(() => incoming.write(bytes)),
-      // Each of the three is true while it has work left, and `prepare` is called until none has.
+      // Each of the three is true while it has work left.
       prepare: () => verifyMore() || incoming.sync() || this.opened.checkpointer.isBusy,
       finish: () => {
-        while (verifyMore());
+        while (verifyMore()) continue
         if (state instanceof Malformed) throw state
         orFail(() => {
           incoming.finish()
@@ -244,9 +265,13 @@ export class FileMedium implements Medium {
     }
   }
 
-  /** After a crash at any point, the directory has the old or the new database, and never one with the other's WAL. */
+  /**
+   * Renames the file at `path` over the database. The old WAL is removed first, and the directory is synced after each
+   * step. So after a crash at any point, there is the old database or the new one, and never one with the other's WAL.
+   */
   private replaceWith(path: string): void {
-    // Holding the old file keeps the rename from freeing its blocks on this thread. Windows would refuse the rename.
+    // The rename would free the old file's blocks, which is slow. Keeping the file open postpones that until `release`,
+    // which works in the background. This is not possible on Windows, which refuses to rename over an open file.
     const old = process.platform === 'win32' ? undefined : openSync(this.path, 'r')
 
     this.isUnused = false
@@ -261,7 +286,7 @@ export class FileMedium implements Medium {
     this.opened = open(this.path)
   }
 
-  /** Discards the open transaction. A start that has failed leaves no empty database behind. */
+  /** Closes the database, and discards the open transaction. */
   close(): void {
     this.incoming?.close()
     this.closeDatabase()
@@ -269,9 +294,11 @@ export class FileMedium implements Medium {
   }
 
   private closeDatabase(): void {
-    for (const source of this.sources) source.close()
+    for (const source of this.snapshots) source.close()
     this.opened.checkpointer.close()
     this.opened.file.close()
+
+    // A start that has failed must not leave an empty database behind.
     if (this.isUnused) for (const suffix of ['-wal', '-shm', '']) rmSync(this.path + suffix, { force: true })
   }
 }
@@ -286,25 +313,25 @@ function sizeOf(path: string): number {
 }
 
 /** The data directories of the open databases, oldest first. */
-const directories: string[] = []
+const dataDirectories: string[] = []
 
 /**
  * Makes SQLite keep its temporary files in a data directory, which may be the only writable place, until the returned
  * function is called. SQLite has one such setting for the whole process, so the oldest open database decides.
  */
 function keepTemporaryFilesIn(directory: string): () => void {
-  if (directories.length === 0) setDirectory(directory)
-  directories.push(directory)
+  if (dataDirectories.length === 0) setTemporaryDirectory(directory)
+  dataDirectories.push(directory)
   return () => {
-    const at = directories.indexOf(directory)
-    directories.splice(at, 1)
-    // An empty name restores SQLite's default.
-    if (at === 0) setDirectory(directories.find((other) => existsSync(other)) ?? '')
+    const at = dataDirectories.indexOf(directory)
+    dataDirectories.splice(at, 1)
+    // If this directory was the one in use, the next oldest takes over. An empty name restores SQLite's default.
+    if (at === 0) setTemporaryDirectory(dataDirectories.find((other) => existsSync(other)) ?? '')
   }
 }
 
-/** The pragma drops the temporary triggers of the connection that runs it, so it gets its own. */
-function setDirectory(directory: string): void {
+/** This uses a connection of its own, because the pragma drops the temporary triggers of the one that runs it. */
+function setTemporaryDirectory(directory: string): void {
   const db = openDatabase(':memory:')
   try {
     db.exec(`PRAGMA temp_store_directory = '${directory.replaceAll("'", "''")}'`)

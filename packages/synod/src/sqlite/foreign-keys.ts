@@ -2,19 +2,30 @@ import type { DatabaseSync } from 'node:sqlite'
 import { nodeSqlite } from './node-sqlite.ts'
 import { firstWordOf, leadingTokensOf, type Access } from './sql-rules.ts'
 
-/** Matches the tokens of `PRAGMA foreign_key_check`, `PRAGMA foreign_keys = …` and `PRAGMA defer_foreign_keys = …`. */
-const pragma =
+/**
+ * Matches `PRAGMA foreign_key_check`, `PRAGMA foreign_keys = …` and `PRAGMA defer_foreign_keys = …`, as upper-case
+ * tokens with spaces between them. The group `off` is set if the value means "off".
+ */
+const foreignKeyPragma =
   /^PRAGMA (?:FOREIGN_KEY_CHECK|(?:DEFER_)?FOREIGN_KEYS [=(] (?:(?<off>OFF|FALSE|NO|0)|ON|TRUE|YES|1)(?: \))?)$/
 
 /**
- * Handles foreign keys during one migration. To rebuild a table, tools write `PRAGMA foreign_keys = OFF`, which SQLite
- * ignores inside a transaction, and a migration shares its transaction with commands. So the pragma is emulated:
- * violations are deferred to the end of the migration, and DROP TABLE does not see the rows that refer to the table.
+ * Emulates `PRAGMA foreign_keys = OFF` during one migration.
  *
- * Both last beyond `PRAGMA foreign_keys = ON`, because drizzle-kit writes that after the first of several rebuilds.
+ * Migration tools change a table by rebuilding it: they switch foreign keys off, copy the table, drop the original and
+ * rename the copy. But SQLite ignores that pragma inside a transaction, and a migration always runs inside one.
+ * Dropping the original would then fail, or delete the rows that refer to it. So this class _suspends_ foreign keys in
+ * two ways:
  *
- * `Connection` offers each statement to `runPragma`. Any other it prepares, with its authorizer calling `hides`, and
- * runs between `beforeStatement` and `afterStatement`. It calls `resume` at the end.
+ * - Violations are checked only at the end of the migration.
+ * - DROP TABLE does not see the rows that refer to the table, so it runs no ON DELETE actions on them.
+ *
+ * The suspension lasts until the end of the migration, even after `PRAGMA foreign_keys = ON`, because drizzle-kit
+ * writes that pragma after the first of several rebuilds.
+ *
+ * The caller first offers each statement to `runPragma`. If it is no such pragma, the caller prepares it, with SQLite's
+ * authorizer calling `hides`, and runs it between `beforeStatement` and `afterStatement`. At the end, it calls
+ * `resume`.
  */
 export class MigrationForeignKeys {
   private readonly db: DatabaseSync
@@ -34,14 +45,15 @@ export class MigrationForeignKeys {
     this.db = db
   }
 
-  /** Runs the first statement if it is a pragma for foreign keys. Returns its length, or else 0. */
+  /** If `sql` begins with a pragma for foreign keys, emulates it, and returns its length. Otherwise returns 0. */
   runPragma(sql: string): number {
     if (firstWordOf(sql) !== 'PRAGMA') return 0
 
     const { tokens, length } = leadingTokensOf(sql)
-    const found = pragma.exec(tokens.join(' '))?.groups
+    const found = foreignKeyPragma.exec(tokens.join(' '))?.groups
     if (found === undefined) return 0
 
+    // All three pragmas suspend the checks. Only `foreign_keys` also switches between on and off.
     if (tokens[1] === 'FOREIGN_KEYS') this.isOff = found['off'] !== undefined
     this.isSuspended = true
     this.db.exec('PRAGMA defer_foreign_keys = ON')
@@ -49,8 +61,11 @@ export class MigrationForeignKeys {
   }
 
   /**
-   * Returns true if the authorizer must replace this column with NULL, which matches no key. DROP TABLE then finds no
-   * rows to which it would apply ON DELETE actions. `cascading` lists the tables that have such actions.
+   * Called by the authorizer for each part of a statement that is being prepared. Returns true if this part reads a
+   * column that must appear as NULL. NULL matches no key, so DROP TABLE finds no referring rows.
+   *
+   * `cascading` has the tables that other tables refer to with an ON DELETE action. Dropping one of those suspends
+   * foreign keys even without a pragma.
    */
   hides({ action, first: table }: Access, cascading: ReadonlySet<string>): boolean {
     const { SQLITE_DROP_TABLE, SQLITE_READ } = nodeSqlite().constants
@@ -64,7 +79,8 @@ export class MigrationForeignKeys {
   }
 
   /**
-   * Throws if the prepared statement would run an ON DELETE or ON UPDATE action while foreign keys are switched off.
+   * While foreign keys are off, an ON DELETE or ON UPDATE action should not run, but this class can prevent that only
+   * for DROP TABLE. So it throws if another statement would run one.
    */
   beforeStatement(sql: string): void {
     this.changesBefore = this.count('total_changes()')
@@ -73,7 +89,8 @@ export class MigrationForeignKeys {
     const mayWriteRows = /^(INSERT|REPLACE|UPDATE|DELETE|WITH)$/.test(firstWordOf(sql) ?? '')
     if (!mayWriteRows) return
 
-    // SQLite compiles an action to a subprogram that, unlike a trigger, may call itself. Operand P5 is 0 for those.
+    // SQLite compiles both triggers and actions to the opcode `Program`. Its operand P5 is 0 only for an action, which
+    // unlike a trigger may call itself.
     const steps = this.db.prepare(`EXPLAIN ${sql.slice(leadingTokensOf(sql).start)}`).all()
     const runsAction = steps.some(({ opcode, p5 }) => opcode === 'Program' && p5 === 0)
     if (runsAction)
@@ -88,7 +105,8 @@ export class MigrationForeignKeys {
    * without asking the authorizer.
    */
   afterStatement(): void {
-    // `changes()` counts only the dropped table's own rows, and `total_changes()` also those of other tables.
+    // `total_changes()` includes the rows of other tables, and `changes()` only the dropped table's own rows. So their
+    // difference equals the earlier total, unless another table has changed.
     if (this.isDropping && this.count('total_changes() - changes()') > this.changesBefore)
       throw new Error('with this version of SQLite, DROP TABLE changes the rows that refer to the table')
     this.isDropping = false

@@ -1,7 +1,7 @@
 /**
- * Replaces SQLite's date and random functions, so that they return the same on every member. They take the time and the
- * random numbers from the running command. A date function substitutes that time for 'now', and then calls SQLite's
- * original.
+ * Every member runs the same SQL, so that SQL must not read the member's own clock or random numbers. This module
+ * replaces SQLite's date and random functions with ones that take both from the running command. A date function
+ * substitutes the command's time for 'now', and then calls SQLite's original function.
  *
  * @module
  */
@@ -18,7 +18,7 @@ export interface Inputs extends Pick<CommandContext, 'now' | 'random'> {
   readonly isInitial?: boolean
 }
 
-/** For each date function, the positions of its time values. The arguments after them are modifiers. */
+/** For each date function, which of its arguments are time values, counted from 0. Any later ones are modifiers. */
 const timeArguments = {
   date: [0],
   time: [0],
@@ -33,9 +33,11 @@ const keywords = { current_date: 'date', current_time: 'time', current_timestamp
 const randomBytesMax = 2 ** 20
 
 /**
- * Replaces the SQL functions that read the clock, also where a column default or a trigger calls them. If they are declared
- * `deterministic`, SQLite evaluates a call with constant arguments once per statement, but also accepts them in an index or
- * a generated column, where 'now' would corrupt the data.
+ * Replaces the SQL functions that read the clock, also where a column default or a trigger calls them.
+ *
+ * `deterministic` is a trade-off. With it, SQLite evaluates a call with constant arguments only once per statement,
+ * which is faster. But it then also accepts the functions in an index or a generated column, where 'now' would corrupt
+ * data.
  */
 export function replaceDateFunctions(db: DatabaseSync, inputs: () => Inputs, deterministic: boolean): void {
   const options = { varargs: true, useBigIntArguments: true, deterministic }
@@ -61,39 +63,48 @@ export function replaceRandomFunctions(db: DatabaseSync, inputs: () => Inputs): 
 
 /** Returns a date function's arguments with the command's time in place of 'now'. Throws if they use the time zone. */
 function withoutClock(given: SQLOutputValue[], positions: readonly number[], inputs: Inputs): SQLInputValue[] {
-  // A missing time value means 'now'.
-  const values = given.length === positions[0] ? [...given, 'now'] : given
+  // If the arguments end just where the time value belongs, as in `date()`, that value is 'now'.
+  const lacksTimeValue = given.length === positions[0]
+  const values = lacksTimeValue ? [...given, 'now'] : given
   const now = (): string => new Date(inputs.now).toISOString()
 
   return values.flatMap((value, at): SQLInputValue[] => {
     const word = wordOf(value)
 
-    if (positions.includes(at)) {
-      if (word === 'now') return [now()]
-      // As a time value, this means 'now' with the modifier 'subsec'. `timediff` takes no modifiers.
-      if (word === 'subsec' || word === 'subsecond') return positions.length === 1 ? [now(), word] : [now()]
-    } else if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true) {
-      throw new Error(
-        `the modifier '${word}' is allowed only in a read, because members can be in different time zones`,
-      )
+    const isModifier = !positions.includes(at)
+    if (isModifier) {
+      if ((word === 'localtime' || word === 'utc') && inputs.isLocal !== true)
+        throw new Error(
+          `the modifier '${word}' is allowed only in a read, because members can be in different time zones`,
+        )
+      return [value]
     }
-    return [value]
+
+    if (word === 'now') return [now()]
+    if (word !== 'subsec' && word !== 'subsecond') return [value]
+
+    // As a time value, 'subsec' is short for 'now' followed by the modifier 'subsec'. Only `timediff`, the one function
+    // with two time values, takes no modifiers.
+    const takesModifiers = positions.length === 1
+    return takesModifiers ? [now(), word] : [now()]
   })
 }
 
 /**
- * Returns enough of an argument to recognize a keyword. The date functions read a blob as text, ignore case, and stop
- * at a NUL character.
+ * Returns the keyword that SQLite would see in an argument. Its date functions read a blob as text, ignore case, and
+ * stop at a NUL character. Ten characters are enough, since the longest keyword has nine.
  */
 function wordOf(value: SQLOutputValue): string | undefined {
   const text = isInstance(value, Uint8Array) ? String.fromCharCode(...value.subarray(0, 10)) : value
   return typeof text === 'string' ? text.slice(0, 10).split('\0')[0]?.toLowerCase() : undefined
 }
 
-/** An empty database that still has the original functions. */
+/** An empty database that still has SQLite's original functions. */
 let calculator: DatabaseSync | undefined
+/** The prepared statements that call those functions, by their SQL. */
 const calls = new Map<string, StatementSync>()
 
+/** Returns the result of SQLite's original function for these arguments. */
 function callBuiltIn(name: string, values: readonly SQLInputValue[]): SQLOutputValue {
   const sql = `SELECT ${name}(${values.map(() => '?').join()}) AS result`
   let call = calls.get(sql)

@@ -2,54 +2,64 @@ import { closeSync, fdatasync, fdatasyncSync, openSync, rmSync, writeFileSync } 
 import { CheckedFile } from './checked-file.ts'
 import type { Edit } from './medium.ts'
 
-/** The file is synced in steps, because one large sync would delay the journal's. */
+/**
+ * The file is synced after each this many bytes. One large sync at the end would delay the syncs of the member's log.
+ */
 const syncBytes = 16 * 2 ** 20
 const verifiedPerStep = 2 ** 20
 
 /**
- * The file that receives a snapshot's pages, beside the member's database. `FileMedium` writes it, calls
- * `verifyAndEdit` and `sync` until they are done, and renames it after `finish`. Each call is short, so that the member
- * keeps serving.
+ * The file in which a member receives a snapshot of a database, before that replaces its own. The owner:
+ *
+ * 1. calls `write` with each chunk,
+ * 2. calls `verifyAndEdit` until it returns true, and `sync` until it returns false,
+ * 3. calls `finish`, and then renames the file.
+ *
+ * Each call is short, so that the member keeps serving meanwhile.
  */
 export class IncomingFile {
   readonly path: string
-  private readonly file: number
+  private readonly descriptor: number
   /** The file as a database. It is opened by the first `verifyAndEdit`, when all pages have arrived. */
   private database: CheckedFile | undefined
   /** The steps of the edit. Undefined until the file is verified. */
   private editing: Iterator<void> | undefined
   /** How many bytes of pages were written since the last sync began. */
-  private unsynced = 0
+  private unsyncedBytes = 0
   /** Whether the edit has written to the file since then. */
   private hasUnsyncedEdit = false
   private isSyncing = false
   private isClosed = false
-  private failure: Error | undefined
+  private syncFailure: Error | undefined
 
   constructor(path: string) {
     this.path = path
     for (const suffix of ['-wal', '-shm', '']) rmSync(path + suffix, { force: true })
-    this.file = openSync(path, 'wx', 0o600)
+    this.descriptor = openSync(path, 'wx', 0o600)
   }
 
   write(bytes: Uint8Array): void {
     this.checkOpen()
-    writeFileSync(this.file, bytes)
-    this.unsynced += bytes.length
-    if (this.unsynced >= syncBytes) this.sync()
+    writeFileSync(this.descriptor, bytes)
+    this.unsyncedBytes += bytes.length
+    if (this.unsyncedBytes >= syncBytes) this.sync()
   }
 
   /**
-   * Does one step of verifying the complete database or, after that, of making the change. The change still needs a
-   * `sync`. Returns true when both are done.
+   * Does one step of work on the complete file. The first steps verify its checksum, and the later ones apply the edit
+   * `change`, each in a transaction of its own. Returns true after the last step.
    */
   verifyAndEdit(change: Edit): boolean {
     this.checkOpen()
     this.database ??= new CheckedFile(this.path, 'PRAGMA synchronous = OFF')
     const { database } = this
-    if (this.editing === undefined && !database.verify(verifiedPerStep)) return false
 
-    this.editing ??= change(database.db)
+    if (this.editing === undefined) {
+      const isVerified = database.verify(verifiedPerStep)
+      if (!isVerified) return false
+      this.editing = change(database.db)
+    }
+
     database.db.exec('BEGIN')
     const isDone = this.editing.next().done === true
     database.commit()
@@ -65,20 +75,20 @@ export class IncomingFile {
     if (this.isClosed) throw new Error('the database was closed or replaced while a snapshot was being installed')
   }
 
-  /** Starts a sync in the background, if one is needed. Returns true while one runs, and false once there is no more to do. */
+  /** Starts a sync in the background, if one is needed. Returns true while a sync is in progress. */
   sync(): boolean {
     if (this.isSyncing) return true
 
-    const isDirty = this.unsynced > 0 || this.hasUnsyncedEdit
+    const isDirty = this.unsyncedBytes > 0 || this.hasUnsyncedEdit
     if (this.isClosed || !isDirty) return false
 
     this.isSyncing = true
-    this.unsynced = 0
+    this.unsyncedBytes = 0
     this.hasUnsyncedEdit = false
-    fdatasync(this.file, (error) => {
+    fdatasync(this.descriptor, (error) => {
       this.isSyncing = false
-      this.failure ??= error ?? undefined
-      if (this.isClosed) closeSync(this.file)
+      this.syncFailure ??= error ?? undefined
+      if (this.isClosed) closeSync(this.descriptor)
     })
     return true
   }
@@ -86,15 +96,15 @@ export class IncomingFile {
   /** Makes the file durable, and closes it. */
   finish(): void {
     this.checkOpen()
-    if (this.failure !== undefined) throw this.failure
-    fdatasyncSync(this.file)
+    if (this.syncFailure !== undefined) throw this.syncFailure
+    fdatasyncSync(this.descriptor)
     this.close()
   }
 
   close(): void {
     this.database?.close()
     // A sync in progress closes the descriptor when it ends.
-    if (!this.isClosed && !this.isSyncing) closeSync(this.file)
+    if (!this.isClosed && !this.isSyncing) closeSync(this.descriptor)
     this.isClosed = true
   }
 }

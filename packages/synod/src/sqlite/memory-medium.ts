@@ -19,6 +19,7 @@ export class MemoryMedium implements Medium {
     this.db.exec('COMMIT')
   }
 
+  /** Copies the whole database at once, and returns a source that hands out the copy in chunks. */
   snapshot(): SnapshotSource {
     let rest = this.db.serialize()
     return {
@@ -32,16 +33,21 @@ export class MemoryMedium implements Medium {
   }
 
   /**
-   * Replaces the database with the snapshot that the sink receives. `adjust` first edits the new database, in steps.
+   * Returns a sink that collects the chunks of a snapshot. Its `finish` opens them as a new database, lets `adjust`
+   * edit that, and then replaces the current database.
    */
   install(adjust: Edit): SnapshotSink {
     const chunks: Uint8Array[] = []
     return {
-      write: (bytes) => void chunks.push(Uint8Array.from(bytes)),
+      write: (bytes) => {
+        // Keep a copy, because the caller may reuse its buffer.
+        chunks.push(Uint8Array.from(bytes))
+      },
       finish: () => {
         const db = openDatabase(':memory:')
         db.deserialize(Buffer.concat(chunks))
 
+        // The edit comes in steps so that a real member can pause between them. Here they all run at once.
         db.exec('BEGIN')
         const steps = adjust(db)
         while (steps.next().done !== true) continue

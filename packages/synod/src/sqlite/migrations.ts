@@ -13,14 +13,14 @@ import type { Inputs } from './functions.ts'
 import { openDatabase } from './node-sqlite.ts'
 import { tokensOf, withoutByteOrderMark } from './sql-rules.ts'
 
-/** Identifies a migration, whatever its comments and white space. */
+/** Returns a hash of a migration's tokens, so that editing its comments or white space does not change the result. */
 export function fingerprintOf(migration: string): number {
   return crc32(tokensOf(withoutByteOrderMark(migration)).join(' '))
 }
 
 /**
- * Whether a stored fingerprint is that of this migration, with either LF or CRLF. Line ends affect a fingerprint inside
- * quotes, and the database may have been created from a checkout of the code with the other kind.
+ * Whether a stored fingerprint belongs to this migration. Line ends inside a quoted text affect the fingerprint, and
+ * the database may have been created from a checkout of the code with other line ends. So both LF and CRLF are tried.
  */
 export function hasFingerprint(migration: string, fingerprint: number): boolean {
   const withLf = migration.replaceAll('\r\n', '\n')
@@ -28,16 +28,16 @@ export function hasFingerprint(migration: string, fingerprint: number): boolean 
   return [migration, withLf, withCrlf].some((text) => fingerprintOf(text) === fingerprint)
 }
 
-/** Runs the migrations after the first `done`, and returns a checksum of their rows. */
+/** Runs the migrations, except the first `doneCount`. Returns a checksum of the rows that they have written. */
 export function runMigrations(
   connection: Connection,
   migrations: readonly string[],
-  done: number,
+  doneCount: number,
   inputs: Inputs,
 ): number {
   let sum = 0
   for (const [at, sql] of migrations.entries()) {
-    if (at < done) continue
+    if (at < doneCount) continue
 
     try {
       sum += connection.migrate(sql, inputs)
@@ -52,30 +52,33 @@ export function runMigrations(
 }
 
 /**
- * Returns an empty in-memory database with the schema of one version. It tries the later migrations too, and undoes
- * them, so that a mistake in one fails the start.
+ * Returns an empty in-memory database that has the schema of one version, which is the number of migrations to keep.
+ * The later migrations are run too, and then undone, so that a mistake in one of them shows as soon as the member
+ * starts.
  */
 export function previewOf(migrations: readonly string[], version: number): Connection {
   const connection = new Connection(openDatabase(':memory:'))
   // Create Synod's own tables, as in a real database, so that a migration cannot take their names.
   writeBookmark(connection.db, emptyBookmark)
 
-  const run = (from: number, to: number): void => {
-    connection.begin()
+  // Each migration is run by itself, because each has its own inputs.
+  const runRange = (from: number, to: number): void => {
     for (let at = from; at < to; at++) runMigrations(connection, migrations.slice(0, at + 1), at, initialInputs(at))
   }
 
-  run(0, version)
+  connection.begin()
+  runRange(0, version)
   connection.keep()
 
-  run(version, migrations.length)
+  connection.begin()
+  runRange(version, migrations.length)
   connection.undo()
   return connection
 }
 
 /**
- * The time and random numbers for a new cluster's migrations. Those run before its first command, so the log has neither
- * a time nor a seed yet, and all members use these fixed ones.
+ * Returns the time and the random numbers for a new cluster's migration. That runs before the first command, when the
+ * log has neither a time nor a random seed yet. So all members use the time 0, and numbers that depend only on `seed`.
  */
 export function initialInputs(seed: number): Inputs {
   let draws = 0

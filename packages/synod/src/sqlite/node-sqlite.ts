@@ -1,6 +1,9 @@
 /**
- * Opens databases through `node:sqlite`, and classifies its errors. An error that any member would get rejects the
- * command. A _local_ error, such as a full disk, becomes a `StorageFailure`, which stops this member.
+ * Opens databases through `node:sqlite`, and classifies its errors.
+ *
+ * Some errors, such as a violated constraint, occur on every member that runs the statement, and just reject the
+ * command. Others, such as a full disk, are _local_ to one member. They become a `StorageFailure`, which stops that
+ * member.
  *
  * @module
  */
@@ -11,16 +14,19 @@ import { StorageFailure } from '../machine/index.ts'
 /** Loads `node:sqlite` on first use, so that an old Node.js gets an explanation instead of a failed import. */
 export function nodeSqlite(): typeof NodeSqlite {
   const loaded = process.getBuiltinModule('node:sqlite') as typeof NodeSqlite | undefined
+  // Early versions of the module lack `setAuthorizer`, which Synod needs.
   if (loaded !== undefined && 'setAuthorizer' in loaded.DatabaseSync.prototype) return loaded
   throw new Error(`sqlite() needs Node.js 24.12 or later with node:sqlite, but this is Node.js ${process.version}`)
 }
 
 export function openDatabase(path: string, options: { readonly readOnly?: boolean } = {}): NodeSqlite.DatabaseSync {
+  // A statement waits up to 5 seconds for a lock. `defensive` forbids the SQL that can corrupt a database on purpose.
   const db = new (nodeSqlite().DatabaseSync)(path, { timeout: 5000, defensive: true, ...options })
   if (path === ':memory:') db.exec('PRAGMA temp_store = MEMORY')
   return db
 }
 
+/** Opens a database, passes it to `use`, and closes it again. */
 export function withDatabase<Result>(
   path: string,
   use: (db: NodeSqlite.DatabaseSync) => Result,
@@ -34,38 +40,35 @@ export function withDatabase<Result>(
   }
 }
 
-/** SQLite's primary result codes that depend on the machine, and not on the statement. */
-const localCodes = new Set(
-  Object.values({
-    perm: 3,
-    busy: 5,
-    nomem: 7,
-    readonly: 8,
-    ioerr: 10,
-    corrupt: 11,
-    full: 13,
-    cantopen: 14,
-    notadb: 26,
-  }),
-)
-const damageCodes = new Set(Object.values({ corrupt: 11, notadb: 26 }))
-/** SQL can cause this on every member, by letting a full-text index and its content table disagree. */
+/** SQLite's result codes that depend on the machine, and not on the statement. `ioerr` is SQLITE_IOERR, and so on. */
+const local = { perm: 3, busy: 5, nomem: 7, readonly: 8, ioerr: 10, corrupt: 11, full: 13, cantopen: 14, notadb: 26 }
+const localCodes = new Set(Object.values(local))
+const damageCodes = new Set([local.corrupt, local.notadb])
+
+/**
+ * SQLITE_CORRUPT_VTAB is a kind of `corrupt`, but it is not local. SQL can cause it on every member, by letting a
+ * full-text index and its content table disagree.
+ */
 const corruptVirtualTable = 267
 
-/** Returns SQLite's extended result code, or 0 for any other error. */
+/** Returns the extended result code of an error from SQLite, or 0 for any other error. */
 export function codeOf(error: unknown): number {
   return isError(error) && 'errcode' in error ? Number(error.errcode) : 0
 }
 
-/** Whether another member that runs the same statement might not get this error. */
-export function isLocalError(error: unknown): boolean {
-  // The low byte of an extended result code is its primary code.
-  return codeOf(error) !== corruptVirtualTable && localCodes.has(codeOf(error) & 0xff)
+/** An extended result code refines a primary one, which is its low byte. */
+function primaryCodeOf(error: unknown): number {
+  return codeOf(error) & 0xff
 }
 
-/** Whether SQLite takes the file for damaged. */
+/** Whether another member that runs the same statement might not get this error. */
+export function isLocalError(error: unknown): boolean {
+  return codeOf(error) !== corruptVirtualTable && localCodes.has(primaryCodeOf(error))
+}
+
+/** Whether SQLite reports that the file is damaged. */
 export function isCorruption(error: unknown): boolean {
-  return isLocalError(error) && damageCodes.has(codeOf(error) & 0xff)
+  return isLocalError(error) && damageCodes.has(primaryCodeOf(error))
 }
 
 /** Converts any error to a failure of the storage. */

@@ -1,13 +1,16 @@
 import { close, closeSync, fdatasync, fstatSync, openSync, readSync, statSync } from 'node:fs'
 import { damaged, failureOf } from './node-sqlite.ts'
 
-/** The state of the write-ahead log (WAL), from its index: https://sqlite.org/walformat.html */
+/**
+ * SQLite appends each commit to its write-ahead log (WAL), as one _frame_ per page. A _checkpoint_ copies the frames
+ * into the database file, after which the WAL can start over from its beginning. See https://sqlite.org/walformat.html.
+ */
 export interface WalState {
-  /** The number of committed frames, each with one page. */
+  /** The number of committed frames. */
   readonly frames: number
   /** How many of them a checkpoint has copied to the database. */
   readonly copied: number
-  /** Changes each time the WAL starts over. */
+  /** A number that changes each time the WAL starts over. */
   readonly salt: number
 }
 
@@ -20,8 +23,8 @@ const copiedWord = 24
  * Direct access to the three files of an open database: the database, its WAL, and the WAL's index (`-shm`). Synod
  * reads them for checksums and snapshots, and syncs the WAL itself.
  *
- * Closing any descriptor of a file releases all of the process's locks on it, including SQLite's, so these stay open
- * for as long as the database does.
+ * With POSIX locks, closing any descriptor of a file releases all of the process's locks on that file, including those
+ * of SQLite. So these descriptors stay open for as long as the database does.
  */
 export class OpenFiles {
   readonly path: string
@@ -49,15 +52,16 @@ export class OpenFiles {
   }
 
   /**
-   * Whether the WAL was deleted. Once the application has opened and closed the database file, for example to copy it,
-   * an outside reader sees no lock, takes itself for the last user, and deletes the WAL after a checkpoint.
+   * Whether the WAL was deleted, which can happen by accident. Suppose that the application opens and closes the
+   * database file, for example to copy it. That releases SQLite's locks. Another program that then reads the database
+   * believes that it is the only user, so when it exits, it runs a checkpoint and deletes the WAL.
    */
   get hasLostWal(): boolean {
-    return !isNamed(this.wal, `${this.path}-wal`) || !isNamed(this.walIndex, `${this.path}-shm`)
+    return !isStillAt(this.wal, `${this.path}-wal`) || !isStillAt(this.walIndex, `${this.path}-shm`)
   }
 
   get hasLostDatabase(): boolean {
-    return !isNamed(this.database, this.path)
+    return !isStillAt(this.database, this.path)
   }
 
   /** Makes all commits durable. Each is either in the WAL, or was synced to the database by a checkpoint. */
@@ -67,12 +71,15 @@ export class OpenFiles {
     fdatasync(this.wal, (error) => {
       this.syncs--
       if (this.syncs === 0 && this.isClosed) release(this.wal)
-      done(error ?? this.lossOf(written))
+      done(error ?? this.errorIfLost(written))
     })
   }
 
-  /** Returns an error if the commits were in a WAL that is deleted by now. Syncing that succeeds, but saves nothing. */
-  private lossOf(written: WalState): Error | undefined {
+  /**
+   * Syncing a deleted WAL succeeds, but makes nothing durable. So this returns an error if the WAL is deleted, unless a
+   * checkpoint has copied the commits of `written` to the database.
+   */
+  private errorIfLost(written: WalState): Error | undefined {
     try {
       if (this.isClosed || !this.hasLostWal) return undefined
 
@@ -96,17 +103,21 @@ export class OpenFiles {
 }
 
 /** Whether the open file is still the one at this path. */
-function isNamed(file: number, path: string): boolean {
+function isStillAt(file: number, path: string): boolean {
   return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(file, { bigint: true }).ino
 }
 
-/** Closes a deleted file in the background, since that is when its blocks are freed. No data depends on the result. */
+/**
+ * Closes the descriptor of a file that may be deleted. That frees the file's blocks, which can be slow, so it happens
+ * in the background. No data depends on the result, so an error is ignored.
+ */
 export function release(file: number): void {
-  // Windows may keep a deleted file's name until its last handle is closed, and the next WAL needs that name.
+  // On Windows, a deleted file may keep its name until it is closed, and the next WAL needs that name at once.
   if (process.platform === 'win32') closeSync(file)
   else close(file, () => undefined)
 }
 
+/** Fills `into` from the WAL or its index, and throws if the file is too short. */
 export function readFully(file: number, into: NodeJS.ArrayBufferView, position: number): void {
   if (readSync(file, into, 0, into.byteLength, position) < into.byteLength)
     throw damaged('its -wal or -shm file is truncated')

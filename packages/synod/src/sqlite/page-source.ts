@@ -7,32 +7,35 @@ import { PageSum } from './page-sum.ts'
 import type { Pages } from './pages.ts'
 
 /**
- * The snapshot of a database file. It streams the pages as of the last commit, while later commits go on. Unlike
- * SQLite's backup API, it needs no temporary copy. An open read transaction keeps SQLite from overwriting the pages of
- * that state.
+ * Streams a snapshot of a database file: all its pages as of the last commit, while later commits go on. Unlike
+ * SQLite's backup API, it needs no temporary copy. It holds a read transaction until it is closed, which keeps SQLite
+ * from overwriting the pages of that state.
  */
 export class PageSource implements SnapshotSource {
   private readonly files: OpenFiles
   private readonly pages: Pages
-  private readonly check: (sum: number) => void
+  private readonly checkSum: (sum: number) => void
+  /** The connection that holds the read transaction. */
   private readonly reader: DatabaseSync
   /** The number of pages in the snapshot. */
-  private readonly count: number
-  /** The number and the checksum of the pages that were returned so far. */
+  private readonly pageCount: number
+  /** Counts the pages that were returned so far (`sent.pages`), and adds up their checksum (`sent.sum`). */
   private readonly sent: PageSum
   private readonly buffer = new Uint8Array(chunkBytes)
 
-  /** `check` receives the checksum of all pages, before the source reports its end. */
-  constructor(files: OpenFiles, pages: Pages, check: (sum: number) => void) {
+  /** `checkSum` gets the checksum of all pages before the source reports its end, and throws if that is wrong. */
+  constructor(files: OpenFiles, pages: Pages, checkSum: (sum: number) => void) {
     this.files = files
     this.pages = pages
-    this.check = check
+    this.checkSum = checkSum
     this.sent = new PageSum(files.pageBytes)
 
     this.reader = openDatabase(files.path)
     this.reader.exec('BEGIN')
-    this.count = Number(this.reader.prepare('PRAGMA page_count').get()?.['page_count'])
-    // A checkpoint may have finished just before the transaction began.
+    this.pageCount = Number(this.reader.prepare('PRAGMA page_count').get()?.['page_count'])
+
+    // `pages` reads a page from SQLite's write-ahead log until a checkpoint has copied it to the database file. One may
+    // have finished just before the transaction began, so bring that knowledge up to date.
     pages.advance()
   }
 
@@ -40,18 +43,22 @@ export class PageSource implements SnapshotSource {
     return this.reader.isOpen
   }
 
-  /** Returns the next chunk, or undefined at the end. With `isBorrowed`, the next call overwrites the chunk. */
+  /**
+   * Returns the next chunk of pages, or undefined at the end. With `isBorrowed`, the chunk is not copied, and the next
+   * call overwrites it.
+   */
   next(isBorrowed = false): Uint8Array | undefined {
-    const { files, sent, count } = this
+    const { files, sent, pageCount } = this
     if (!this.isOpen || files.hasLostWal)
       throw new Error('the database was closed or replaced while it was being copied')
 
-    if (sent.pages === count) {
-      this.check(sent.sum)
+    if (sent.pages === pageCount) {
+      this.checkSum(sent.sum)
       return undefined
     }
 
-    const chunk = this.buffer.subarray(0, (count - sent.pages) * files.pageBytes)
+    // The chunk fills the buffer, unless fewer pages than that are left.
+    const chunk = this.buffer.subarray(0, (pageCount - sent.pages) * files.pageBytes)
     sent.append(orFail(() => this.pages.read(sent.pages, chunk)))
     return isBorrowed ? chunk : chunk.slice()
   }

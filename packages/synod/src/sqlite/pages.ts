@@ -11,21 +11,25 @@ interface Frame {
 }
 
 /**
- * Reads the pages of one committed state directly from the files, for checksums and snapshots. SQLite appends each
- * changed page to its write-ahead log (WAL) as a _frame_, and a checkpoint later copies it to the database file. So a
- * page is read from its last frame, or else from the file.
+ * Reads the pages of one committed state of a database directly from its files, for checksums and snapshots.
  *
- * The caller holds a read transaction, which keeps checkpoints from overwriting that state.
+ * SQLite appends each changed page to its write-ahead log (WAL) as a _frame_, and a _checkpoint_ later copies the
+ * frames to the database file. So a state is the database file plus the first so many frames, and a page's contents are
+ * in its last frame, or else in the file. When all frames are copied, the WAL may _start over_ from frame 0.
+ *
+ * The caller must hold a read transaction, which keeps checkpoints from overwriting the state.
  */
 export class Pages {
   /** The number of frames that belong to the state. */
   private frames = 0
   private readonly files: OpenFiles
+  /** A buffer for the first two fields of a frame's header. */
   private readonly header = Buffer.alloc(8)
+  /** For each page that has frames in this state, the last of them. */
   private readonly frameOfPage = new Map<number, number>()
   /** The frames below this number are read from the database file, to which a checkpoint has copied them. */
   private copied = 0
-  /** Changes each time the WAL starts over. */
+  /** The WAL's salt as last seen. That number changes each time the WAL starts over. */
   private salt = 0
 
   constructor(files: OpenFiles) {
@@ -38,17 +42,18 @@ export class Pages {
     return Object.assign(new Pages(this.files), { frames, copied, salt, frameOfPage: new Map(this.frameOfPage) })
   }
 
-  /** Moves on to the state after this many frames, by default that of the last commit. */
+  /** Moves on to the state of the last commit or, if `end` is given, to the earlier state that has `end` frames. */
   advance(end?: number): void {
     const { frames, copied, salt } = this.files.walState()
     if (salt !== this.salt) {
+      // The WAL has started over, so the known frames are gone.
       this.frameOfPage.clear()
       this.frames = 0
     }
     this.salt = salt
 
-    // A checkpoint skips a frame that a later one replaces, so the database file may lack pages of an earlier state. For
-    // such a state, no frame counts as copied.
+    // If a page has several frames, a checkpoint copies only the last. So the database file may never have received the
+    // pages of an earlier state, and they must all be read from the WAL.
     this.copied = end === undefined ? copied : 0
 
     const last = end ?? frames
@@ -58,10 +63,10 @@ export class Pages {
     }
   }
 
-  /** Returns the last frame of each page that was committed after this state. */
+  /** Returns the pages that were committed after this state, each with the number of its last frame. */
   laterFrames(): Map<number, number> {
     const { frames, salt } = this.files.walState()
-    // The WAL starts over only when the database file has all of it.
+    // If the WAL has started over, this state is entirely in the database file, and all frames are later ones.
     if (salt !== this.salt) this.advance(0)
 
     const later = new Map<number, number>()
@@ -71,12 +76,13 @@ export class Pages {
 
   /** Returns the number of frames before the last transaction in the WAL. */
   framesBeforeLastCommit(): number {
+    // Start at the last frame, and go back until the frame before ends an earlier transaction.
     let frames = this.files.walState().frames - 1
     while (frames > 0 && !this.readHeader(frames - 1).endsTransaction) frames--
     return frames
   }
 
-  /** Fills `into` with consecutive pages. */
+  /** Fills `into` with consecutive pages, beginning with the page number `first`, and returns it. */
   read(first: number, into: Uint8Array): Uint8Array {
     const { database, pageBytes } = this.files
 
@@ -86,8 +92,8 @@ export class Pages {
 
     for (let at = 0; at < into.length; at += pageBytes) {
       const frame = this.frameOfPage.get(first + at / pageBytes)
-      // A copied frame is not read from the WAL. Once that is completely copied, the next commit may overwrite it, even
-      // during a read transaction.
+      // A frame that a checkpoint has copied must not be read from the WAL. Once all frames are copied, the next commit
+      // may overwrite them, even during a read transaction.
       if (frame !== undefined && frame >= this.copied) this.readFrame(frame, into.subarray(at, at + pageBytes))
     }
     return into
@@ -99,7 +105,8 @@ export class Pages {
   }
 
   /**
-   * A header begins with the page's number, from 1, and then the size of the database if the frame ends a transaction.
+   * A header begins with two 32-bit numbers. The first is the page's number, counted from 1. The second is 0, unless
+   * the frame is the last of its transaction.
    */
   private readHeader(frame: number): Frame {
     readFully(this.files.wal, this.header, this.offsetOf(frame))

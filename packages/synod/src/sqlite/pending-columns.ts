@@ -1,8 +1,10 @@
 /**
- * During a rolling deployment with `rollout` and without `previous`, new code runs on the old schema until the cluster
- * migrates. A column is _pending_ if its table exists in the old schema, but a later migration adds the column. This
- * file finds those columns by comparing the two schemas, so that the adapter for Drizzle can read them as their
- * defaults.
+ * During a rolling deployment, the cluster keeps its old schema until all members have the new code. With the option
+ * `rollout`, the new code runs on that old schema meanwhile. (The alternative is the option `previous`, which supplies
+ * the old code for that time.)
+ *
+ * A column is _pending_ if its table exists in the old schema, but only a later migration adds the column. This file
+ * finds such columns by comparing the two schemas, so that the adapter for Drizzle can read them as their defaults.
  *
  * @module
  */
@@ -10,7 +12,7 @@ import type { DatabaseSync } from 'node:sqlite'
 import type { ReadonlyDatabase } from './database.ts'
 import { tokensOf } from './sql-rules.ts'
 
-/** The default of each column as SQL, by `table.column` in lower case. */
+/** Maps each pending column, as `table.column` in lower case, to its default as an SQL expression. */
 export type PendingColumns = ReadonlyMap<string, string>
 
 export interface Column {
@@ -19,10 +21,13 @@ export interface Column {
   /** `table.column`, in lower case. */
   readonly key: string
   /** The column's default, as an SQL expression. */
-  readonly fallback: string
+  readonly defaultSql: string
 }
 
-/** Lets an ORM's adapter ask which columns a database lacks at present. The answer is undefined outside a rollout. */
+/**
+ * For each database object that the user's code gets, a function that returns the columns that are pending right now,
+ * or undefined outside a rollout. The storage registers the function, and an ORM's adapter looks it up.
+ */
 export const pendingColumnsOf: WeakMap<
   Pick<ReadonlyDatabase, 'prepare'>,
   () => PendingColumns | undefined
@@ -34,43 +39,46 @@ export function columnsOf(db: DatabaseSync): Column[] {
     `SELECT t.name AS owner, t.type, c.name, c.dflt_value FROM sqlite_schema t, pragma_table_xinfo(t.name) c
      WHERE t.type IN ('table', 'view')`,
   )
-  return rows.all().map(({ owner, type, name, dflt_value: fallback }) => ({
+  return rows.all().map(({ owner, type, name, dflt_value: declaredDefault }) => ({
     table: String(owner).toLowerCase(),
     isOfView: type === 'view',
     key: `${String(owner)}.${String(name)}`.toLowerCase(),
-    fallback: expressionOf(String(fallback ?? 'NULL')),
+    defaultSql: expressionOf(String(declaredDefault ?? 'NULL')),
   }))
 }
 
 /**
- * Turns a column's default into an expression with the same value. After DEFAULT, SQLite takes a name, with or without
- * quotes, as text. In an expression it would be a column, so it becomes a string literal.
+ * Turns a column's declared default into an expression with the same value. Most defaults are one already. The
+ * exception is a name, with or without quotes: `DEFAULT "new"` means the text 'new', but in an expression it would mean
+ * a column.
  */
-function expressionOf(fallback: string): string {
-  const isKeyword = /^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(fallback)
-  if (isKeyword) return fallback
+function expressionOf(declared: string): string {
+  const isKeyword = /^(?:null|true|false|current_(?:date|time|timestamp))$/i.test(declared)
+  if (isKeyword) return declared
 
-  const isBareName = /^[\p{L}_][\p{L}\w$]*$/u.test(fallback)
-  if (isBareName) return `'${fallback}'`
+  const isBareName = /^[\p{L}_][\p{L}\w$]*$/u.test(declared)
+  if (isBareName) return `'${declared}'`
 
-  const quote = /^["`[]/.exec(fallback)?.[0]
-  if (quote === undefined) return fallback
+  const quote = /^["`[]/.exec(declared)?.[0]
+  if (quote === undefined) return declared
 
-  const name = fallback.slice(1, -1).replaceAll(quote + quote, quote)
+  // Within a quoted name, the quote character is doubled.
+  const name = declared.slice(1, -1).replaceAll(quote + quote, quote)
   return `'${name.replaceAll("'", "''")}'`
 }
 
 /**
- * Returns the columns that `after` adds to the tables of `before`. Throws a `TypeError` if code for the new schema
- * could not write the old one as the old code does.
+ * Returns the columns that the new schema adds to the tables of the old one. Throws a `TypeError` if the schemas differ
+ * in a way that would make the new code behave differently from the old code, when it runs on the old schema.
  */
 export function pendingColumns(before: readonly Column[], after: readonly Column[]): PendingColumns {
-  const tables = new Set(before.map(({ table }) => table))
-  const pending = new Map(after.filter(({ table }) => tables.has(table)).map(({ key, fallback }) => [key, fallback]))
+  const oldTables = new Set(before.map(({ table }) => table))
+  const inOldTables = after.filter(({ table }) => oldTables.has(table))
+  const pending = new Map(inOldTables.map(({ key, defaultSql }) => [key, defaultSql]))
 
-  // Each old column must be unchanged. What remains afterwards is new.
-  for (const { key, fallback } of before) {
-    if (pending.get(key) !== fallback)
+  // Check that each old column is unchanged, and remove it from the map. Only the new columns then remain.
+  for (const { key, defaultSql } of before) {
+    if (pending.get(key) !== defaultSql)
       throw new TypeError(
         `rollout: a new migration ${pending.has(key) ? 'changes the default of' : 'removes or renames'} ${key}, so the ` +
           'same commands cannot run before and after it: pass the deployed machine as `previous`',
@@ -85,13 +93,16 @@ export function pendingColumns(before: readonly Column[], after: readonly Column
         'pass the deployed machine as `previous`',
     )
 
-  // Reading such a default would use up random numbers that the old code gives to the rest of the command.
-  for (const [key, fallback] of pending)
-    if (tokensOf(fallback).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB'))
+  // All members give a command the same sequence of random numbers. Reading a random default would use some of them up,
+  // so the rest of the command would get other numbers than with the old code.
+  for (const [key, defaultSql] of pending) {
+    const isRandom = tokensOf(defaultSql).some((token) => token === 'RANDOM' || token === 'RANDOMBLOB')
+    if (isRandom)
       throw new TypeError(
         `rollout: the new column ${key} has a random default, so it has no value before the migration: pass the ` +
           'deployed machine as `previous`',
       )
+  }
 
   return pending
 }

@@ -1,9 +1,11 @@
 /**
- * With `execution: 'leader'`, the leader records what a command does to the database, and every member repeats that.
- * Changesets would miss rowids, tables without a primary key, sequences and full-text indexes, and would fire triggers
- * twice. So the recorded writes are the statements themselves.
+ * With `execution: 'leader'`, only the leader runs a command's JavaScript. It _records_ the SQL statements with which
+ * the command writes, and every member then _replays_ those statements.
  *
- * Each write is a result of `encodeValue`: a `Boundary`, or the array of a `Step`.
+ * Recording the changed rows instead, as SQLite's changesets do, would not work. Changesets miss rowids, tables without
+ * a primary key, sequences and full-text indexes, and applying them would fire triggers a second time.
+ *
+ * A recording is a list of encoded values, each of which is a `Boundary` or a `Step`.
  *
  * @module
  */
@@ -13,15 +15,21 @@ import { isSqlValue, type Bound, type Database, type Method, type SqlParameters 
 import type { Inputs } from './functions.ts'
 import { mayWrite } from './sql-rules.ts'
 
-/** Where a nested transaction begins and ends. Even an undone one affects `changes()` and `last_insert_rowid()`. */
+/**
+ * The beginning of a nested transaction, or its end, at which it is kept or undone. Even an undone transaction is
+ * recorded, because it affects what `changes()` and `last_insert_rowid()` return afterwards.
+ */
 export type Boundary = 'begin' | 'keep' | 'undo'
 
-/** One recorded statement. `method` is how it was run, such as `run` or `all`. */
+/** One recorded statement. */
 type Step = readonly [
-  /** The SQL, or its position among the distinct texts that the command has used before. */
+  /**
+   * The SQL. If the command has used the same SQL before, this is only its index among the command's distinct texts.
+   */
   sql: string | number,
+  /** How the statement was run: `get`, `all` or `run`. */
   method: Method,
-  /** The sum of the bits below. */
+  /** The sum of `bigIntsBit` and `failedBit`, as far as they apply. */
   flags: number,
   /** How many random numbers the command had drawn before the statement, or 0 if the statement draws none. */
   drawnBefore: number,
@@ -30,12 +38,14 @@ type Step = readonly [
 
 /** The statement reads integers as `bigint`. */
 const bigIntsBit = 1
-/** A failed statement may keep some of its changes, as with OR FAIL. */
+/** The statement has failed. It is recorded anyway, because it may keep some of its changes, as with OR FAIL. */
 const failedBit = 2
 
 /**
- * Counts the draws from a command's random source. A replay runs only the recorded statements, so it uses the counts to
- * skip the numbers that the command's JavaScript and its queries have drawn.
+ * Wraps a command's source of random numbers, and counts the draws.
+ *
+ * A replayed statement must get the same random numbers as on the leader. But there, the command's JavaScript and its
+ * queries have drawn numbers too, and those are not replayed. The counts tell a replay how many numbers to skip.
  */
 export class CountedInputs implements Inputs {
   readonly now: number
@@ -57,6 +67,7 @@ export class CountedInputs implements Inputs {
 export class Recording {
   private readonly writes: Writes
   private readonly inputs: CountedInputs
+  /** The index of each distinct SQL text that the command has used so far. */
   private readonly positions = new Map<string, number>()
 
   constructor(writes: Writes, inputs: CountedInputs) {
@@ -68,7 +79,7 @@ export class Recording {
     this.writes.add(JSON.stringify(boundary))
   }
 
-  /** Calls `run`, and records its statement if that may have written. */
+  /** Calls `run`, which runs the statement. Records it, unless it cannot have written anything. */
   statement<Result>(sql: string, bound: Bound, run: () => Result): Result {
     const parameters = mayWrite(sql) ? encodableParameters(bound.parameters) : undefined
     if (parameters === undefined) return run()
@@ -95,20 +106,30 @@ export class Recording {
   }
 }
 
-/** Returns undefined if a parameter is invalid, so that the statement fails before it reaches the database. */
+/**
+ * Returns the parameters in a form that can be encoded. Returns undefined if one is invalid: such a statement fails
+ * before it reaches the database, so it need not be recorded.
+ */
 function encodableParameters(parameters: readonly unknown[]): unknown[] | undefined {
   const encodable: unknown[] = []
 
   for (const [at, parameter] of parameters.entries()) {
-    if (isSqlValue(parameter)) encodable.push(encodableValue(parameter))
-    else if (at === 0 && isPlainObject(parameter) && Object.values(parameter).every(isSqlValue))
-      encodable.push(mapFields(parameter, encodableValue))
-    else return undefined
+    if (isSqlValue(parameter)) {
+      encodable.push(encodableValue(parameter))
+      continue
+    }
+
+    // The only other valid parameter is an object with named ones, in the first position.
+    const isNamed = at === 0 && isPlainObject(parameter) && Object.values(parameter).every(isSqlValue)
+    if (!isNamed) return undefined
+    encodable.push(mapFields(parameter, encodableValue))
   }
   return encodable
 }
 
-/** JSON lacks some numbers. They become an array with their text, which no other parameter can be. */
+/**
+ * JSON cannot express -0, NaN and the infinities. Each becomes an array with its text, which no real parameter can be.
+ */
 function encodableValue(value: unknown): unknown {
   if (Object.is(value, -0)) return ['-0']
   return typeof value === 'number' && !Number.isFinite(value) ? [String(value)] : value
@@ -130,8 +151,9 @@ export interface ReplayTarget {
   readonly boundary: (boundary: Boundary) => void
 }
 
-/** Throws if a statement fails that had succeeded, or the other way round. */
+/** Repeats a command's recorded statements. Throws if one fails that had succeeded on the leader, or the reverse. */
 export function replay(writes: string, target: ReplayTarget): void {
+  // The distinct SQL texts so far, to which later steps refer by their index.
   const texts: string[] = []
 
   forEachWrite(writes, (line) => {

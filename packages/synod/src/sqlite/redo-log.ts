@@ -1,5 +1,6 @@
 /** About how much memory a step holds besides its parameters. */
 const stepBytes = 400
+/** The log stops keeping steps when they would hold more memory than this. */
 export const redoBytesMax: number = 128 * 2 ** 20
 
 /** A point in a `RedoLog`, to which `rewind` returns. */
@@ -9,11 +10,14 @@ export interface RedoMark {
 }
 
 /**
- * The steps of the open SQLite transaction, as functions that repeat them. One transaction contains many commands. After
- * some errors, even in a query, SQLite rolls back all of it, and `Connection` then repeats the steps to bring those back.
+ * The steps of the open SQLite transaction, each as a function that repeats it.
+ *
+ * One transaction contains many commands. After some errors, even in a query, SQLite rolls back the whole transaction,
+ * including commands that had succeeded. Repeating the steps brings those commands back.
  */
 export class RedoLog {
   private steps: (() => void)[] = []
+  /** The estimated memory of all steps that were added, including those that did not fit. */
   private bytes = 0
 
   /** False once the transaction is too large to be kept in memory. Steps are missing then, so it cannot be repeated. */
@@ -21,7 +25,7 @@ export class RedoLog {
     return this.bytes <= redoBytesMax
   }
 
-  /** `bytes` is the size of the parameters that the step keeps in memory. */
+  /** Adds a step, unless the log is full. `bytes` is the size of the parameters that the step keeps in memory. */
   add(step: () => void, bytes = 0): void {
     this.bytes += stepBytes + bytes
     if (this.isComplete) this.steps.push(step)
@@ -42,6 +46,7 @@ export class RedoLog {
     this.bytes = 0
   }
 
+  /** Runs all steps again, in order. */
   repeat(): void {
     for (const step of this.steps) step()
   }

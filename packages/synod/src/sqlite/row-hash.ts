@@ -1,7 +1,9 @@
 /**
- * Hashes the values of a row, for the checksums with which members compare their databases. A row's hash is built by
- * folding its values, as in `values.reduce(hashed, 0)`. SQL passes them to a JavaScript function, so this file also has
- * the SQL that prepares those arguments.
+ * Hashes the rows of a database, for the checksums that members compare. SQL passes a row's values to a JavaScript
+ * function, which folds them into one hash, as in `values.reduce(hashed, 0)`.
+ *
+ * There are two variants. `hashed` is the original, which has flaws but must stay as it is. `hashedWhole` avoids the
+ * flaws, with the help of the SQL that `wholeValue` generates.
  *
  * @module
  */
@@ -11,10 +13,13 @@ import type { SqlValue } from './database.ts'
 
 /** SQLite limits the number of arguments of a function. */
 const columnsPerCall = 100
-/** A type's index here is part of a value's hash. Null and blobs are objects. */
+/** The possible results of `typeof` for a value, whose index goes into the hash. Null and blobs are both `object`. */
 const types = ['object', 'bigint', 'number', 'string']
 
-/** Splits a table's columns into the arguments of several calls, each with a seed for its hash. */
+/**
+ * Splits a table's columns into groups, each small enough for one call. A group's `seed` is hashed along with its
+ * values, so that the same values give another hash in another table or group.
+ */
 export function groupsOf(table: string, columns: readonly string[]): { seed: number; values: string[] }[] {
   const groups = []
   for (let at = 0; at < columns.length; at += columnsPerCall)
@@ -23,22 +28,30 @@ export function groupsOf(table: string, columns: readonly string[]): { seed: num
 }
 
 /**
- * Adds a value to a row's hash. Members compare the result with released builds, so it must keep its two gaps. It omits
- * text after a NUL. On Node.js 24.12 it also omits the values before an empty blob, for which `crc32` returns 0.
+ * Returns the hash of a row so far, extended by one more value.
+ *
+ * It has two flaws, which must stay because members compare the result with released builds. First, it ignores the part
+ * of a text after a NUL. Second, on Node.js 24.12, `crc32` returns 0 for an empty blob, which loses the earlier values.
  */
 export function hashed(hash: number, value: SqlValue): number {
   const data = isInstance(value, Uint8Array) ? value : beforeNul(String(value))
-  // The multiplication separates the values, and keeps two changes from cancelling each other in the sum.
-  return Math.imul(crc32(data, hash) ^ types.indexOf(typeof value), 0x9e3779b1) >>> 0
+  const withValueAndType = crc32(data, hash) ^ types.indexOf(typeof value)
+
+  // Multiplying by a large odd constant mixes the bits. That marks the boundary between two values, and keeps two
+  // changes from cancelling each other when the hashes of rows are added up.
+  return Math.imul(withValueAndType, 0x9e3779b1) >>> 0
 }
 
-/** Some versions of Node.js pass only this part of a text, and members on different versions must agree. */
+/** Some versions of Node.js cut a text off at its first NUL. To agree with them, all versions hash only that part. */
 function beforeNul(text: string): string {
   const end = text.indexOf('\0')
   return end < 0 ? text : text.slice(0, end)
 }
 
-/** Like `hashed`, but the same on every Node.js version. It omits nothing if the value comes from `wholeValue`. */
+/**
+ * Like `hashed`, but an empty blob gives the same result on every Node.js version. To cover the text after a NUL too,
+ * select the value with `wholeValue`.
+ */
 export function hashedWhole(hash: number, value: SqlValue): number {
   return hashed(hash, isEmptyBlob(value) ? 'empty blob' : value)
 }
@@ -47,7 +60,7 @@ export function isEmptyBlob(value: SqlValue): boolean {
   return isInstance(value, Uint8Array) && value.length === 0
 }
 
-/** Returns SQL that passes a text as a blob if it contains a NUL. */
+/** Returns SQL for a column's value, in which a text with a NUL becomes a blob, so that it is hashed completely. */
 export function wholeValue(column: string): string {
   return `CASE WHEN ${hasNul(column)} THEN CAST(${column} AS BLOB) ELSE ${column} END`
 }

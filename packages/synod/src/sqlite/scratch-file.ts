@@ -1,28 +1,29 @@
 import { open, type FileHandle } from 'node:fs/promises'
 
-/** An empty chunk of a snapshot, after which its reader lets the event loop run. */
+/** An empty chunk. It tells the reader of a snapshot to let the event loop run, and to ask again later. */
 export const nothingYet: Uint8Array = new Uint8Array(0)
 
-/** Yields empty chunks until the work has ended, and then returns its result or throws its error. */
+/**
+ * Does in a generator what `await` does in an async function: `yield* awaited(work)` yields `nothingYet` until the
+ * promise has settled, and then returns its result or throws its error.
+ */
 function* awaited<Result>(work: Promise<Result>): Generator<Uint8Array, Result> {
-  // The array is empty until the work has ended, and then holds its one outcome.
-  const outcomes: PromiseSettledResult<Result>[] = []
-  void Promise.allSettled([work]).then((settled) => outcomes.push(...settled))
+  // The callback fills this in while the generator is suspended.
+  const progress: { outcome?: PromiseSettledResult<Result> } = {}
+  void Promise.allSettled([work]).then(([outcome]) => (progress.outcome = outcome))
 
-  let outcome = outcomes.pop()
-  while (outcome === undefined) {
-    yield nothingYet
-    outcome = outcomes.pop()
-  }
+  while (progress.outcome === undefined) yield nothingYet
 
-  if (outcome.status === 'rejected') throw outcome.reason
-  return outcome.value
+  if (progress.outcome.status === 'rejected') throw progress.outcome.reason
+  return progress.outcome.value
 }
 
 /**
- * A new temporary file, in which a database is compacted for a backup. It lies beside the backup, on a mount that may
- * hang, so the main thread never waits for it. Each method is a generator that yields empty chunks until its work is
- * done, and the snapshot's own generator calls it with `yield*`.
+ * A new temporary file, in which a database is compacted for a backup.
+ *
+ * The file lies beside the backup, perhaps on a network mount that hangs, so the main thread must never block on it.
+ * But the caller is a synchronous generator of a snapshot's chunks, and cannot await. So each method is a generator
+ * too, to be called with `yield*`.
  */
 export class ScratchFile {
   private readonly handle: Promise<FileHandle>
@@ -60,6 +61,7 @@ export class ScratchFile {
 
   /** Closes the file in the background, if it is still open. Nothing depends on its contents any more. */
   discard(): void {
+    // `allSettled` serves to ignore an error.
     void Promise.allSettled([this.handle.then(async (handle) => handle.close())])
   }
 }

@@ -1,8 +1,12 @@
 /**
- * The rules for a user's SQL, and the small tokenizer that they need. `Connection` refuses a statement that could
- * differ between members or disturb other commands, at three points: by its first word (`refusalOfKind`), by what
- * SQLite's authorizer reports while preparing it (`refusalOfAccess`), and by its clauses (`refusalOfClauses`).
- * Each of these returns the reason, or undefined if it has no objection.
+ * The rules for a user's SQL, and the small tokenizer that they need. A statement is refused if its result could differ
+ * between members, or if it could disturb the other commands in its transaction. There are three checks:
+ *
+ * - `refusalOfKind` looks at the statement's first word.
+ * - `refusalOfAccess` looks at each table, column and function that SQLite's authorizer reports while preparing it.
+ * - `refusalOfClauses` looks for forbidden clauses in its text.
+ *
+ * Each returns the reason for the refusal, or undefined if it has no objection.
  *
  * @module
  */
@@ -32,14 +36,26 @@ export function firstWordOf(sql: string): string | undefined {
   return undefined
 }
 
-/** Returns the tokens of the first statement up to a semicolon, where they start, and the length through that semicolon. */
-export function leadingTokensOf(sql: string): { tokens: string[]; start: number; length: number } {
+interface LeadingTokens {
+  /** The tokens of the first statement, in upper case, without comments and without its semicolon. */
+  tokens: string[]
+  /** The offset of the first of those tokens. */
+  start: number
+  /** The length of the text up to and including the statement's semicolon, or the whole length if it has none. */
+  length: number
+}
+
+/** Splits off the first statement. It skips the comments and stray semicolons before that. */
+export function leadingTokensOf(sql: string): LeadingTokens {
   const tokens: string[] = []
   let start = 0
 
-  for (const { 0: text, 1: commentText, index } of sql.matchAll(token)) {
-    if (tokens.length === 0) start = index
-    else if (text === ';') return { tokens, start, length: index + 1 }
+  for (const match of sql.matchAll(token)) {
+    const [text, commentText] = match
+    const hasBegun = tokens.length > 0
+    if (hasBegun && text === ';') return { tokens, start, length: match.index + 1 }
+
+    if (!hasBegun) start = match.index
     if (commentText === undefined && text !== ';') tokens.push(text.toUpperCase())
   }
   return { tokens, start, length: sql.length }
@@ -58,17 +74,20 @@ export interface Placeholders {
   readonly names: readonly string[]
 }
 
+/** Also matching the other tokens keeps a `?` inside a comment or a quoted text from counting as a placeholder. */
 const placeholderOrToken = new RegExp(`\\?\\d*|[:@][\\w$\\u0080-\\uffff]+|${token.source}`, 'g')
 
 export function placeholdersOf(sql: string): Placeholders {
   const found = sql.match(placeholderOrToken) ?? []
+
+  // A placeholder is a bare `?`, a numbered one such as `?2`, or a named one such as `:id`, `@id` or `$id`.
+  const bare = found.filter((text) => text === '?')
   const numbered = new Set(found.filter((text) => /^\?\d/.test(text)))
-  return {
-    positional: Math.max(found.filter((text) => text === '?').length, numbered.size),
-    names: found.filter((text) => /^[:@$]./.test(text)),
-  }
+  const names = found.filter((text) => /^[:@$]./.test(text))
+  return { positional: Math.max(bare.length, numbered.size), names }
 }
 
+// The words with which a statement can begin.
 const queries = new Set(['SELECT', 'WITH', 'VALUES'])
 const writes = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE'])
 const schemaChanges = new Set(['CREATE', 'ALTER', 'DROP', 'ANALYZE', 'REINDEX'])
@@ -77,10 +96,11 @@ const otherStatements = new Set(['PRAGMA', 'ATTACH', 'DETACH', 'VACUUM', 'EXPLAI
 const readsCannotWrite = 'a read cannot write: propose a command instead'
 
 /**
- * Whether a statement may change the database. It errs toward true, and is quick for a query that begins with SELECT.
- * `optimize()` of FTS3 is the only function that writes.
+ * Whether a statement may change the database. In doubt, it returns true. Even a SELECT can write, but only by calling
+ * `optimize()` on a full-text (FTS3) table.
  */
 export function mayWrite(sql: string): boolean {
+  // The first two tests settle the common cases quickly.
   if (/^\s*(?:insert|update|delete|replace)/i.test(sql)) return true
   if (/^\s*select\b/i.test(sql)) return /\boptimize\b/i.test(sql)
   return /\b(?:insert|update|delete|replace|optimize)\b/i.test(sql)
@@ -101,8 +121,8 @@ export function refusalOfKind(sql: string, role: Role): string | undefined {
 }
 
 /**
- * Returns the reason why a clause of the statement is refused. Several commands share one transaction, so nothing may
- * end it, or be postponed until its end.
+ * Returns the reason why a clause of the statement is refused. Several commands share one transaction, so no clause may
+ * roll that transaction back, or postpone a check until its commit.
  */
 export function refusalOfClauses(sql: string): string | undefined {
   // Quoted tokens are masked, so that a keyword inside one does not count.
@@ -112,7 +132,8 @@ export function refusalOfClauses(sql: string): string | undefined {
   if (/ (INSERT OR|UPDATE OR|ON CONFLICT|RAISE \() ROLLBACK /.test(text))
     return 'the conflict resolution ROLLBACK would undo other commands: use ABORT, and let `apply` throw'
 
-  // SQLite takes a byte order mark for white space, as `\s` does.
+  // This matches DEFERRABLE INITIALLY DEFERRED, unless NOT precedes it. It uses `\s`, and not a space, because `\s`
+  // also matches a byte-order mark, which SQLite treats as white space.
   if (/(?<!\sNOT\s*)\sDEFERRABLE\s+INITIALLY\s+DEFERRED /.test(text))
     return 'deferred foreign keys are not supported, because a violation could not be traced to its command'
   return undefined
@@ -128,7 +149,8 @@ const localFunctions = new Set([
   'fts5_source_id',
 ])
 /**
- * The pragmas that only report. Table-valued functions such as `pragma_table_info` run them, and so do virtual tables.
+ * The pragmas that only report something. They are allowed because SQLite runs them by itself, for table-valued
+ * functions such as `pragma_table_info`, and inside virtual tables.
  */
 const reportingPragmas = /^(data_version|page_size|quick_check|integrity_check|(table|index|foreign_key)_\w+)$/
 
@@ -164,10 +186,11 @@ export function refusalOfAccess(access: Access, role: Role, tables: SpecialTable
   // Synod's own triggers may do anything.
   if (isReserved(inside)) return undefined
 
-  // Tools that inspect the schema ask for the columns of every table.
+  // Tools that inspect the schema ask for the columns of every table, including Synod's own. So this comes before the
+  // check for reserved names.
   if (role === 'read' && action === codes.SQLITE_PRAGMA && reportingPragmas.test(first)) return undefined
 
-  // A column may have any name.
+  // Names that begin with `synod_` are reserved, except for columns.
   const isSecondAColumn = action === codes.SQLITE_READ || action === codes.SQLITE_UPDATE
   const reserved = [first, isSecondAColumn ? '' : second].find(isReserved)
   if (reserved !== undefined) return `${reserved}: names that begin with synod_ are reserved`
@@ -178,14 +201,19 @@ export function refusalOfAccess(access: Access, role: Role, tables: SpecialTable
     case codes.SQLITE_FUNCTION:
       return role !== 'read' && localFunctions.has(second) ? onlyInRead(`${second}()`) : undefined
     case codes.SQLITE_READ:
+      // `dbstat` and the `pragma_…` tables describe this member's own file and connection.
       return role === 'apply' && /^(dbstat|pragma_\w+)$/.test(first) ? onlyInRead(first) : undefined
     case codes.SQLITE_INSERT:
     case codes.SQLITE_UPDATE:
-    case codes.SQLITE_DELETE:
+    case codes.SQLITE_DELETE: {
       // Every temporary object is created by an insert into the temporary schema.
       if (database === 'temp' && action === codes.SQLITE_INSERT)
         return 'temporary tables, views and triggers are not allowed, because a restart would lose them'
-      return role === 'read' && first !== 'sqlite_master' && !tables.shadows.has(first) ? readsCannotWrite : undefined
+
+      // SQLite reports writes to these tables even for some queries, so they do not count as writes of a read.
+      const isInternalTable = first === 'sqlite_master' || tables.shadows.has(first)
+      return role === 'read' && !isInternalTable ? readsCannotWrite : undefined
+    }
     default:
       return undefined
   }

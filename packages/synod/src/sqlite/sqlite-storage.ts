@@ -19,27 +19,37 @@ import { failureOf, orFail } from './node-sqlite.ts'
 import { columnsOf, pendingColumns, pendingColumnsOf, type Column, type PendingColumns } from './pending-columns.ts'
 import { CountedInputs, Recording, replay, type Boundary } from './recording.ts'
 
-/** One version of a machine. */
+/** One version of the user's machine. Its number is the number of migrations that its schema has had. */
 export interface Definition {
   readonly version: number
-  /** Set if `apply` is that of this later version, and runs on the old schema during a rollout. */
+  /**
+   * During a rollout, newer code may run on this version's schema. This is then the version that `apply` belongs to.
+   */
   readonly writtenFor?: number
   readonly apply: (db: Database, command: unknown, context: CommandContext<unknown>) => unknown
 }
 
 /**
- * One member's storage for a `sqlite` machine. `MachineState` calls it to apply commands and migrations, and to save,
- * copy and compare the state. It ties together three parts:
+ * One member's storage for a `sqlite` machine. It applies commands and migrations, and saves, copies and checksums the
+ * state. It ties together three parts:
  *
  * - The `Medium` holds the database, in a file or in memory.
- * - The `Connection` runs the user's SQL, and keeps the checksums of the data.
- * - The _bookmark_ is Synod's row in the database, with the log index and the checksums as of the last save.
+ * - The `Connection` runs the user's SQL, and keeps the checksums that members compare to detect divergence.
+ * - The _bookmark_ is Synod's own row in the database, with the log index and the checksums as of the last save.
+ *
+ * `apply` and `migrate` make a _tentative_ change, which the caller then ends with `commit` or `rollback`. Committed
+ * changes collect in one open SQLite transaction, until `save` writes them to the file.
  */
 export class SqliteStorage<Command, Result, Effect>
   implements Storage<ReadonlyDatabase, Command, Result, Effect>, ExtraSumsKeeper, DatabaseStorage, RecordingStorage
 {
+  /** The database as reads see it. */
   readonly state: ReadonlyDatabase
+  /** The operations on the database's file. Undefined in a simulation, whose database is in memory. */
   readonly files: StorageFiles | undefined
+  /**
+   * With `execution: 'leader'`, the leader records a command's statements through this, and all members replay them.
+   */
   readonly writeRecorder: WriteRecorder = {
     speculate: (work) => this.speculate(work),
     record: (command, context, writes) => this.record(command, context, writes),
@@ -47,8 +57,9 @@ export class SqliteStorage<Command, Result, Effect>
   }
   private readonly migrations: readonly string[]
   /**
-   * A hash of each migration. One that has run keeps its stored hash, even if its line ends have changed since, because
-   * releases that do not ignore line ends would refuse a database with another hash.
+   * A hash of each migration. For one that has run, this is the hash stored in the database, even if the migration's
+   * line ends have changed since. Earlier releases do not ignore line ends, and would refuse a database with another
+   * hash.
    */
   private fingerprints: readonly number[] = []
   private readonly definitions: readonly Definition[]
@@ -56,28 +67,29 @@ export class SqliteStorage<Command, Result, Effect>
   private readonly medium: Medium
   /** The database as commands see it. */
   private readonly writer: Database
-  /** Serves reads until the cluster has chosen its first version. The database itself stays empty until then. */
+  /** An empty database with the oldest schema. It serves reads until the cluster has chosen its first version. */
   private readonly preview: Connection
   private connection: Connection
   /** The number of migrations that the database has had. It is 0 until the cluster has chosen its first version. */
   private version = 0
   /** The checksum of the rows of the latest change of version, or null if it is unknown. */
   private migrationSum: number | null = 0
-  // The same two before the tentative change, for a rollback.
+  // `version` and `migrationSum` before the tentative change, for a rollback.
   private versionBefore = 0
   private migrationSumBefore: number | null = 0
   /**
-   * The _extra sum_ is a running checksum of what the main one omits. A connection counts only its own changes, and this
-   * is added to that count. Null if the sum is unknown.
+   * The _extra sum_ is a checksum of the data that the main checksum does not cover. A connection adds up only the
+   * changes since it was opened, so the extra sum is the connection's sum plus this base. Null if the sum is unknown.
    */
   private extraBase: number | null = 0
-  /** Set while a command or its replay runs. */
+  /** The time and the random numbers of the running command. Undefined between commands. */
   private inputs: Inputs | undefined
   /** Set while a command is recorded. */
   private recording: Recording | undefined
   /**
-   * Why the running command must be rejected, even if `apply` catches the error. A release that lacks the reason for the
-   * refusal can replay a rejection, but not what `apply` would do after catching the error.
+   * Set if one of the running command's statements was refused. The command is then rejected, even if `apply` catches
+   * the error. An earlier release, which would not refuse the statement, can still replay a rejection from the log, but
+   * it could not reproduce what `apply` does after catching the error.
    */
   private refusal: string | undefined
   /** The time of the last command. A read in a simulation has no other clock. */
@@ -94,7 +106,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.definitions = definitions
 
     const pending = pendingByVersion(migrations, definitions)
-    this.preview = previewOf(migrations, this.oldest)
+    this.preview = previewOf(migrations, this.oldestVersion)
 
     const file = directory === undefined ? undefined : openFile(directory, log)
     this.medium = file ?? new MemoryMedium()
@@ -113,10 +125,11 @@ export class SqliteStorage<Command, Result, Effect>
 
   /** The version whose schema the user's code sees. */
   private get schemaVersion(): number {
-    return this.version === 0 ? this.oldest : this.version
+    return this.version === 0 ? this.oldestVersion : this.version
   }
 
   private createReader(): ReadonlyDatabase {
+    // A read may use the real clock and real random numbers. A simulation must be repeatable, so there it gets neither.
     const { random } = initialInputs(0)
     const simulatedInputs = (): Inputs => ({ now: this.lastTime, random, isLocal: true })
     const inputsOfRead = this.files === undefined ? simulatedInputs : realInputs
@@ -128,6 +141,7 @@ export class SqliteStorage<Command, Result, Effect>
       return connection.query('read', inputsOfRead(), sql, use)
     })
 
+    // Inside the getter below, `this` would be the returned object.
     const version = (): number => this.schemaVersion
     return {
       prepare,
@@ -166,7 +180,8 @@ export class SqliteStorage<Command, Result, Effect>
       if (recording === undefined) return connection.write(inputs, sql, use, bound.bytes)
       return recording.statement(sql, bound, () => connection.write(inputs, sql, use, bound.bytes))
     } finally {
-      // The statement's result or error may already depend on a random rowid, so the refusal replaces it.
+      // If a virtual table has reached the largest rowid, SQLite picks rowids at random. The statement's result or
+      // error may then differ between members, so the refusal replaces both.
       this.refusal = connection.refusalAfter(sql)
       this.checkNotRefused()
     }
@@ -181,6 +196,7 @@ export class SqliteStorage<Command, Result, Effect>
     if (this.refusal !== undefined) throw new Error(this.refusal)
   }
 
+  /** Implements `Database.transaction`: a part of a command that is undone by itself if `work` throws. */
   private transaction<Value>(work: () => Value): Value {
     // This throws if the command has already returned.
     this.runningInputs()
@@ -202,7 +218,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.recording?.boundary(boundary)
   }
 
-  private get oldest(): number {
+  private get oldestVersion(): number {
     return present(this.definitions[0], 'a machine has a version').version
   }
 
@@ -250,12 +266,13 @@ export class SqliteStorage<Command, Result, Effect>
       verify: () => {
         this.connection.check()
         orFail(() => file.verify())
-        this.followMedium()
+        this.reconnectIfReopened()
       },
       sync: (done) => file.sync(done),
     }
   }
 
+  /** Commits the SQLite transaction, together with a bookmark for this log index, and the changed records. */
   private save(index: number, changes: ReadonlyMap<string, string | undefined>): void {
     const { connection } = this
     const { sum, correction } = connection.checksum
@@ -266,11 +283,11 @@ export class SqliteStorage<Command, Result, Effect>
       writeRecords(db, changes)
       this.medium.commit()
     })
-    this.followMedium()
+    this.reconnectIfReopened()
   }
 
   /** Reconnects if the medium has opened its database again. */
-  private followMedium(): void {
+  private reconnectIfReopened(): void {
     if (this.connection.db !== this.medium.db) this.connection = this.connect()
   }
 
@@ -303,6 +320,7 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
+  /** Calls `work`, and then undoes all the commands that it has applied. */
   private speculate(work: () => void): void {
     const { lastTime } = this
     assert(this.version > 0, 'the cluster has chosen its first version')
@@ -314,6 +332,7 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
+  /** Applies a command, and adds the statements with which it writes to `writes`. */
   private record(command: unknown, context: CommandContext<unknown>, writes: Writes): unknown {
     const inputs = new CountedInputs(context)
 
@@ -325,6 +344,7 @@ export class SqliteStorage<Command, Result, Effect>
     }
   }
 
+  /** Applies a command by repeating the statements that the leader has recorded. */
   private replay(writes: string, given: Inputs): void {
     const inputs = new CountedInputs(given)
     this.asCommand(inputs, () => replay(writes, { db: this.writer, inputs, boundary: this.nested }))
@@ -336,8 +356,9 @@ export class SqliteStorage<Command, Result, Effect>
     this.migrateTo(version, context)
   }
 
+  /** Begins a tentative change. If the database is still empty, it first gets the oldest schema. */
   private begin(): void {
-    if (this.version === 0) this.reset(this.oldest)
+    if (this.version === 0) this.reset(this.oldestVersion)
     this.versionBefore = this.version
     this.migrationSumBefore = this.migrationSum
     this.connection.begin()
@@ -349,7 +370,7 @@ export class SqliteStorage<Command, Result, Effect>
     this.version = version
   }
 
-  /** Keeps the tentative change. It always reports that the state may have changed. */
+  /** Keeps the tentative change. Returns whether the state may have changed, which is always assumed here. */
   commit(): boolean {
     this.connection.keep()
     return true
@@ -361,10 +382,12 @@ export class SqliteStorage<Command, Result, Effect>
     this.migrationSum = this.migrationSumBefore
   }
 
+  /** Brings the database of a new cluster, which has had no commands yet, to the schema of this version. */
   reset(version: number): void {
     assert(version >= this.version, 'the version of a cluster never decreases')
 
-    // A member that has skipped an earlier `reset` must end up with the same data, so each migration has its own inputs.
+    // One member may get here in a single call, and another in several. They must end up with the same data, so each
+    // migration gets inputs of its own.
     while (this.version < version) {
       this.connection.begin()
       this.migrateTo(this.version + 1, initialInputs(this.version))
@@ -375,7 +398,8 @@ export class SqliteStorage<Command, Result, Effect>
   /** The checksums are kept up to date with each change, so a digest reads no data. */
   digest(): DigestSource {
     const { sum, correction } = this.connection.checksum
-    // `content` is the sum in the form that all Node.js versions agree on. It is null while `correction` is unknown.
+    // `sum` may differ between Node.js versions, and `content` is the corrected form on which all agree. The correction
+    // is known only as long as the extra sum is.
     const digest = { sum, length: 0, content: this.lacksRunningSum ? null : (sum + correction) >>> 0 }
     return { step: () => digest }
   }
@@ -392,12 +416,15 @@ export class SqliteStorage<Command, Result, Effect>
     return null
   }
 
+  /** Whether the extra sum is unknown. The "running sum" in this name and the next is the extra sum. */
   get lacksRunningSum(): boolean {
     return this.extraBase === null
   }
 
+  /** Restarts the extra sum from 0. All members do this at the same point in the log. */
   resetRunningSum(): void {
-    // An open transaction keeps the medium from reopening the database, which would bring back the saved sum.
+    // An empty change leaves a transaction open until the next save. That keeps the medium from reopening the database,
+    // which would bring back the saved sum.
     this.connection.begin()
     this.connection.keep()
 
@@ -419,9 +446,11 @@ export class SqliteStorage<Command, Result, Effect>
     return compactedSnapshot(this.snapshot(), scratch)
   }
 
-  /** Whether a migration up to this version has SQL that is refused at cluster level 0. */
+  /**
+   * Whether a migration up to this version must wait for the Synod upgrade, because the earliest release refuses it.
+   */
   needsAllMigrations(version: number): boolean {
-    return this.migrations.slice(this.version, version).some((sql) => this.preview.newScripts.has(sql))
+    return this.migrations.slice(this.version, version).some((sql) => this.preview.scriptsNeedingUpgrade.has(sql))
   }
 
   /** Whether a migration's text had other line ends when it ran than it has in this code. */
@@ -430,21 +459,21 @@ export class SqliteStorage<Command, Result, Effect>
   }
 
   install(_version: number, progress: StorageProgress): SnapshotSink {
-    const sink = orFail(() => this.medium.install((db) => this.adopt(db, progress)))
+    const sink = orFail(() => this.medium.install((db) => this.adoptReceivedDatabase(db, progress)))
     return {
       ...sink,
       finish: () => {
         sink.finish()
-        this.followMedium()
+        this.reconnectIfReopened()
       },
     }
   }
 
   /**
-   * Checks a received database, and gives it this member's progress. The log index inside it may be that of another
-   * cluster, if it comes from a backup.
+   * Checks a database that was received as a snapshot, and writes this member's log index and records into it. The
+   * index that it came with may be that of another cluster, if the snapshot is a backup.
    */
-  private *adopt(db: DatabaseSync, { index, records }: StorageProgress): Generator<void> {
+  private *adoptReceivedDatabase(db: DatabaseSync, { index, records }: StorageProgress): Generator<void> {
     orFail(() => {
       const bookmark = readBookmark(db)
       this.checkMigrations(bookmark)

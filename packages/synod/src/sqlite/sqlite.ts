@@ -12,8 +12,8 @@ import { SqliteStorage, type Definition } from './sqlite-storage.ts'
 export interface SqliteOptions<Command, Result, Effect = never, OldResult = never, OldEffect = never> {
   /**
    * The SQL scripts that build the schema, oldest first. Their number is the machine's version. Never edit one that has
-   * run: append another. Without `execution: 'leader'`, a change to the commands needs one too, which may be empty.
-   * When a new cluster runs them, the time is 1970.
+   * run: append another. Unless you use `execution: 'leader'`, a change to the commands also needs a new script, which
+   * may be empty. When a new cluster runs the scripts, SQL's date functions see the start of 1970 as the current time.
    */
   readonly migrations: readonly string[]
   /**
@@ -39,9 +39,12 @@ export interface SqliteMachine<Command, Result, Effect = never> extends StorageM
   readonly migrations: readonly string[]
 }
 
+/** One version of a machine. `source` is the text of its code, from which members compute a checksum to compare. */
 type Version = Definition & { readonly source: string }
 
-/** The versions of each result of `sqlite`, for a later machine that has it as `previous`. */
+/**
+ * Remembers the versions of each machine that `sqlite` has returned, in case a later machine names it as `previous`.
+ */
 const definitionsOf = new WeakMap<object, readonly Version[]>()
 
 /**
@@ -54,10 +57,12 @@ const definitionsOf = new WeakMap<object, readonly Version[]>()
 export function sqlite<Command, Result, Effect = never, OldResult = never, OldEffect = never>(
   options: SqliteOptions<Command, Result, Effect, OldResult, OldEffect>,
 ): SqliteMachine<Command, Result | OldResult, Effect | OldEffect>
-// This overload is last, because TypeScript explains a mistake only in terms of the last one.
+// The next overload must stay the last one, because TypeScript explains a wrong call only in terms of the last
+// overload.
 /**
- * Creates a machine with declared commands and queries, instead of one `apply` function. With `execution: 'leader'`, only
- * the leader runs a command, and all members repeat the statements that write. Its SQL must be deterministic either way.
+ * Creates a machine with declared commands and queries, instead of one `apply` function. With `execution: 'leader'`,
+ * only the leader runs a command, and all members repeat the statements that write. Its SQL must be deterministic
+ * either way.
  */
 export function sqlite<
   Commands extends HandlersFor<'command', Database, Inputs>,
@@ -84,6 +89,8 @@ export function sqlite(
 
   const { previous } = options
   const migrations = checkedMigrations(options.migrations)
+
+  // `handlers` is undefined unless the options declare `commands`. The list names the other options that are allowed.
   const handlers = declaredIn(options, migrations.length, ['migrations', 'previous'])
   const apply = handlers?.apply ?? options.apply
   if (typeof apply !== 'function') throw new TypeError('apply: expected a function, unless you define `commands`')
@@ -94,18 +101,20 @@ export function sqlite(
     source: handlers?.source ?? String(apply),
   }
 
-  // With `rollout` and without `previous`, the newest code also runs the versions from `rollout.from` on.
-  const shared: Version[] = []
+  // During a deployment, the cluster still has an earlier schema. If `previous` is given, it has the code for that.
+  // Otherwise, the option `rollout` may let the newest code run on the earlier schemas, back to `handlers.oldest`.
+  const rolloutVersions: Version[] = []
   for (let version = handlers?.oldest ?? newest.version; version < newest.version; version++)
-    shared.push({ ...newest, version, writtenFor: newest.version })
+    rolloutVersions.push({ ...newest, version, writtenFor: newest.version })
 
-  const earlier = previous === undefined ? shared : earlierDefinitions(previous, migrations)
+  const earlier = previous === undefined ? rolloutVersions : earlierDefinitions(previous, migrations)
   const definitions = [...earlier, newest]
 
   const machine: SqliteMachine<unknown, unknown, unknown> & { readonly handlers: Handlers | undefined } = {
     handlers,
     migrations,
     versions: definitions.map(({ version }) => version),
+    // Members publish checksums of these two texts, to notice if their code or their migrations differ.
     sourceOf(version) {
       const definition = definitions.find((candidate) => candidate.version === version)
       return `${definition?.source}${migrations[version - 1]}`
@@ -113,6 +122,8 @@ export function sqlite(
     migrationOf: (version) => migrations.slice(0, version).map(fingerprintOf).join(),
     kindOf: () => 'sqlite',
     library: libraryName(),
+    // `migrations` always goes back to the first version, so a database of any earlier version can be brought up to
+    // date.
     keepsAllMigrations: true,
     open(storageOptions) {
       if (storageOptions.isByzantine)

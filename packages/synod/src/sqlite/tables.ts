@@ -30,14 +30,20 @@ export function columnsOf(db: DatabaseSync, table: string): string[] {
   return rows.map(({ name }) => identifier(String(name)))
 }
 
-/** A shadow table whose data, or a part of it, is independent of how a SQLite version arranges its indexes. */
+/**
+ * A shadow table that members can compare. Other shadow tables hold the index itself, whose layout may differ between
+ * SQLite versions even for the same data.
+ */
 export interface Shadow {
   readonly name: string
-  /** The virtual table. */
+  /** The name of the virtual table that it belongs to. */
   readonly owner: string
-  /** A full-text table's rows, their numbers of tokens, or the nodes of an R*Tree. */
+  /**
+   * The suffix of its name. `content` has the rows of a full-text table, `docsize` has the number of tokens in each of
+   * those rows, and `node` has the nodes of an R*Tree.
+   */
   readonly kind: 'content' | 'docsize' | 'node'
-  /** Only this many columns are compared. A third one in `docsize` refers to the layout of the index. */
+  /** How many of its columns are compared, from the first on. Infinity means all. */
   readonly columns: number
 }
 
@@ -47,8 +53,10 @@ export function shadowsAmong(tables: readonly Table[]): Shadow[] {
     const kind = (['content', 'docsize', 'node'] as const).find((suffix) => name.endsWith(`_${suffix}`))
     if (type !== 'shadow' || kind === undefined) return []
 
-    const owner = name.slice(0, -kind.length - 1)
-    return { name, owner, kind, columns: kind === 'docsize' ? 2 : Infinity }
+    const owner = name.slice(0, -`_${kind}`.length)
+    // `docsize` may have a third column, which refers to the layout of the index.
+    const columns = kind === 'docsize' ? 2 : Infinity
+    return { name, owner, kind, columns }
   })
 }
 

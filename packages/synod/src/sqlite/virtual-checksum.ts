@@ -4,25 +4,25 @@ import { changesIn, type Fields, type RowChange } from './changeset.ts'
 import { hashedWhole } from './row-hash.ts'
 import { columnsOf, identifier, shadowsAmong, tablesOf, type Shadow } from './tables.ts'
 
-/** Returns what the recorded changes of one shadow table add to the checksum. */
+/** Computes what one shadow table adds to the checksum. `changesOf` gives it the recorded changes of any table. */
 type Summand = (changesOf: (table: string) => Iterable<RowChange>) => number
 
 /**
  * A running checksum of the virtual tables, which are full-text indexes and R*Trees. Members compare it to detect
  * divergence.
  *
- * Virtual tables cannot have triggers, but they keep their data in ordinary _shadow_ tables. SQLite's session extension
- * records the changes to those. Each new value adds its hash, and each old one subtracts it, so the sum does not depend
- * on when a member commits.
+ * Virtual tables cannot have triggers, but they keep their data in ordinary _shadow_ tables. A _session_, from SQLite's
+ * session extension, records the changes to one such table. Each new value adds its hash to the 32-bit sum, and each
+ * old value subtracts its hash. So the sum depends only on the data, and not on how the changes are split into
+ * transactions.
  */
 export class VirtualChecksum {
   private readonly db: DatabaseSync
+  /** The session of each watched shadow table, by the table's name. */
   private readonly sessions = new Map<string, Session>()
   private summands: Summand[] = []
-  /** The sum when the current sessions began. */
-  private recorded = 0
-  /** The sum when the transaction began. */
-  private committed = 0
+  private sumAtSessionStart = 0
+  private sumAtTransactionStart = 0
   private hasMissedChanges = false
 
   constructor(db: DatabaseSync) {
@@ -30,8 +30,8 @@ export class VirtualChecksum {
   }
 
   /**
-   * Covers the changes since the database was opened, other than those of migrations. Returns null if some were missed
-   * since the last call.
+   * Returns the checksum of the changes since the database was opened, except those of migrations. Returns null if some
+   * changes were missed since the last call.
    */
   read(): number | null {
     const sum = this.sum()
@@ -46,7 +46,8 @@ export class VirtualChecksum {
     try {
       return changesIn(session.changeset())
     } catch {
-      // A changeset holds at most 2 GiB. A command that changes more must not stop every member.
+      // This fails if the changeset would exceed 2 GiB. A command that changes that much must not stop every member, so
+      // the checksum becomes unknown instead.
       this.hasMissedChanges = true
       return []
     }
@@ -54,7 +55,7 @@ export class VirtualChecksum {
 
   private sum(): number {
     const changesOf = (table: string): Iterable<RowChange> => this.changesOf(table)
-    return this.summands.reduce((sum, summand) => (sum + summand(changesOf)) >>> 0, this.recorded)
+    return this.summands.reduce((sum, summand) => (sum + summand(changesOf)) >>> 0, this.sumAtSessionStart)
   }
 
   /** Starts recording the tables of the current schema. */
@@ -65,44 +66,49 @@ export class VirtualChecksum {
       shadow.kind === 'node' ? treeSummand(this.db, shadow) : textSummand(shadow),
     )
 
+    // An R*Tree also needs its `_rowid` table: see `treeSummand`.
     const tables = shadows.flatMap(({ name, owner, kind }) => (kind === 'node' ? [name, `${owner}_rowid`] : name))
-    this.record(tables)
+    this.restartSessions(tables)
   }
 
   /** Stops recording, because a session does not survive a change of its table. */
   unwatch(): void {
-    this.recorded = this.sum()
+    this.sumAtSessionStart = this.sum()
     this.summands = []
-    this.record([])
+    this.restartSessions([])
   }
 
-  /** Frees the recorded rows, before the transaction is committed. */
+  /**
+   * Called before the transaction is committed. It folds the recorded changes into the sum, which frees their memory.
+   */
   commit(): void {
-    this.recorded = this.sum()
-    this.committed = this.recorded
-    this.record([...this.sessions.keys()])
+    this.sumAtSessionStart = this.sum()
+    this.sumAtTransactionStart = this.sumAtSessionStart
+    this.restartSessions([...this.sessions.keys()])
   }
 
   /** Called after the whole transaction was rolled back. */
   rollback(): void {
-    this.recorded = this.committed
+    this.sumAtSessionStart = this.sumAtTransactionStart
     this.watch()
   }
 
   /** Replaces the sessions with new ones for these tables. */
-  private record(tables: readonly string[]): void {
+  private restartSessions(tables: readonly string[]): void {
     for (const session of this.sessions.values()) session.close()
     this.sessions.clear()
     for (const table of tables) this.sessions.set(table, this.db.createSession({ table }))
   }
 }
 
-/** Covers a shadow table of a full-text index. Its first column is the key. */
+/** Covers a shadow table of a full-text index. Its column 0 is the key, so the values begin at column 1. */
 function textSummand({ name, columns }: Shadow): Summand {
   return (changesOf) => sumOfValues(name, changesOf(name), 1, columns)
 }
 
-/** Returns the hashes of the new values minus those of the old ones, in the columns from `first` up to `end`. */
+/**
+ * Returns the hashes of the new values minus those of the old ones, in the columns from `first` to just before `end`.
+ */
 function sumOfValues(table: string, changes: Iterable<RowChange>, first: number, end: number): number {
   let sum = 0
   for (const { key, before, after } of changes) {
@@ -111,6 +117,7 @@ function sumOfValues(table: string, changes: Iterable<RowChange>, first: number,
       for (const [at, field] of fields.slice(first, end).entries()) {
         if (field === undefined) continue
 
+        // SQLite's type codes are below 8, so this number identifies both the column and the type.
         const columnAndType = 8 * at + field.type
         const hash = [columnAndType, field.bytes].reduce(hashedWhole, seed)
         sum = (sum + sign * hash) >>> 0
@@ -123,30 +130,48 @@ function sumOfValues(table: string, changes: Iterable<RowChange>, first: number,
   return sum
 }
 
+// A node of an R*Tree has a header, whose last two bytes are its number of entries. Each entry has an ID and
+// coordinates.
 const nodeHeaderBytes = 4
+const entryCountOffset = 2
+const idBytes = 8
+const coordinateBytes = 4
+
+/** Returns the size of one entry in the nodes of the R*Tree `tree`. */
+function entryBytesOf(db: DatabaseSync, tree: string, rowidTable: string): number {
+  // The tree has the columns: ID, coordinates, the user's columns. Its `_rowid` table has: ID, leaf, the user's
+  // columns. So the number of coordinates follows from the difference.
+  const declaredCoordinates = columnsOf(db, tree).length + 1 - columnsOf(db, rowidTable).length
+
+  // A Geopoly table declares no coordinates, but stores four.
+  const coordinates = declaredCoordinates > 0 ? declaredCoordinates : 4
+  return idBytes + coordinateBytes * coordinates
+}
 
 /**
- * Covers the entries in the leaves of an R*Tree, whichever leaf they are in. A node has a 4-byte header that ends with its
- * number of entries, and each entry has an ID and coordinates. The `_rowid` table has each row's leaf and other columns.
+ * Covers an R*Tree. Members may arrange the same rows in different trees, so only the entries in the leaves are hashed,
+ * no matter which leaf they are in. Two shadow tables are involved:
+ *
+ * - `…_node` has each node's number and its bytes.
+ * - `…_rowid` has each row's ID, the number of its leaf, and the user's additional columns.
  */
-function treeSummand(db: DatabaseSync, { name, owner }: Shadow): Summand {
-  const rows = `${owner}_rowid`
+function treeSummand(db: DatabaseSync, { name: nodeTable, owner }: Shadow): Summand {
+  const rowidTable = `${owner}_rowid`
+  const entryBytes = entryBytesOf(db, owner, rowidTable)
 
-  // The tree's own table has the ID, the coordinates and the user's columns. The `_rowid` table has the leaf instead of
-  // the coordinates. A Geopoly table declares no coordinates, and stores four. An ID has 8 bytes, and a coordinate 4.
-  const declared = columnsOf(db, owner).length + 1 - columnsOf(db, rows).length
-  const entryBytes = 8 + 4 * (declared > 0 ? declared : 4)
-
-  const query = db.prepare(`SELECT nodeno FROM ${identifier(rows)} WHERE rowid = ?`)
+  const query = db.prepare(`SELECT nodeno FROM ${identifier(rowidTable)} WHERE rowid = ?`)
   query.setReadBigInts(true)
   const leafOf = (id: bigint): unknown => query.get(id)?.['nodeno']
 
-  const seed = hashedWhole(0, name)
-  /** Hashes the entries of a leaf. It is 0 for an inner node, and for a node that is missing on this side of the change. */
+  const seed = hashedWhole(0, nodeTable)
+  /**
+   * Returns the sum of a leaf's entries, either before or after the changes. `findLeaf` tells in which leaf a row was
+   * at that time. The result is 0 for an inner node, and for a node that did not exist then.
+   */
   const sumOfNode = (key: Buffer, [, data]: Fields, findLeaf: typeof leafOf): number => {
     if (data === undefined) return 0
 
-    const count = data.bytes.readUInt16BE(2)
+    const count = data.bytes.readUInt16BE(entryCountOffset)
     if (count === 0) return 0
 
     // A node is a leaf if its first entry is a row that the `_rowid` table places in this node.
@@ -160,17 +185,17 @@ function treeSummand(db: DatabaseSync, { name, owner }: Shadow): Summand {
   }
 
   return (changesOf) => {
-    // The changes of the `_rowid` table tell in which leaf each row was before.
-    const changes = [...changesOf(rows)]
+    // The query `leafOf` sees only the present. The changes of the `_rowid` table tell in which leaf a row was before.
+    const changes = [...changesOf(rowidTable)]
     const oldLeaves = new Map(
       changes.map(({ key, before }) => [key.readBigInt64BE(), before[1]?.bytes.readBigInt64BE()]),
     )
     const inserted = new Set(changes.filter(({ before }) => before.length === 0).map(({ key }) => key.readBigInt64BE()))
     const oldLeafOf = (id: bigint): unknown => (inserted.has(id) ? undefined : (oldLeaves.get(id) ?? leafOf(id)))
 
-    // Its first two columns are the row's ID and leaf, and the others are the user's.
-    let sum = sumOfValues(rows, changes, 2, Infinity)
-    for (const { key, before, after } of changesOf(name))
+    // Hash the user's columns, which begin at column 2, and then the entries of the changed leaves.
+    let sum = sumOfValues(rowidTable, changes, 2, Infinity)
+    for (const { key, before, after } of changesOf(nodeTable))
       sum = (sum + sumOfNode(key, after, leafOf) - sumOfNode(key, before, oldLeafOf)) >>> 0
     return sum
   }

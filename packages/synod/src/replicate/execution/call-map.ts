@@ -1,9 +1,11 @@
 import type { CallIdentity } from '../../machine/index.ts'
 
+/** A call is identified by the session of its sender, and by its sequence number within that session. */
 type Key = Pick<CallIdentity, 'session' | 'sequence'>
 
-/** Maps a call, by its session and sequence number, to a value. The values of a session stay in insertion order. */
+/** A map whose keys are calls. The values of one session stay in insertion order. */
 export class CallMap<Value> {
+  /** The outer key is the session, and the inner key is the sequence number. No inner map is empty. */
   private readonly sessions = new Map<number, Map<number, Value>>()
 
   get isEmpty(): boolean {
@@ -26,7 +28,7 @@ export class CallMap<Value> {
     if (values?.size === 0) this.sessions.delete(session)
   }
 
-  /** Returns a copy, so the map may be changed meanwhile. */
+  /** Returns all values in a new array, so the caller may change the map while it iterates over them. */
   values(): Value[] {
     const all: Value[] = []
     for (const values of this.sessions.values()) for (const value of values.values()) all.push(value)

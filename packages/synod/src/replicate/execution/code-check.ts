@@ -1,7 +1,9 @@
 /**
- * Finds out whether the leader's code can run a command that a member with other code has accepted, as happens during a
- * deployment. The sender describes what its code does with the input's fields (`ownUseOf`). The leader validates the
- * input again, and refuses the command if its own code would ignore one of those fields (`checkedCommand`).
+ * With `execution: 'leader'`, a member validates a command and forwards it to the leader, which runs it. During a
+ * deployment, the leader may have older code than that sender, and would silently ignore a new field of the input.
+ *
+ * To prevent that, the sender describes what its code does with the input's fields (`ownUseOf`). The leader does the
+ * same for its own code, and refuses the command if it would ignore a field that the sender uses (`checkedCommand`).
  *
  * @module
  */
@@ -10,27 +12,41 @@ import { decodeValue, encodeValue, isRichText } from '../../machine/index.ts'
 import type { CommandOperation, Handlers, InputSchema } from '../../machine/index.ts'
 import { NotPlain } from '../../machine/plain-value.ts'
 import { validated } from '../calls/validation.ts'
-import { droppedField, fieldUseOf, unnamedFields, type FieldUse } from './field-use.ts'
+import { fieldDroppedOnlyHere, fieldsNamedOnlyThere, fieldUseOf, type FieldUse } from './field-use.ts'
 import { withBuffers, withInvalidField } from './input-copies.ts'
 import type { Request } from './messages.ts'
 
+/** A decoded command. */
 type NamedCommand = readonly [name: string, input?: unknown]
 
-/** Called on the member that has accepted the command. Returns undefined if its code does not declare the command. */
+/** A result that is a promise only if a schema is async. Other results are not awaited, so calls keep their order. */
+type Eventually<Value> = Value | Promise<Value>
+
+/** Passes a value to `step`: at once, or when its promise resolves. */
+function andThen<Value, Next>(value: Eventually<Value>, step: (value: Value) => Eventually<Next>): Eventually<Next> {
+  return isInstance(value, Promise) ? value.then(step) : step(value)
+}
+
+/**
+ * On the sender: describes what its code does with a command's input. Returns undefined if the code does not declare
+ * the command.
+ *
+ * `text` is the encoded command after validation. `unvalidated` is the encoded command before validation, if known.
+ */
 export function ownUseOf(handlers: Handlers, text: string, unvalidated: string | undefined): FieldUse | undefined {
-  // `text` is the encoded command after validation, and `unvalidated` is the same before it, if that is known.
   const command = decodeValue(text)
   const handler = Array.isArray(command) ? handlers.commands.get(command[0] as string) : undefined
   if (handler === undefined) return undefined
 
-  const [, input] = command as NamedCommand
-  const isChanged = unvalidated !== undefined && unvalidated !== text
-  const [, given] = isChanged ? (decodeValue(unvalidated) as NamedCommand) : (command as NamedCommand)
-  return fieldUseOf(handler, given, input)
+  const [, validatedInput] = command as NamedCommand
+  const isChangedBySchema = unvalidated !== undefined && unvalidated !== text
+  const [, givenInput] = (isChangedBySchema ? decodeValue(unvalidated) : command) as NamedCommand
+  return fieldUseOf(handler, givenInput, validatedInput)
 }
 
-/** The leader's code, and what it knows of the member that has sent a request. */
+/** What the leader needs to compare its own code with the sender's. */
 export interface Comparison {
+  /** The commands of the leader's code. */
   readonly handlers: Handlers
   /** The name of the leader. */
   readonly leader: string
@@ -39,60 +55,65 @@ export interface Comparison {
 }
 
 /**
- * Called on the leader. Returns the command to run, with the output of this code's schema as its input. The result is a
- * promise only if that schema is async. Throws `Rejected`.
+ * On the leader: returns the command to run, whose input is now the output of the leader's own schema. Throws
+ * `Rejected` if that schema refuses the input, or if the leader's code is too old for the command.
  */
 export function checkedCommand(request: Request, comparison: Comparison): Eventually<CommandOperation> {
-  const { command, unvalidated, use } = request
-  const { handlers, codeVersion } = comparison
+  const { command, unvalidated, use: senderUse } = request
+  const { handlers, codeVersion: senderVersion } = comparison
 
-  // The sender's newest code does not declare the command either. Running it gives the right outcome: a rejection, or
-  // the result of an earlier version's command.
-  if (use === undefined) return command
+  // If the sender's newest code does not declare the command, there is nothing to compare. Running the command gives
+  // the right outcome: a rejection, or the result of the command in an earlier version of the machine.
+  if (senderUse === undefined) return command
 
-  // Fields are compared only within one version. Between versions, the machine's `rollout` and `previous` say which
-  // calls the other code handles.
-  const [name, decoded] = decodeValue(unvalidated ?? command.text) as NamedCommand
+  const givenText = unvalidated ?? command.text
+  const [name, decodedInput] = decodeValue(givenText) as NamedCommand
   const handler = handlers.commands.get(name)
-  if (handler === undefined && codeVersion >= handlers.version)
-    throw outdated(comparison, `has no command named ${name}`)
-  if (handler === undefined || codeVersion !== handlers.version) return command
 
-  // Only an input from before the sender's validation can be validated again.
+  // If the sender's version is at least the leader's, a command that only the sender has is a new one.
+  if (handler === undefined && senderVersion >= handlers.version)
+    throw leaderIsOutdated(comparison, `has no command named ${name}`)
+
+  // Fields are compared only within one version. Across versions, the machine's options `rollout` and `previous` say
+  // which calls the other code handles.
+  if (handler === undefined || senderVersion !== handlers.version) return command
+
+  // A schema may transform its input, so it must not be given the output of the sender's schema.
   const schema = unvalidated === undefined ? undefined : handler.schema
-  const given = schema !== undefined && isRichText(unvalidated ?? '') ? withBuffers(decoded) : decoded
-  const ignoring = (field: string): Rejected =>
-    outdated(comparison, `would ignore the field ${field.slice(0, 100)} of ${name}`)
+  // Forwarding turns each `Buffer` into a `Uint8Array`, which a schema may refuse. Only "rich" text can contain bytes.
+  const mayNeedBuffers = schema !== undefined && isRichText(givenText)
+  const givenInput = mayNeedBuffers ? withBuffers(decodedInput) : decodedInput
 
-  const compare = ({ value }: { readonly value: unknown }): Eventually<CommandOperation> => {
-    const own = fieldUseOf(handler, given, value)
-    const dropped = droppedField(own, use)
-    if (dropped !== undefined) throw ignoring(dropped)
+  const wouldIgnore = (field: string): Rejected =>
+    leaderIsOutdated(comparison, `would ignore the field ${field.slice(0, fieldLengthShown)} of ${name}`)
 
-    const text = value === given ? (unvalidated ?? command.text) : textOf(name, value)
+  return andThen(validated(name, schema, givenInput), ({ value: validatedInput }) => {
+    // The leader would ignore a field that its schema removes.
+    const leaderUse = fieldUseOf(handler, givenInput, validatedInput)
+    const dropped = fieldDroppedOnlyHere(leaderUse, senderUse)
+    if (dropped !== undefined) throw wouldIgnore(dropped)
+
+    const text = validatedInput === givenInput ? givenText : encodeCommand(name, validatedInput)
     const checked = { ...command, text }
 
-    // The leader's function does not name some fields that the sender's does. That is harmless if the leader's schema
-    // declares them, because they are not new then.
-    return andThen(firstUndeclared(unnamedFields(own, use), schema, given), (field) => {
-      if (field !== undefined) throw ignoring(field)
+    // It would also ignore a field that only the sender's function mentions. But if the leader's schema declares such
+    // a field, the field is not new, and the difference is harmless.
+    const suspects = fieldsNamedOnlyThere(leaderUse, senderUse)
+    return andThen(firstUndeclared(suspects, schema, givenInput), (field) => {
+      if (field !== undefined) throw wouldIgnore(field)
       return checked
     })
-  }
-
-  return andThen(validated(name, schema, given), compare)
+  })
 }
 
-/** A value is awaited only if a schema is async, so that other calls keep their order. */
-type Eventually<Value> = Value | Promise<Value>
-
-function andThen<Value, Next>(value: Eventually<Value>, step: (value: Value) => Eventually<Next>): Eventually<Next> {
-  return isInstance(value, Promise) ? value.then(step) : step(value)
-}
+/** An error message shows at most this many characters of a field's path. */
+const fieldLengthShown = 100
 
 /**
- * Returns the first of these fields that the schema does not declare. A Standard Schema does not list its fields, and may
- * keep unknown ones, so each field is given an invalid value. The schema declares it if it then rejects the input.
+ * Returns the first of these fields that the schema does not declare.
+ *
+ * A schema cannot be asked for its fields, and it may let unknown ones through. So each field in turn is given an
+ * invalid value. If the schema still accepts the input, it does not know that field.
  */
 function firstUndeclared(
   fields: readonly string[],
@@ -108,20 +129,21 @@ function firstUndeclared(
 }
 
 function accepts(schema: InputSchema | undefined, input: unknown): Eventually<boolean> {
-  const refused = (error: unknown): boolean => {
+  const falseIfRejected = (error: unknown): boolean => {
     if (error instanceof Rejected) return false
     throw error
   }
 
   try {
+    // The command's name appears only in the error, which is discarded, so it can be empty.
     const validation = validated('', schema, input)
-    return isInstance(validation, Promise) ? validation.then(() => true, refused) : true
+    return isInstance(validation, Promise) ? validation.then(() => true, falseIfRejected) : true
   } catch (error) {
-    return refused(error)
+    return falseIfRejected(error)
   }
 }
 
-function textOf(name: string, input: unknown): string {
+function encodeCommand(name: string, input: unknown): string {
   try {
     return encodeValue(input === undefined ? [name] : [name, input], 'command')
   } catch (error) {
@@ -132,7 +154,7 @@ function textOf(name: string, input: unknown): string {
   }
 }
 
-function outdated({ leader }: Comparison, difference: string): Rejected {
+function leaderIsOutdated({ leader }: Comparison, difference: string): Rejected {
   return new Rejected(
     `the code of the leader, member ${leader}, ${difference}: finish the deployment, or make an updated member the leader`,
     { code: 'version-pending' },

@@ -1,29 +1,37 @@
 import type { CommandOperation, MachineContext } from '../../machine/index.ts'
 
-/** A command that the proposer has numbered. It gets one response: `applied` or `failed`. */
+/**
+ * Tracks a command that this member has sent. The command gets exactly one response, as a call of one of the inherited
+ * methods `applied` and `failed`.
+ */
 export interface SentCommand extends MachineContext {
+  /** The session in which this member sends its commands. */
   readonly session: number
+  /** The command's number within that session. */
   readonly sequence: number
   /** The deadline. After this time the command is not sent, or sent again. */
   readonly until: number
   /**
-   * The encoded command as the caller gave it, before validation, so that the leader can check it with its own schema.
-   * Undefined if no schema may check it again.
+   * The encoded command as the caller gave it, before this member's schema validated it. The leader may have other
+   * code, and validates this text with its own schema. Undefined if the command must not be validated again.
    */
   readonly unvalidated: string | undefined
 }
 
-/** A way to get commands into the state: `OnEveryMember` or `OnLeader`. README.md compares the two. */
+/**
+ * A way to run commands. `OnEveryMember` puts a command into the log, and every member runs it. `OnLeader` has the
+ * leader run the command, and puts its writes into the log.
+ */
 export interface Execution {
   /**
-   * Sends a command, whose outcome goes to `sent`. Returns about how many bytes it takes. Call it inside the member.
+   * Sends a command, and returns its approximate size in bytes. The outcome is reported to `sent` later. This must be
+   * called within `member.enter`, like everything that changes the member.
    */
   send(command: CommandOperation, sent: SentCommand): number
-  /**
-   * Whether the command still waits in this member's queue, so that it will never be applied if its caller gives up
-   * now.
-   */
+
+  /** Whether the command has not left this member yet. If its caller gives up now, it will never be applied. */
   isQueued(sent: SentCommand): boolean
-  /** On the leader: fires up to this many of the timers that are due. Resolves with false if that has failed. */
+
+  /** On the leader: fires up to `count` of the timers that are due. Resolves with whether that has succeeded. */
   fire(count: number): Promise<boolean>
 }

@@ -1,3 +1,21 @@
+/**
+ * With `execution: 'leader'`, only the leader runs commands. The other members apply the commands' writes from the log.
+ *
+ * - A _job_ is a call or a timer whose command has to run.
+ * - The command runs in a _speculation_: a transaction that is rolled back afterwards.
+ * - The result is a _run_: an operation for the log, which records the command's writes and its outcome.
+ * - An operation is _in flight_ from when it is proposed until it is applied or fails. It has then _landed_.
+ *
+ * A run is valid only on the state on which its command ran. So each run has a unique number, its _stamp_, which it
+ * leaves on the state, and it names the stamp that it expects to find there. If the state has another stamp when the
+ * run is applied, the run is _void_, and has no effect.
+ *
+ * The executor starts the next command without waiting for the previous run to land, so the runs in flight form a
+ * _chain_. If one of them does not take effect, the chain is broken, and all later ones will be void. The executor then
+ * waits until all have landed, and starts their jobs again in the same order.
+ *
+ * @module
+ */
 import { assert, encodeUtf8, Rejected, sha256, Unknown, type Failure } from '../../core/index.ts'
 import {
   usualCommandRules,
@@ -27,20 +45,22 @@ interface ExecutorParts {
 
 /** How long commands may run before the member gets to send their writes, and to serve its peers. */
 const sliceMs = 10
-/** Each speculation first repeats the runs in flight. The next one waits this many times as long as that took. */
+/**
+ * Each speculation must first replay the runs in flight, which is pure overhead. To limit it, the next speculation
+ * waits this many times as long as the last replay took.
+ */
 const pauseFactor = 3
-/** These limits leave capacity within the member's own limits for all other operations. */
+/** The executor's limits are below the member's own, which leaves room for all other operations. */
 const inFlightMax = 8192
 const bytesInFlightMax = 32 * 2 ** 20
 /** How often to check whether a busy storage has become ready. */
 const busyMs = 2
 
-/** A job whose operation is _in flight_: proposed, and not yet applied. The member reports its end to this object. */
+/** A job whose operation has been proposed. The member calls `applied` or `failed` when the operation lands. */
 class Flight implements MachineContext {
   readonly job: Job
   readonly operation: JobOperation
   bytes = 0
-  /** Whether the operation has been applied, or has failed. */
   hasLanded = false
   private readonly executor: Executor
 
@@ -54,7 +74,7 @@ class Flight implements MachineContext {
     this.executor.applied(this)
   }
 
-  /** Only reads are notified of this. */
+  /** Part of `MachineContext`, but called only for reads. */
   readable(): void {}
 
   failed(failure: Failure): void {
@@ -62,32 +82,22 @@ class Flight implements MachineContext {
   }
 }
 
-/**
- * On the leader, with `execution: 'leader'`: runs the command of each _job_ (a call or a timer), and proposes the
- * results.
- *
- * A command runs in a _speculation_, a transaction that is rolled back. Its _run_ records its writes and its outcome, and
- * is what all members apply from the log. Each run has a unique _stamp_, and names the stamp of the state on which it ran.
- * If the state has another stamp when the run is applied, the run is _void_, and has no effect.
- *
- * The executor does not wait for one run before it starts the next, so the runs in flight form a chain. If one of them is
- * not applied, the chain is broken, and the later ones will be void. The executor then waits until all have ended, and
- * starts their jobs again in the same order.
- */
+/** Runs the commands of the jobs that it is given, and proposes the resulting operations. */
 export class Executor {
-  /** Distinguishes this process from other executors. */
+  /** A random number that distinguishes this executor from those of other processes. Its stamps count up from here. */
   readonly id: number
   private readonly parts: ExecutorParts
   private readonly member: ExecutorParts['member']
   private readonly alarm: Alarm
   private waiting = new Queue<Job>()
-  /** In the order in which they were proposed. The first one has not landed. */
+  /** In the order in which they were proposed. A landed flight stays here until all earlier ones have landed. */
   private readonly flights = new Queue<Flight>()
   private bytesInFlight = 0
-  /** The jobs whose operations were void. */
+  /** The jobs whose operations were void. They start again with the next chain. */
   private voided: Job[] = []
   private isChainBroken = false
   private lastStamp: number
+  /** While runs are in flight, no speculation begins before this time. See `pauseFactor`. */
   private pausedUntil = 0
   /** Whether `takeTurn` is to run commands at the end of the member's next tick. */
   private isTurnDue = false
@@ -115,15 +125,16 @@ export class Executor {
     if (this.waiting.length > 0) this.alarm.soon()
   }
 
-  // Deciding when to run. The commands run at the end of a tick, so that all jobs of that tick share one speculation.
+  // Deciding when to run. The member works in steps, called ticks. Commands run at the end of a tick, so that all jobs
+  // of that tick share one speculation.
 
-  /** Called outside the member. */
+  /** Asks for a tick in which to run the waiting jobs, or checks again later. Changes go through `member.enter`. */
   private advance(): void {
     const { member } = this
     if (this.waiting.length === 0) return
     if (!member.status.leading) return member.enter(() => this.dropWaiting(notLeading()))
 
-    const delay = this.delay()
+    const delay = this.delayBeforeRunning()
     member.enter(() => {
       if (delay > 0) return this.dropOverdue(member.now())
 
@@ -133,9 +144,10 @@ export class Executor {
     if (delay > 0) this.alarm.after(delay)
   }
 
-  /** Returns 0 if commands may run now, and otherwise the longest time to wait before the next check. */
-  private delay(): number {
+  /** Returns 0 if commands may run now, and otherwise how long to wait before the next check. */
+  private delayBeforeRunning(): number {
     const { machine, clock } = this.parts
+    // `clock.read()` takes the time for the commands. It returns false while the clock has to be verified first.
     if (!this.mayRun || !clock.read()) return retryMs
     if (!machine.canSpeculate) return busyMs
 
@@ -144,7 +156,8 @@ export class Executor {
 
   private get mayRun(): boolean {
     const { state, machine } = this.parts
-    const isReady = state.allows.calls && machine.state.rules.runs && machine.state.recorder !== undefined
+    const isEnabledInCluster = machine.state.rules.runs
+    const isReady = state.allows.calls && isEnabledInCluster && machine.state.recorder !== undefined
     return isReady && this.member.status.leading && !this.isChainBroken && this.hasCapacity
   }
 
@@ -154,17 +167,18 @@ export class Executor {
 
   // Running
 
-  /** Called inside the member, before it proposes the operations of its tick. */
+  /** Runs waiting jobs, if `advance` has asked for that. The member calls this at the end of each tick. */
   takeTurn(): void {
     const { machine, clock } = this.parts
     if (!this.isTurnDue) return
     this.isTurnDue = false
 
     if (this.mayRun && machine.canSpeculate) {
+      // If members have SQLite versions that behave differently, the storage rejects commands that depend on that.
       const isAmongDialects = hasDialects(this.member.status.membership)
       const rules = { ...usualCommandRules, isAmongDialects }
       machine.speculate({ time: clock.reading, rules, nextStamp: this.nextStamp }, (speculation) =>
-        this.run(speculation),
+        this.startJobs(speculation),
       )
     }
     this.wake()
@@ -173,18 +187,18 @@ export class Executor {
   private readonly nextStamp = (): number => ++this.lastStamp
 
   /** Starts waiting jobs on top of the runs in flight, until the time slice ends. */
-  private run(speculation: Speculation): void {
+  private startJobs(speculation: Speculation): void {
     const { member } = this
     const uncommitted = new Uncommitted()
     const turn = { state: this.parts.machine.state, uncommitted, speculation, member }
 
     const began = member.now()
-    this.isChainBroken = !this.followFlights(speculation, uncommitted)
+    this.isChainBroken = !this.replayFlights(speculation, uncommitted)
     if (this.isChainBroken) return
 
     let now = member.now()
-    const followingMs = now - began
-    const sliceEnd = now + Math.max(sliceMs, followingMs)
+    const replayMs = now - began
+    const sliceEnd = now + Math.max(sliceMs, replayMs)
 
     this.dropOverdue(now)
     while (this.hasCapacity && now < sliceEnd) {
@@ -199,11 +213,11 @@ export class Executor {
       now = member.now()
     }
 
-    this.pausedUntil = now + pauseFactor * followingMs
+    this.pausedUntil = now + pauseFactor * replayMs
   }
 
   /** Replays the runs in flight in the speculation. Returns false if one of them will not be applied. */
-  private followFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
+  private replayFlights(speculation: Speculation, uncommitted: Uncommitted): boolean {
     for (const { operation, hasLanded } of this.flights) {
       if (hasLanded || operation.type !== 'run') continue
       if (!speculation.follow(operation)) return false
@@ -222,13 +236,14 @@ export class Executor {
 
   // Results
 
-  /** Called inside the member, directly after the operation. */
+  /** Called directly after the flight's operation was applied, so the state still shows its effect. */
   applied(flight: Flight): void {
     const { job, operation } = flight
     const { state } = this.parts.machine
 
-    // A `repeat` asks for the recorded outcome of a call, so it is void if the call has none. A run that has taken
-    // effect leaves its stamp on the state. Otherwise it was void, or its writes have failed.
+    // There are two kinds of operation. A `repeat` asks for the recorded outcome of a call that has run before, so it
+    // is void if the state does not know the call. A run is void unless it has left its stamp on the state, which it
+    // also does not do if its writes have failed.
     const isVoid = operation.type === 'repeat' ? state.isNew(operation.command) : state.stamp !== operation.stamp
     if (isVoid) this.voided.push(job)
     else job.applied()
@@ -271,7 +286,7 @@ export class Executor {
     for (let job = this.waiting.shift(); job !== undefined; job = this.waiting.shift()) job.dropped(reason)
   }
 
-  /** The member has stopped, perhaps without responding. */
+  /** Drops all jobs after the member has stopped, because the flights may never get a response. */
   private end(): void {
     const stopped = new Unknown('this member has stopped', { code: 'stopping' })
 
@@ -290,10 +305,13 @@ function overdue(): Rejected {
 }
 
 /**
- * Stamps count up from one of 2⁵¹ random numbers. They are larger than any count of commands, and a process would need
- * centuries to exhaust the safe integers above them.
+ * Returns a random number between 2⁵² and 2⁵² + 2⁵¹, from which an executor's stamps count up.
+ *
+ * A state that no run has stamped uses its count of commands as its stamp, and these numbers are larger than any such
+ * count. They also leave 2⁵¹ safe integers above them, which would take a process centuries to use up.
  */
 function firstStampFrom(seed: string): number {
+  // 13 hexadecimal digits are 52 bits.
   const random52Bits = Number.parseInt(sha256(encodeUtf8(seed)).slice(0, 13), 16)
   return 2 ** 52 + Math.floor(random52Bits / 2)
 }

@@ -1,11 +1,11 @@
 /**
- * During a deployment, members run different code. The member that accepts a call may know a field of its input that
- * the leader's code does not, and the leader, which runs the command, would ignore that field. So each of the two
- * describes what its code does with the input's fields, as a `FieldUse`. The leader refuses the call if its own code
- * uses fewer.
+ * During a deployment, members run different code. The member that accepts a call may know a new field of its input,
+ * while the leader, which runs the command, would ignore that field. To detect this, both members describe what their
+ * code does with the input's fields, as a `FieldUse`, and the leader compares the two descriptions.
  *
- * A schema says exactly which fields the code knows. For a field that no schema declares, the only evidence is whether
- * the command's function mentions it, so a fix that starts or ceases to mention it looks like a new field.
+ * There are two signs that code ignores a field. The reliable one is that the command's schema removes the field. If no
+ * schema declares the field, the only sign is that the source of the command's function does not mention its name. That
+ * is a guess: a bug fix that starts or ceases to mention the name looks like a new field.
  *
  * @module
  */
@@ -13,13 +13,13 @@ import { isInstance, isPlainObject } from '../../core/index.ts'
 import type { Handler } from '../../machine/index.ts'
 
 export interface FieldUse {
-  /** The paths of the fields that the schema removes, such as `items.note`. They omit the indexes of arrays. */
+  /** The paths of the fields that the schema removes. Array indexes are left out: `items[3].note` is `items.note`. */
   readonly dropped: readonly string[]
-  /** The names of the other fields that also occur in the text of the command's function. */
+  /** The names of the remaining fields that the source of the command's function mentions. */
   readonly named: readonly string[]
 }
 
-/** Describes what this member's code does with an input. `given` is the input before its validation. */
+/** Describes what this member's code does with an input. The schema has turned `given` into `validated`. */
 export function fieldUseOf(handler: Handler, given: unknown, validated: unknown): FieldUse {
   const dropped = new Set<string>()
   if (given !== validated) findDropped(given, validated, '', dropped)
@@ -30,26 +30,28 @@ export function fieldUseOf(handler: Handler, given: unknown, validated: unknown)
 }
 
 /** Returns the path of a field that this member's schema removes, but the other member's keeps. */
-export function droppedField(own: FieldUse, other: FieldUse): string | undefined {
+export function fieldDroppedOnlyHere(own: FieldUse, other: FieldUse): string | undefined {
   const droppedByOther = new Set(other.dropped)
   return own.dropped.find((path) => !isWithin(path, droppedByOther))
 }
 
-/** Returns the names of the fields that only the other function mentions. */
-export function unnamedFields(own: FieldUse, other: FieldUse): string[] {
+/** Returns the names of the fields that the other member's function mentions, but this member's does not. */
+export function fieldsNamedOnlyThere(own: FieldUse, other: FieldUse): string[] {
   return other.named.filter((name) => !own.named.includes(name))
 }
 
-/** Whether the set has this path, or that of a field around it. */
+/** Whether `paths` contains this path or one of its parents. For `a.b.c`, it tries `a.b.c`, `a.b` and `a`. */
 function isWithin(path: string, paths: ReadonlySet<string>): boolean {
-  for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1))
+  for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
     if (paths.has(path.slice(0, end))) return true
+  }
   return false
 }
 
 /**
- * Adds to `dropped` the path of each field that `given` has and `validated` lacks. A schema may turn a value into
- * anything, so only objects and lists that are still objects and lists are compared.
+ * Adds to `dropped` the path of each field that `given` has and `validated` lacks. `prefix` is the path so far, such as
+ * `items.`. A schema may turn a value into anything, so two values are compared only if both are objects, or both
+ * lists.
  */
 function findDropped(given: unknown, validated: unknown, prefix: string, dropped: Set<string>): void {
   const items = itemsOf(given)
@@ -68,11 +70,13 @@ function findDropped(given: unknown, validated: unknown, prefix: string, dropped
 }
 
 interface Search {
+  /** The paths to skip, because the schema removes them. */
   readonly dropped: ReadonlySet<string>
+  /** The identifiers in the source of the command's function. */
   readonly words: ReadonlySet<string>
 }
 
-/** Adds to `named` the name of each field that is not dropped, and that occurs among the words of the function. */
+/** Adds to `named` the name of each field of `value`, at any depth, that the command's function mentions. */
 function findNamed(value: unknown, prefix: string, search: Search, named: Set<string>): void {
   const items = itemsOf(value)
   if (items !== undefined) {
@@ -82,28 +86,33 @@ function findNamed(value: unknown, prefix: string, search: Search, named: Set<st
   if (!isPlainObject(value)) return
 
   for (const [name, field] of Object.entries(value)) {
-    if (search.dropped.size > 0 && search.dropped.has(prefix + name)) continue
+    const isDropped = search.dropped.size > 0 && search.dropped.has(prefix + name)
+    if (isDropped) continue
 
     if (search.words.has(name)) named.add(name)
     if (typeof field === 'object') findNamed(field, `${prefix}${name}.`, search, named)
   }
 }
 
-/** Returns the values in an array, a set or a map. */
+/** Returns the values in an array, a set or a map, and undefined for anything else. */
 function itemsOf(value: unknown): readonly unknown[] | undefined {
   if (Array.isArray(value)) return value as unknown[]
   if (isPlainObject(value)) return undefined
   return isInstance(value, Set) || isInstance(value, Map) ? [...value.values()] : undefined
 }
 
+const identifierPattern = /[\p{ID_Start}$_][\p{ID_Continue}$]*/gu
 const wordsByHandler = new WeakMap<Handler, ReadonlySet<string>>()
 
-/** Returns the identifiers in the source of a command's function. Compilers and minifiers keep the names of fields. */
+/**
+ * Returns the identifiers in the source of a command's function. The names of fields are among them even in compiled or
+ * minified code, since those tools do not rename fields.
+ */
 function wordsOf(handler: Handler): ReadonlySet<string> {
   const known = wordsByHandler.get(handler)
   if (known !== undefined) return known
 
-  const words = new Set(handler.source.match(/[\p{ID_Start}$_][\p{ID_Continue}$]*/gu))
+  const words = new Set(handler.source.match(identifierPattern))
   wordsByHandler.set(handler, words)
   return words
 }

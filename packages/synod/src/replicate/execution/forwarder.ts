@@ -27,21 +27,23 @@ interface ForwarderParts {
   >
   readonly machine: Pick<MachineState, 'rules'>
   readonly handlers: Handlers
-  readonly intake: Pick<Intake, 'accept' | 'refusedHere'>
+  readonly intake: Pick<Intake, 'accept' | 'ownCallRefused'>
   readonly signals: Signals
 }
 
+/** A command of this member that has no outcome yet. */
 interface Call {
   readonly command: CommandOperation
+  /** Has the command's deadline, and receives its outcome. */
   readonly sent: SentCommand
-  /** The attempts that were not refused, with the term of their leader. Each may have been applied, or may still be. */
+  /** The attempts that were not refused, each with the term of its leader. Any of them may be applied. */
   attempts: { readonly number: number; readonly term: Term }[]
-  /** When to send it again, if it has no outcome by then and the leader is the same. */
+  /** When to send the call again, if it has no outcome by then and the leader is the same. */
   resendAt: number
   /** When to give up. Infinity until `lostLeadersMax` leaders were lost while they had the call. */
   abandonAt: number
-  /** Whether it is in `waiting`. */
-  isWaiting: boolean
+  /** Whether the call is in the forwarder's `outbox`. */
+  isInOutbox: boolean
   /** Why the last attempt was refused. */
   refusal: Rejected | undefined
 }
@@ -50,33 +52,39 @@ interface Call {
  * How many election timeouts a call still waits after it has lost too many leaders. A leader that was only slow may get
  * the command's result committed meanwhile.
  */
-const abandonAfter = 5
-/** A message is sent once it has this size. */
+const abandonAfterTimeouts = 5
+/** Once a message has this size, further calls go into the next one. */
 const messageBytes = 256 * 1024
-/**
- * A large command takes long to arrive, so its pause before a resend grows by half an election timeout per this size.
- */
+/** A large command takes long to arrive. For each this many bytes, the pause before a resend is one interval longer. */
 const bytesPerInterval = 256 * 1024
 
+/** The codes of refusals that may be temporary: another leader, or the same one later, may accept the call. */
+const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
+
 /**
- * Takes this member's commands to the leader's `Intake`, and waits until their outcomes arrive through the log.
+ * With `execution: 'leader'`, only the leader runs commands. The forwarder sends this member's commands to the leader's
+ * `Intake`, and waits until their outcomes arrive through the log.
  *
- * Each time that a command is sent is an _attempt_. An attempt ends with an outcome, with a refusal by the leader, or not
- * at all, so `review` sends a command again after a pause and to each new leader. A command fails as `Rejected` only if all
- * of its attempts were refused.
+ * Each sending of a command is an _attempt_. An attempt may lead to an outcome, be refused by the leader, or get no
+ * response at all. So `review` sends the command again after a pause, and to each new leader. The command fails as
+ * `Rejected`, which promises that it is never applied, only if all of its attempts were refused.
+ *
+ * A leader is _lost_ to a call if it was replaced without refusing the call. The command itself may have crashed it, so
+ * a call that has lost too many leaders is abandoned.
  */
 export class Forwarder {
   private readonly parts: ForwarderParts
   private readonly member: ForwarderParts['member']
   private readonly alarm: Alarm
   private readonly calls = new CallMap<Call>()
+  /** The buffer in which messages are encoded. */
   private readonly out = new Writer(1024)
-  /** The calls to send at the end of this tick, so that they share a message. */
-  private waiting: Call[] = []
+  /** The calls to send at the end of the member's current tick (its step of work), so that they share a message. */
+  private outbox: Call[] = []
   private lastAttempt = 0
   /** The last term with a known leader. */
   private term: Term | undefined
-  private isReviewDue = false
+  private isReviewScheduled = false
 
   constructor(parts: ForwarderParts) {
     const { member, intake, signals } = parts
@@ -85,9 +93,10 @@ export class Forwarder {
     this.alarm = member.alarm(() => member.enter(() => this.review()))
 
     signals.concluded.on(({ call, outcome }) => this.concluded(call, outcome))
-    intake.refusedHere.on((refusal) => this.refused(refusal))
+    intake.ownCallRefused.on((refusal) => this.refused(refusal))
     signals.statusChanged.on(() => this.followLeader())
-    // The snapshot may contain outcomes, which the leader then repeats.
+    // A snapshot has replaced the state, so this member may have skipped the log entries with its calls' outcomes.
+    // Sending the calls again makes the leader repeat those outcomes.
     signals.replaced.on(() => this.resendAll())
   }
 
@@ -95,20 +104,34 @@ export class Forwarder {
     return this.calls.isEmpty
   }
 
-  /** Called inside the member. */
+  /** Takes a new command. Must be called within `member.enter`. */
   send(command: CommandOperation, sent: SentCommand): void {
+    // A member that is closing or has stopped takes no new commands.
     const { memberRefusal } = this.member
     if (memberRefusal !== undefined) return sent.failed(memberRefusal)
 
-    const call = { command, sent, attempts: [], resendAt: 0, abandonAt: Infinity, isWaiting: false, refusal: undefined }
+    const call = {
+      command,
+      sent,
+      attempts: [],
+      resendAt: 0,
+      abandonAt: Infinity,
+      isInOutbox: false,
+      refusal: undefined,
+    }
     this.calls.set(command, call)
     this.scheduleReview()
 
-    // The executor runs commands at the end of this tick, so a leader gives it the call at once. The rule `runs` says
-    // that the cluster level allows commands to run on the leader.
+    // A leader needs no message. It hands the call over at once, so that the command still runs at the end of this
+    // tick, unless that would overtake calls in the outbox.
     const { leading, term } = this.member.status
-    if (leading && this.waiting.length === 0 && this.parts.machine.rules.runs) this.handOver(call, term)
+    if (leading && this.outbox.length === 0 && this.isEnabledInCluster) this.handOver(call, term)
     else this.sendSoon(call)
+  }
+
+  /** Commands can run on the leader only once the Synod upgrade is finalized. */
+  private get isEnabledInCluster(): boolean {
+    return this.parts.machine.rules.runs
   }
 
   /** Whether the command is still here, and no attempt of it can be applied. */
@@ -117,27 +140,27 @@ export class Forwarder {
   }
 
   private sendSoon(call: Call): void {
-    if (call.isWaiting) return
+    if (call.isInOutbox) return
 
-    call.isWaiting = true
-    this.waiting.push(call)
+    call.isInOutbox = true
+    this.outbox.push(call)
     this.member.requestTick()
   }
 
   // Sending
 
-  /** Called inside the member, at the end of its tick. */
+  /** Empties the outbox at the end of a tick. A call that cannot be sent now is picked up again by `review`. */
   sendWaiting(): void {
-    if (this.waiting.length === 0) return
+    if (this.outbox.length === 0) return
 
     const { leader, term } = this.member.status
-    const isPossible = leader !== undefined && this.parts.machine.rules.runs
+    const canSend = leader !== undefined && this.isEnabledInCluster
     const calls: Call[] = []
-    for (const call of this.waiting) {
-      call.isWaiting = false
-      if (isPossible && this.maySend(call, term)) calls.push(call)
+    for (const call of this.outbox) {
+      call.isInOutbox = false
+      if (canSend && this.maySend(call, term)) calls.push(call)
     }
-    this.waiting = []
+    this.outbox = []
     if (leader === undefined) return
 
     if (leader !== this.member.self) return this.transmit(calls, leader, term)
@@ -148,6 +171,8 @@ export class Forwarder {
   private maySend(call: Call, term: Term): boolean {
     const { caller } = call.sent
     if (this.calls.get(call.command) !== call || caller?.cancelled === true) return false
+
+    // The first comparison is a shortcut: a call cannot have lost more leaders than it has attempts.
     return call.attempts.length < lostLeadersMax || lostLeaders(call, term) < lostLeadersMax
   }
 
@@ -179,7 +204,7 @@ export class Forwarder {
         next++
       }
 
-      // A writer's `control` is its buffer of encoded bytes.
+      // The encoded message is the start of the writer's buffer, which is called `control`.
       const isSent = included.length > 0 && this.member.sendToPeer(leader, out.control.subarray(0, out.length))
       for (const call of included) {
         if (isSent) this.noteAttempt(call, attempt, term, now)
@@ -195,17 +220,19 @@ export class Forwarder {
     const { unvalidated } = sent
     const start = out.length
 
+    // The leader may have older code. `use` lets it check that it would not ignore a field of the input.
     const use = ownUseOf(this.parts.handlers, command.text, unvalidated)
     writeRequest(out, { command, timeLeft: timeLeftOf(call, now), unvalidated, use })
     if (out.length - start <= largeCommandBytes + messageBytes) return true
 
-    this.end(call, tooLarge(out.length - start))
+    this.fail(call, tooLarge(out.length - start))
     out.length = start
     return false
   }
 
   private noteAttempt(call: Call, number: number, term: Term, now: number): void {
-    // The pauses grow, so that a leader that is merely busy gets few copies.
+    // An interval is half an election timeout. The pause doubles with each attempt, so that a leader that is merely
+    // busy gets few copies.
     const intervals = 2 ** call.attempts.length + Math.floor(call.command.text.length / bytesPerInterval)
 
     call.attempts.push({ number, term })
@@ -215,18 +242,20 @@ export class Forwarder {
 
   // Responses
 
-  /** Called when the log has given a call its outcome. That is undefined if the call's session has expired. */
+  /** Called when the log has decided a call. `outcome` is undefined if the call came after its session had expired. */
   private concluded(identity: CallIdentity, outcome: Outcome | undefined): void {
     const call = this.calls.get(identity)
     if (call === undefined) return
 
     this.calls.delete(identity)
 
-    // The session has expired, and an earlier attempt may have been applied before that.
+    // An expired session means that this attempt was not applied. But if there were several attempts, another one may
+    // have been applied before the session expired, so the outcome is unknown.
     if (outcome === undefined && call.attempts.length > 1) call.sent.failed(sessionExpired())
     else call.sent.applied(outcome, identity.session)
   }
 
+  /** Called when a leader has promised that one attempt of a call will never be applied. */
   refused(refusal: Refusal): void {
     const call = this.calls.get(refusal)
     if (call === undefined) return
@@ -235,12 +264,12 @@ export class Forwarder {
     call.attempts = call.attempts.filter(({ number }) => number !== refusal.attempt)
     call.refusal = reason
 
-    // After a transient refusal, the call is sent again to the next leader, or to this one after a pause.
-    if (!transientCodes.has(reason.detail.code)) this.end(call, reason)
+    // A permanent refusal ends the call. After a transient one, the call stays, and `review` sends it again.
+    if (!transientCodes.has(reason.detail.code)) this.fail(call, reason)
   }
 
-  /** Fails a call. `reason` holds only for the last attempt, so an earlier one may still leave the outcome unknown. */
-  private end(call: Call, reason: Failure): void {
+  /** Ends a call with a failure. A rejection becomes `Unknown` if an earlier attempt may still have been applied. */
+  private fail(call: Call, reason: Failure): void {
     const isInDoubt = reason instanceof Rejected && call.attempts.length > 0
 
     this.calls.delete(call.command)
@@ -249,6 +278,7 @@ export class Forwarder {
 
   // Sending again
 
+  /** Sends all calls again when a new leader becomes known. */
   private followLeader(): void {
     const { leader, term } = this.member.status
     if (leader === undefined || term === this.term) return
@@ -265,9 +295,9 @@ export class Forwarder {
   }
 
   private scheduleReview(): void {
-    if (this.isReviewDue) return
+    if (this.isReviewScheduled) return
 
-    this.isReviewDue = true
+    this.isReviewScheduled = true
     this.alarm.after(retryMs)
   }
 
@@ -275,15 +305,15 @@ export class Forwarder {
   private review(): void {
     const now = this.member.now()
     const { term } = this.member.status
-    this.isReviewDue = false
+    this.isReviewScheduled = false
 
     for (const call of this.calls.values()) {
       const { until } = call.sent
       if (lostLeaders(call, term) < lostLeadersMax) call.abandonAt = Infinity
-      else call.abandonAt = Math.min(call.abandonAt, now + abandonAfter * this.member.electionTimeout, until)
+      else call.abandonAt = Math.min(call.abandonAt, now + abandonAfterTimeouts * this.member.electionTimeout, until)
 
-      if (now >= call.abandonAt) this.end(call, abandoned())
-      else if (this.isOverdue(call, now)) this.end(call, this.whyLate(call))
+      if (now >= call.abandonAt) this.fail(call, abandoned())
+      else if (this.isOverdue(call, now)) this.fail(call, this.overdueFailure(call))
       else if (now >= call.resendAt) this.sendSoon(call)
     }
 
@@ -294,17 +324,17 @@ export class Forwarder {
     const { until, caller } = call.sent
     if (now >= until || (caller !== undefined && hasGivenUp(caller))) return true
 
-    // A call that waits for a deployment ends early. One more attempt might still be in flight at the deadline, which
-    // would turn a certain rejection into `Unknown`.
+    // The leader has refused the call because a deployment is unfinished. Shortly before the deadline, stop trying:
+    // another attempt might still be unanswered at the deadline, which would turn a certain rejection into `Unknown`.
     const waitsForCode = call.refusal?.detail.code === 'version-pending'
     return waitsForCode && timeLeftOf(call, now) < this.member.electionTimeout
   }
 
-  private whyLate(call: Call): Failure {
+  private overdueFailure(call: Call): Failure {
     if (call.refusal !== undefined) return call.refusal
     if (call.attempts.length > 0)
       return new Unknown('timed out: the command may have been applied, or may still be', { code: 'timeout' })
-    if (this.parts.machine.rules.runs) return new Rejected('no leader can be reached', { code: 'no-leader' })
+    if (this.isEnabledInCluster) return new Rejected('no leader can be reached', { code: 'no-leader' })
 
     return new Rejected(
       "`execution: 'leader'` needs a finalized upgrade: run this Synod release on all members, and call " +
@@ -314,15 +344,13 @@ export class Forwarder {
   }
 }
 
-/** The refusals that another leader, or the same one later, may not repeat. */
-const transientCodes = new Set(['no-leader', 'overloaded', 'stopping', 'version-pending'])
-
 /** Counts the leaders before `term` that have had the call, and have not refused it. */
 function lostLeaders({ attempts }: Call, term: Term): number {
   const earlierTerms = attempts.map((attempt) => attempt.term).filter((earlier) => earlier < term)
   return new Set(earlierTerms).size
 }
 
+/** Returns how many milliseconds the caller still waits, as a safe non-negative integer that a message can encode. */
 function timeLeftOf({ sent }: Call, now: number): number {
   const left = Math.min(sent.until - now, sent.caller?.timeLeft ?? Infinity)
   return Math.min(Math.max(0, Math.ceil(left)), Number.MAX_SAFE_INTEGER)

@@ -7,28 +7,33 @@
 import { isInstance, isPlainObject } from '../../core/index.ts'
 
 /**
- * Returns a copy in which each field with this name has a value that no schema expects, to see if the schema checks it.
+ * Returns a copy in which each field with this name, at any depth, has a symbol as its value. No schema expects a
+ * symbol, so a schema that accepts the copy does not check the field.
  */
 export function withInvalidField(input: unknown, field: string): unknown {
   return copyOf(input, (value, name) => (name === field ? Symbol(field) : value))
 }
 
 /**
- * Returns a copy in which each `Uint8Array` is a `Buffer`. Forwarding turns a `Buffer` into a plain `Uint8Array`, which
- * a schema may refuse. A `Buffer` is valid as either.
+ * Returns a copy in which each `Uint8Array` is a `Buffer`. The caller may have passed a `Buffer`, which arrives at the
+ * leader as a plain `Uint8Array`, and a schema that demands a `Buffer` would refuse that. The conversion is safe for
+ * other schemas, because a `Buffer` is also a `Uint8Array`.
  */
 export function withBuffers(input: unknown): unknown {
-  // A simulation may run in a browser.
+  // Browsers, in which the simulator can run this code, have no `Buffer`.
   if (typeof Buffer === 'undefined') return input
 
   return copyOf(input, (value) => (isInstance(value, Uint8Array) ? Buffer.from(value) : value))
 }
 
 /**
- * Makes a deep copy. `replace` gets each value, with its name if it is a field, and returns the value to copy instead.
+ * Returns the value to use in place of `value`, or `value` itself. `fieldName` is set if it is a field of an object.
  */
-function copyOf(given: unknown, replace: (value: unknown, name?: string) => unknown, name?: string): unknown {
-  const value = replace(given, name)
+type Replace = (value: unknown, fieldName?: string) => unknown
+
+/** Makes a deep copy of `original`, and passes each value in it through `replace` first. */
+function copyOf(original: unknown, replace: Replace, fieldName?: string): unknown {
+  const value = replace(original, fieldName)
 
   if (Array.isArray(value)) return value.map((item) => copyOf(item, replace))
   if (isInstance(value, Set)) return new Set(Array.from(value, (item) => copyOf(item, replace)))

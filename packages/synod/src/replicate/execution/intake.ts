@@ -17,21 +17,24 @@ interface IntakeParts {
 }
 
 /**
- * On the leader: accepts the calls that the members' `Forwarder`s send, and gives them to the `Executor` as jobs. It tells
- * a member of each attempt that it refuses.
+ * With `execution: 'leader'`, every member sends its calls to the leader, which alone runs them. The intake receives
+ * those calls on the leader. It gives each one to the `Executor` as a job, or refuses it.
  *
- * A refusal is a promise that the attempt will never be applied. So only the process that has led the attempt's term may
- * refuse it, and only the first time that it sees it.
+ * A member may send a call several times, in numbered _attempts_. A refusal promises that one attempt will never be
+ * applied, so the intake must be sure that nobody has accepted that attempt before. It therefore responds only to
+ * attempts that are addressed to a term that this very process has led, and only the first time that they arrive.
  */
 export class Intake implements CallOwner {
-  /** Emitted for this member's own calls. A peer gets a message. */
-  readonly refusedHere: Signal<Refusal> = new Signal()
+  /** Delivers the refusals of the leader's own calls, which need no message. */
+  readonly ownCallRefused: Signal<Refusal> = new Signal()
   private readonly parts: IntakeParts
+  /** The buffer in which refusals are encoded. */
   private readonly out = new Writer(256)
-  /** The calls that wait or are in flight here. */
+  /** The calls that were accepted, and are not yet applied or dropped. */
   private readonly jobs = new CallMap<CallJob>()
-  /** The last term in which this process was seen to lead, and the highest attempt of each session in it. */
+  /** The last term in which this process was seen to lead. */
   private ledTerm: Term | undefined
+  /** For each sender's session, the highest attempt number that has arrived in `ledTerm`. */
   private readonly highestAttempts = new Map<number, number>()
 
   constructor(parts: IntakeParts) {
@@ -47,13 +50,14 @@ export class Intake implements CallOwner {
     this.highestAttempts.clear()
   }
 
-  /** Handles a peer's message. Its sender repeats whatever is ignored here. */
+  /** Handles a peer's message with calls. Ignoring a call is safe, because the peer sends it again. */
   receive(origin: NodeId, { term, attempt, codeVersion, requests }: Requests): void {
     const { member, handlers } = this.parts
     this.noteLeadership()
     if (term !== this.ledTerm) return
 
-    // Attempt numbers only grow, so a request with an old one is a duplicate, which must not be refused.
+    // A sender's attempt numbers only grow. A request with an old number may be a duplicate of one that was accepted,
+    // so it must not be refused.
     const unseen = requests.filter(({ command }) => attempt > (this.highestAttempts.get(command.session) ?? 0))
     for (const { command } of unseen) this.highestAttempts.set(command.session, attempt)
 
@@ -61,35 +65,40 @@ export class Intake implements CallOwner {
     const now = member.now()
     for (const request of unseen) {
       const { command, timeLeft } = request
-      this.check({ origin, attempt, command, until: now + timeLeft }, request, comparison)
+      this.checkAndAccept({ origin, attempt, command, until: now + timeLeft }, request, comparison)
     }
   }
 
   /** Accepts or refuses a peer's call, depending on whether the leader's code can run it. */
-  private check(attempt: Attempt, request: Request, comparison: Comparison): void {
+  private checkAndAccept(attempt: Attempt, request: Request, comparison: Comparison): void {
     const { member } = this.parts
-    // Another attempt of this call has passed the check already.
+
+    // If the call has a job, an earlier attempt has passed the check already.
     if (this.jobs.get(attempt.command) !== undefined) return this.accept(attempt)
 
     try {
+      // The check throws `Rejected` if it fails. It returns a promise only if the command's schema is async.
       const command = checkedCommand(request, comparison)
       if (!isInstance(command, Promise)) return this.accept({ ...attempt, command })
 
+      // The promise settles outside the member's own processing, so the result has to go through `member.enter`.
       void command.then(
         (checked: CommandOperation) => member.enter(() => this.accept({ ...attempt, command: checked })),
-        (error: unknown) => member.enter(() => this.refuseFor(attempt, error)),
+        (error: unknown) => member.enter(() => this.refuseOrRethrow(attempt, error)),
       )
     } catch (error) {
-      this.refuseFor(attempt, error)
+      this.refuseOrRethrow(attempt, error)
     }
   }
 
-  private refuseFor(attempt: Attempt, error: unknown): void {
+  private refuseOrRethrow(attempt: Attempt, error: unknown): void {
     if (!(error instanceof Rejected)) throw error
     this.refuse(attempt, error)
   }
 
-  /** Takes a call whose command this code can run. */
+  /**
+   * Creates a job for a call whose command the leader's code can run, or adds the attempt to the call's existing job.
+   */
   accept(attempt: Attempt): void {
     const known = this.jobs.get(attempt.command)
     if (known !== undefined) return known.join(attempt)
@@ -100,18 +109,21 @@ export class Intake implements CallOwner {
     this.parts.executor.add(job)
   }
 
+  /** Called by a job when it has been applied or dropped. */
   finished(command: CommandOperation): void {
     this.jobs.delete(command)
   }
 
+  /** Tells the member that has sent an attempt that the attempt will never be applied. */
   refuse({ origin, attempt, command }: Attempt, reason: Rejected): void {
     const { member } = this.parts
     const refusal: Refusal = { type: 'refusal', session: command.session, sequence: command.sequence, attempt, reason }
-    if (origin === member.self) return this.refusedHere.emit(refusal)
+    if (origin === member.self) return this.ownCallRefused.emit(refusal)
 
     const { out } = this
     out.reset()
     writeRefusal(out, refusal)
+    // The encoded message is the start of the writer's buffer, which is called `control`.
     member.sendToPeer(origin, out.control.subarray(0, out.length))
   }
 }

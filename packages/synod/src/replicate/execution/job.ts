@@ -1,36 +1,40 @@
+/**
+ * With `execution: 'leader'`, only the leader runs commands. Its `Executor` treats each call and each due timer as a
+ * _job_. Starting a job runs its command, and gives a _run_: an operation that carries the command's writes to the
+ * other members through the log. The executor starts the next job without waiting for that operation to be committed.
+ *
+ * @module
+ */
 import type { Failure } from '../../core/index.ts'
 import type { MachineState, Operation, Speculation } from '../../machine/index.ts'
 import type { Uncommitted } from './uncommitted.ts'
 
-// With `execution: 'leader'`, the leader's `Executor` runs one job after another. A job runs a command on the leader (a
-// "run"), and returns an operation that puts the command's writes into the log. The next job starts before that
-// operation is committed.
-
 /** What the `Executor` gives to a job when it starts it. */
 export interface Turn {
-  /** The committed state, except that its storage has the writes of the runs before this job. */
+  /** The committed state. Only its storage is ahead: it already has the writes of the earlier, uncommitted runs. */
   readonly state: MachineState
-  /** What the runs before this job have done that is not committed yet. */
+  /** The calls and timers that those uncommitted runs have dealt with. */
   readonly uncommitted: Uncommitted
+  /** The transaction in which the job runs its command. It is rolled back afterwards. */
   readonly speculation: Speculation
-  /** Provides the clock with which a job measures its command. */
+  /** Provides the clock with which a job measures how long its command takes. */
   readonly member: { now(): number }
 }
 
-/** The operations that an executor proposes. */
+/** A `run` carries a command's writes and outcome. A `repeat` asks for the outcome of a call that has run before. */
 export type JobOperation = Extract<Operation, { type: 'run' | 'repeat' }>
 
-/** A call or a timer, from its arrival at the executor until it is `applied` or `dropped`. */
+/**
+ * A job ends with one call of `applied` or `dropped`. Before that, `start` may be called more than once: if the job's
+ * operation is committed but has no effect, the executor starts the job again.
+ */
 export interface Job {
-  /** It is dropped if it has not started by this time. */
+  /** The job is dropped if it has not started by this time. */
   readonly until: number
-  /** Runs its command, unless that is not needed. Returns undefined if there is nothing to propose. */
+  /** Runs the job's command, if necessary. Returns the operation to propose, or undefined if there is none. */
   start(turn: Turn): JobOperation | undefined
-  /** Called when its operation has taken effect, or if it had none. */
+  /** Called when the job's operation has taken effect, or at once if `start` returned none. */
   applied(): void
-  /**
-   * Called when the executor gives it up. If its operation was committed but had no effect, the job is started again
-   * instead.
-   */
+  /** Called when the executor gives the job up. */
   dropped(reason: Failure): void
 }

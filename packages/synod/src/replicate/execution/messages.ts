@@ -10,30 +10,37 @@ import { readCommand, readTexts, writeCommand, writeTexts, type CommandOperation
 import { readFailure, writeFailure } from '../clients/failures.ts'
 import type { FieldUse } from './field-use.ts'
 
+/** A batch of commands that a member sends to the leader. */
 export interface Requests {
   readonly type: 'requests'
-  /** Only the leader of this term may run or refuse them. */
+  /** Only the leader of this term may run or refuse the commands. */
   readonly term: Term
-  /** Numbers the messages of the sender's process. A refusal repeats it, to say which attempt of a call it refuses. */
+  /**
+   * The number of this message among those of the sender's process. A command may be sent in several messages, and a
+   * refusal uses this number to say which of those attempts it refuses.
+   */
   readonly attempt: number
-  /** The newest version of the machine that the sender's code has. */
+  /** The newest version of the user's state machine that the sender's code has. */
   readonly codeVersion: number
   readonly requests: readonly Request[]
 }
 
 export interface Request {
+  /** The command, whose `text` is its encoding after the sender's schema has validated it. */
   readonly command: CommandOperation
   /** For how many more milliseconds the caller waits. */
   readonly timeLeft: number
   /**
-   * The encoded command before its validation, for the leader's own schema. Undefined if no schema may check it again.
+   * The command's encoding before validation, for the leader's own schema. Undefined if it must not be validated again.
    */
   readonly unvalidated: string | undefined
-  /** What the sender's code does with the input. Undefined if it lacks the command. */
+  /** Which fields of the input the sender's code uses. Undefined if that code does not declare the command. */
   readonly use: FieldUse | undefined
 }
 
-/** One attempt of a call will never be applied. */
+/**
+ * The leader's promise that one attempt of a call will never be applied. `session` and `sequence` identify the call.
+ */
 export interface Refusal {
   readonly type: 'refusal'
   readonly session: number
@@ -42,14 +49,21 @@ export interface Refusal {
   readonly reason: Rejected
 }
 
+/** The first byte of a message. */
 const kinds = { requests: 1, refusal: 2 } as const
 
-/** How a request encodes `unvalidated`: it has none, it is the same as the command's text, or its own text follows. */
-const unvalidatedForms = { none: 0, same: 1, follows: 2 } as const
+/** The byte that says how a request encodes `unvalidated`. */
+const unvalidatedForms = {
+  none: 0,
+  /** Validation has not changed the command, so the text is not repeated. */
+  same: 1,
+  /** The text follows this byte. */
+  follows: 2,
+} as const
 
 /**
- * Writes the beginning of a `Requests` message. Add each request with `writeRequest`: they fill the rest of the
- * message.
+ * Writes the header of a `Requests` message. The caller then adds each request with `writeRequest`. There is no count:
+ * the requests simply fill the rest of the message.
  */
 export function beginRequests(out: Writer, { term, attempt, codeVersion }: Omit<Requests, 'type' | 'requests'>): void {
   out.u8(kinds.requests)
@@ -61,18 +75,23 @@ export function beginRequests(out: Writer, { term, attempt, codeVersion }: Omit<
 export function writeRequest(out: Writer, { command, timeLeft, unvalidated, use }: Request): void {
   writeCommand(out, command)
   out.u53(timeLeft)
-
-  if (unvalidated === undefined) out.u8(unvalidatedForms.none)
-  else if (unvalidated === command.text) out.u8(unvalidatedForms.same)
-  else {
-    out.u8(unvalidatedForms.follows)
-    out.text(unvalidated)
-  }
+  writeUnvalidated(out, unvalidated, command)
 
   out.flag(use !== undefined)
   if (use === undefined) return
   writeTexts(out, use.dropped)
   writeTexts(out, use.named)
+}
+
+function writeUnvalidated(out: Writer, unvalidated: string | undefined, { text }: CommandOperation): void {
+  if (unvalidated === undefined) {
+    out.u8(unvalidatedForms.none)
+  } else if (unvalidated === text) {
+    out.u8(unvalidatedForms.same)
+  } else {
+    out.u8(unvalidatedForms.follows)
+    out.text(unvalidated)
+  }
 }
 
 export function writeRefusal(out: Writer, { session, sequence, attempt, reason }: Refusal): void {
@@ -83,7 +102,7 @@ export function writeRefusal(out: Writer, { session, sequence, attempt, reason }
   out.text(writeFailure(reason))
 }
 
-/** Throws `Malformed`. */
+/** Decodes a message of either kind. Throws `Malformed` if it is invalid. */
 export function readMessage(bytes: Uint8Array): Requests | Refusal {
   const input = new Reader(bytes)
   const kind = input.u8()
@@ -94,11 +113,11 @@ export function readMessage(bytes: Uint8Array): Requests | Refusal {
 }
 
 function readRequests(input: Reader): Requests {
-  const head = { term: input.u53(), attempt: input.u53(), codeVersion: input.u53() }
+  const header = { term: input.u53(), attempt: input.u53(), codeVersion: input.u53() }
 
   const requests: Request[] = []
   while (input.at < input.end) requests.push(readRequest(input))
-  return { type: 'requests', ...head, requests }
+  return { type: 'requests', ...header, requests }
 }
 
 function readRequest(input: Reader): Request {
@@ -123,6 +142,7 @@ function readRefusal(input: Reader): Refusal {
   const reason = readFailure(input.text())
   input.done()
 
+  // A failure is either `Rejected` (never applied) or `Unknown` (perhaps applied). Only the first can be a refusal.
   if (!(reason instanceof Rejected)) throw new Malformed('a refusal leaves its outcome open')
   return { type: 'refusal', ...call, reason }
 }

@@ -11,7 +11,7 @@ interface OnEveryMemberParts {
   readonly clock: Pick<ClusterClock, 'reading'>
 }
 
-/** Puts the commands themselves into the log, so that every member runs them. */
+/** The default way to run commands: the commands themselves go into the log, and every member runs them. */
 export class OnEveryMember implements Execution {
   private readonly parts: OnEveryMemberParts
 
@@ -42,12 +42,15 @@ export class OnEveryMember implements Execution {
 
   private fireOperation(): Operation {
     const { member, machine, clock } = this.parts
-    // `isAmongDialects` records that the members' libraries are known to behave differently. The storage then rejects
-    // a command whose result would differ between them.
-    const fields = { time: clock.reading, isAmongDialects: hasDialects(member.status.membership) }
 
-    // The older operation, `fire`, is used until the cluster's level has the rule `keptTimers`.
-    if (!machine.rules.keptTimers) return { type: 'fire', ...fields }
+    // "Dialects" are versions of the machine's library, such as SQLite, that are known to behave differently. If the
+    // members have several, the storage rejects a timer's command whose result would differ between them.
+    const isAmongDialects = hasDialects(member.status.membership)
+    const fields = { time: clock.reading, isAmongDialects }
+
+    // Earlier Synod releases know only `fire`. The rule `keptTimers` is set once no member can run such a release.
+    const mayUseNewerOperation = machine.rules.keptTimers
+    if (!mayUseNewerOperation) return { type: 'fire', ...fields }
     return { type: 'fireInVersion', version: machine.version, ...fields }
   }
 }

@@ -25,9 +25,15 @@ export interface OnLeaderParts {
 }
 
 /**
- * Lets the leader run the commands, and puts their writes into the log. Every member has all parts, since any may lead:
- * the `Forwarder` sends this member's commands to the leader, whose `Intake` accepts them for its `Executor`. `TimerJobs`
- * gives the executor the timers that are due. See README.md.
+ * Implements `execution: 'leader'`: only the leader runs a command, and the log carries the command's writes to the
+ * other members. This class connects four components:
+ *
+ * - The `Forwarder` sends this member's commands to the leader.
+ * - The `Intake` receives commands on the leader, and gives them to the executor.
+ * - `TimerJobs` gives the executor the timers that are due.
+ * - The `Executor` runs the commands, and proposes their writes.
+ *
+ * Every member has all four, because any member may become the leader.
  */
 export class OnLeader implements Execution {
   private readonly log: Logger
@@ -45,17 +51,21 @@ export class OnLeader implements Execution {
     this.timers = new TimerJobs({ ...parts, machine: parts.machine.state, executor })
 
     parts.signals.received.on(({ from, bytes }) => this.received(from, bytes))
+
+    // `proposing` is emitted just before the member proposes the operations that it has collected. The forwarder goes
+    // first, so that a leader's own commands reach the executor in time.
     parts.signals.proposing.on(() => {
       this.forwarder.sendWaiting()
       executor.takeTurn()
     })
   }
 
-  /** Whether calls of this member wait for their outcomes. */
+  /** Whether any call of this member still waits for its outcome. */
   get hasCalls(): boolean {
     return !this.forwarder.isIdle
   }
 
+  /** Forwards a command to the leader, and returns its approximate size in bytes. */
   send(command: CommandOperation, sent: SentCommand): number {
     this.forwarder.send(command, sent)
     return command.text.length
@@ -69,6 +79,7 @@ export class OnLeader implements Execution {
     return this.timers.fire(count)
   }
 
+  /** Handles a peer's message: either commands for this member as the leader, or the leader's refusal of a command. */
   private received(from: NodeId, bytes: Uint8Array): void {
     try {
       const message = readMessage(bytes)

@@ -204,7 +204,7 @@ function runAndLose(b: Process, { commandMs }: { commandMs: number }): void {
   let now = 0
   const turn = {
     state: { isNew: () => true },
-    uncommitted: { repeats: () => false },
+    uncommitted: { hasRunOf: () => false },
     speculation: { runCall: () => (now += commandMs) },
     member: { now: () => now },
   }

@@ -1,46 +1,58 @@
 import type { CallIdentity, RunOperation, TimedRow } from '../../machine/index.ts'
 
 /**
- * What the leader's _runs_ in flight (commands that it has run, and whose results are not committed yet) will do to
- * idempotency keys, clients' calls and timers. The leader sees their writes only in the storage, so the `Executor`'s
- * jobs check this to avoid running something twice. A mistake is harmless, because members check each run's call or
- * timer when they apply it, and ignore the run if it is a duplicate.
+ * The leader runs a command without waiting for the results of earlier ones, its _runs_, to be committed. The storage
+ * shows the writes of those runs, but the rest of the state does not show yet which calls and timers they have dealt
+ * with. This class remembers that, so that the leader does not run the same call or timer twice.
+ *
+ * It only saves work. Every member checks a run's call or timer when it applies the run, and ignores a duplicate.
  */
 export class Uncommitted {
-  private readonly keys = new Set<string>()
+  private readonly idempotencyKeys = new Set<string>()
+  /** The calls that came from clients, as `clientCallId` identifies them. */
   private readonly clientCalls = new Set<string>()
   /** The names of the timers that the runs fire, set or cancel. */
-  private readonly timers = new Set<string>()
-  /** The earliest time for which a timer's command has set a timer. */
+  private readonly changedTimers = new Set<string>()
+  /** A timer's command may set another timer, a follow-up. This is the earliest time of any follow-up. */
   private earliestFollowUp = Infinity
 
+  /** Notes a run. Its `subject` is the call or timer that has run, and `requested` is what the command asked for. */
   add({ subject, requested }: RunOperation): void {
-    if (subject.type === 'timer') this.timers.add(subject.name)
-    else {
-      if (subject.key !== undefined) this.keys.add(subject.key.name)
-      if (subject.client !== undefined) this.clientCalls.add(nameOf(subject.client))
+    if (subject.type === 'timer') {
+      this.changedTimers.add(subject.name)
+    } else {
+      if (subject.key !== undefined) this.idempotencyKeys.add(subject.key.name)
+      if (subject.client !== undefined) this.clientCalls.add(clientCallId(subject.client))
     }
 
     for (const timer of requested.timers) {
-      // A command requests either a timer, or the cancellation of one by its name.
-      const isCancelled = typeof timer === 'string'
-      this.timers.add(isCancelled ? timer : timer.name)
-      if (!isCancelled && subject.type === 'timer') this.earliestFollowUp = Math.min(this.earliestFollowUp, timer.time)
+      // A plain name asks to cancel that timer, and an object asks to set one.
+      if (typeof timer === 'string') {
+        this.changedTimers.add(timer)
+      } else {
+        this.changedTimers.add(timer.name)
+        if (subject.type === 'timer') this.earliestFollowUp = Math.min(this.earliestFollowUp, timer.time)
+      }
     }
   }
 
-  /** Whether a run has the same key, or is the same call of a client through another member. */
-  repeats({ key, client }: CallIdentity): boolean {
-    if (key !== undefined && this.keys.has(key.name)) return true
-    return client !== undefined && this.clientCalls.has(nameOf(client))
+  /**
+   * Whether this call has run already: under the same idempotency key, or sent by its client through another member.
+   */
+  hasRunOf({ key, client }: CallIdentity): boolean {
+    if (key !== undefined && this.idempotencyKeys.has(key.name)) return true
+    return client !== undefined && this.clientCalls.has(clientCallId(client))
   }
 
-  /** Whether a run has fired, replaced or cancelled this timer, or a fired timer has set one that must come first. */
+  /**
+   * Whether a due timer must not fire yet. That is so if a run has already fired, replaced or cancelled the timer, and
+   * also if a follow-up is due earlier, because timers fire in the order of their times.
+   */
   holdsBack({ name, time }: TimedRow): boolean {
-    return this.timers.has(name) || this.earliestFollowUp < time
+    return this.changedTimers.has(name) || this.earliestFollowUp < time
   }
 }
 
-function nameOf({ id, sequence }: NonNullable<CallIdentity['client']>): string {
+function clientCallId({ id, sequence }: NonNullable<CallIdentity['client']>): string {
   return `${id} ${sequence}`
 }

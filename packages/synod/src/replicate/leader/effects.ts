@@ -18,6 +18,7 @@ export type Perform<Effect> = (effect: Effect, details: EffectDetails) => unknow
 
 export interface EffectsParts<Effect> {
   readonly member: Pick<LocalMember, 'status' | 'now' | 'alarm' | 'read' | 'submit'>
+  /** `effects` has the effects that are not yet recorded as done, by ID. `lastEffect` is the newest ID. */
   readonly machine: { readonly effects: ReadonlyMap<number, unknown>; readonly lastEffect: number }
   readonly state: ReplicaState
   readonly signals: Signals
@@ -34,57 +35,67 @@ export interface EffectsParts<Effect> {
 interface Call {
   readonly began: number
   readonly abort: AbortController
+  /** Rejects the promise that waits for the call, although `perform` itself may still be running. */
   readonly fail: (error: unknown) => void
 }
 
 /** Maximum number of effects that are started but not recorded. A new leader may repeat all of them. */
 const unrecordedMax = 5000
-/** The pause after each failure. The last one repeats. */
+/** The pause after an effect's first failure, its second, and so on. Further failures get the last pause. */
 const pausesMs = [1000, 2000, 4000, 8000, 16_000, 32_000, 60_000]
-/** An effect is reported from this failure on. */
-const reportedFailure = 3
+/** Once an effect has failed this often, each failure is reported as an event. */
+const failuresBeforeReport = 3
 /** Calls that keep all other effects waiting for this long are reported. */
 const blockedMs = 10_000
 /** A `perform` that never waits must not block the event loop for longer than this. */
 const sliceMs = 10
 
 /**
- * Performs the state machine's effects on the leader, and starts them in order. The log records which effects are done,
- * so the next leader continues with the rest. It may repeat those that were performed but not yet recorded.
+ * A command can request an _effect_: work outside the state machine, such as sending an email. This class does that
+ * work on the leader. For each effect, in order, it calls the user's `perform`, and then _records_ in the log that the
+ * effect is done. The next leader continues with the unrecorded effects, so it may repeat some that were performed.
  *
- * `advance` begins effects until `concurrency` calls of `perform` are in progress. `begin` takes one effect through its
- * call and its record in the log. If either fails, the effect is paused, for longer after each failure.
+ * `advance` begins effects until `concurrency` calls of `perform` are in progress. `begin` performs and records one
+ * effect. If either step fails, the effect is paused, for longer after each failure.
  */
 export class Effects<Effect> {
   private readonly parts: EffectsParts<Effect>
   private readonly alarm: Alarm
   /** The ID of the machine's newest effect when this class last looked. */
-  private lastSeen = 0
-  /** The effects that are being performed or recorded. */
+  private lastSeenId = 0
+  /**
+   * This member's current period as the leader. `ready` is set once it knows which effects earlier leaders have
+   * recorded. Each period has a new object, so code that has waited compares the objects to detect a change.
+   */
+  private leadership: { readonly term: number; ready: boolean } | undefined
+  /** The position in the current pass over the machine's effects. It also reaches effects that are added meanwhile. */
+  private pass: Iterator<number> | undefined
+
+  /** The IDs of the effects that are being performed or recorded. */
   private readonly begun = new Set<number>()
-  /** Performed here, and not recorded in the log yet. */
+  /** The calls of `perform` in progress, by the effect's ID, oldest first. */
+  private readonly calls = new Map<number, Call>()
+  /** The IDs of the effects that were performed here, but are not recorded in the log yet. */
   private readonly performed = new Set<number>()
+
   /** How often each effect has failed under the current leadership. */
   private readonly failureCounts = new Map<number, number>()
-  /** For each length of a pause, `until` maps the IDs of its effects to the times of their retries, earliest first. */
-  private readonly paused = pausesMs.map((pause) => ({ pause, until: new Map<number, number>() }))
-  /** The rest of the current pass over the machine's effects. It includes those that are added meanwhile. */
-  private pass: Iterator<number> | undefined
-  /** By the effect's ID, oldest first. */
-  private readonly calls = new Map<number, Call>()
-  /** When the calls count as blocking, unless another one begins first. */
-  private blockedAt = Infinity
   /**
-   * The recent failures. Until `failuresEnd`, each counts as a call in progress, which slows retries during an outage.
+   * One queue for each length of pause. `retryTimes` maps an effect's ID to the time of its retry. All effects in a
+   * queue wait equally long, so its first entry is always the next one that is due.
    */
-  private failures = 0
-  private failuresEnd = 0
+  private readonly pauseQueues = pausesMs.map((pause) => ({ pause, retryTimes: new Map<number, number>() }))
+  /** A failed call keeps occupying its place in `concurrency` for a moment, which slows retries during an outage. */
+  private recentFailures = 0
+  /** When `recentFailures` is reset to 0. */
+  private recentFailuresExpireAt = 0
+
+  /** If no new call begins by this time, the calls in progress count as blocking the other effects. */
+  private blockedAt = Infinity
   /** When `beginMore` must yield to the event loop. */
   private sliceEnd = 0
-  /** Whatever was due at this time has been dealt with. */
+  /** When `advance` last ran. Whatever was due by then has been dealt with, and needs no alarm. */
   private advancedAt = 0
-  /** The current leadership. `ready` is set once earlier leaders' work is known. */
-  private leadership: { readonly term: number; ready: boolean } | undefined
 
   constructor(parts: EffectsParts<Effect>) {
     this.parts = parts
@@ -96,22 +107,22 @@ export class Effects<Effect> {
     signals.statusChanged.on(this.alarm.soon)
 
     signals.applied.on(() => {
-      if (machine.lastEffect === this.lastSeen) return
-      this.lastSeen = machine.lastEffect
+      if (machine.lastEffect === this.lastSeenId) return
+      this.lastSeenId = machine.lastEffect
       if (member.status.leading) this.alarm.soon()
     })
     state.changed.on(() => {
       // The listeners of an abort are the user's code, which must not run inside the member.
-      if (state.isDoubted || state.name === 'stopped') queueMicrotask(() => this.end())
+      if (state.isDoubted || state.name === 'stopped') queueMicrotask(() => this.endLeadership())
       else this.alarm.soon()
     })
   }
 
-  /** Starts the pending effects. */
+  /** Does whatever is due: notices a change of leadership, expires slow calls, and begins pending effects. */
   private advance(): void {
     const { member, machine, state } = this.parts
     this.advancedAt = member.now()
-    if (!this.leads) this.end()
+    if (!this.isStillLeading) this.endLeadership()
     this.expireCalls()
 
     const { leading, term } = member.status
@@ -119,30 +130,32 @@ export class Effects<Effect> {
 
     if (this.leadership === undefined) {
       this.leadership = { term, ready: false }
-      void this.prepare(this.leadership)
+      void this.catchUp(this.leadership)
     }
 
-    if (member.now() >= this.failuresEnd) this.failures = 0
+    if (member.now() >= this.recentFailuresExpireAt) this.recentFailures = 0
     this.pass ??= machine.effects.keys()
     this.sliceEnd = member.now() + sliceMs
     this.reportIfBlocked()
     this.beginMore()
   }
 
-  /** Sets the alarm for the next timeout or retry. Anything else that lets an effect begin wakes this part by itself. */
+  /** Sets the alarm for the next deadline. Other reasons to continue, such as a call's end, need no alarm. */
   private setAlarm(): void {
     const { timeout } = this.parts
     const [oldestCall] = this.calls.values()
-    const retries = this.paused.map(({ until }) => until.values().next().value ?? Infinity)
+    const nextTimeout = (oldestCall?.began ?? Infinity) + timeout
+    const nextRetries = this.pauseQueues.map(({ retryTimes }) => retryTimes.values().next().value ?? Infinity)
 
-    const times = [(oldestCall?.began ?? Infinity) + timeout, this.blockedAt, this.failuresEnd, ...retries]
-    this.alarm.at(Math.min(...times.filter((time) => time > this.advancedAt)))
+    const deadlines = [nextTimeout, this.blockedAt, this.recentFailuresExpireAt, ...nextRetries]
+    this.alarm.at(Math.min(...deadlines.filter((time) => time > this.advancedAt)))
   }
 
   /** Fails and aborts the calls that have exceeded their timeout. */
   private expireCalls(): void {
     const { member, timeout } = this.parts
     for (const call of this.calls.values()) {
+      // The oldest call comes first, so if this one still has time, all the others do.
       if (member.now() - call.began < timeout) return
 
       const error = new DOMException(
@@ -154,6 +167,7 @@ export class Effects<Effect> {
     }
   }
 
+  /** Warns once if slow calls have occupied all of `concurrency` for a long time, while other effects are waiting. */
   private reportIfBlocked(): void {
     const { member, machine, concurrency, log, events } = this.parts
     const waiting = machine.effects.size - this.begun.size
@@ -169,15 +183,16 @@ export class Effects<Effect> {
   }
 
   /** Whether this member still leads in the term of `leadership`. */
-  private get leads(): boolean {
+  private get isStillLeading(): boolean {
     const { leading, term } = this.parts.member.status
     return leading && this.leadership?.term === term
   }
 
   /**
-   * Makes the leadership ready with a linearizable read, after which all that earlier leaders recorded is applied here.
+   * A new leader may not have applied all that earlier leaders recorded, and would perform those effects again. So it
+   * first waits for a linearizable read, which completes only when it has caught up. If that fails, `advance` retries.
    */
-  private async prepare(leadership: { ready: boolean }): Promise<void> {
+  private async catchUp(leadership: { ready: boolean }): Promise<void> {
     const read = await this.parts.member.read(() => undefined)
     if (!isError(read)) {
       leadership.ready = true
@@ -205,19 +220,19 @@ export class Effects<Effect> {
 
   private get mayBegin(): boolean {
     const { state, concurrency } = this.parts
-    const hasCapacity = this.calls.size + this.failures < concurrency && this.begun.size < unrecordedMax
-    return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.leads
+    const hasCapacity = this.calls.size + this.recentFailures < concurrency && this.begun.size < unrecordedMax
+    return hasCapacity && state.allows.leaderWork && this.leadership?.ready === true && this.isStillLeading
   }
 
   /** Takes an effect whose pause has ended, if there is one. */
   private nextRetry(now: number): number | undefined {
-    for (const { until } of this.paused) {
-      if (until.size === 0) continue
-      const [earliest] = until
+    for (const { retryTimes } of this.pauseQueues) {
+      if (retryTimes.size === 0) continue
+      const [earliest] = retryTimes
       const [id, retryAt] = present(earliest, 'the map is not empty')
       if (retryAt > now) continue
 
-      until.delete(id)
+      retryTimes.delete(id)
       return id
     }
     return undefined
@@ -225,14 +240,16 @@ export class Effects<Effect> {
 
   /** Continues the pass to the next effect that is neither in progress nor paused. */
   private nextInPass(): number | undefined {
-    for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next())
-      if (!this.begun.has(next.value) && !this.failureCounts.has(next.value)) return next.value
+    for (let next = this.pass?.next(); next?.done === false; next = this.pass?.next()) {
+      const id = next.value
+      if (!this.begun.has(id) && !this.failureCounts.has(id)) return id
+    }
 
     this.pass = undefined
     return undefined
   }
 
-  /** Performs an effect, unless only its record is missing, and records it as done. */
+  /** Performs an effect, and records it as done. If only the recording failed last time, only that is repeated. */
   private async begin(id: number, effect: Effect): Promise<void> {
     const { leadership } = this
     this.begun.add(id)
@@ -249,7 +266,8 @@ export class Effects<Effect> {
     }
     this.begun.delete(id)
 
-    // If the leadership has changed, its pass has skipped this effect, which was still running. Begin another pass.
+    // If a new leadership has begun meanwhile, its pass has skipped this effect as being in progress. The alarm starts
+    // another pass, which finds the effect if it is still not done.
     if (this.leadership !== leadership) this.alarm.soon()
     this.beginMore()
   }
@@ -259,10 +277,10 @@ export class Effects<Effect> {
     const attempts = (this.failureCounts.get(id) ?? 0) + 1
     this.failureCounts.set(id, attempts)
 
-    const { pause, until } = present(this.paused[attempts - 1] ?? this.paused.at(-1), 'there are pauses')
-    until.set(id, member.now() + pause)
+    const { pause, retryTimes } = present(this.pauseQueues[attempts - 1] ?? this.pauseQueues.at(-1), 'there are pauses')
+    retryTimes.set(id, member.now() + pause)
 
-    if (attempts >= reportedFailure)
+    if (attempts >= failuresBeforeReport)
       events.report({ type: 'effect-failing', id, effect: structuredClone(effect), attempts, error })
   }
 
@@ -271,7 +289,7 @@ export class Effects<Effect> {
     this.failureCounts.delete(id)
   }
 
-  /** The next effect starts as soon as this one is performed, and does not wait for its record. */
+  /** Waits until `perform` has finished or timed out. Then begins the next effect, without waiting for the record. */
   private async performOne(id: number, effect: Effect): Promise<void> {
     const began = this.parts.member.now()
     const abort = new AbortController()
@@ -280,10 +298,11 @@ export class Effects<Effect> {
     try {
       await new Promise<void>((resolve, fail) => {
         this.calls.set(id, { began, abort, fail })
-        this.call(id, effect, abort).then(resolve, fail)
+        this.callPerform(id, effect, abort).then(resolve, fail)
       })
     } catch (error) {
-      // A timeout does not count, so that a waiting effect takes the free place at once, before this one's retry can.
+      // An aborted call, as after a timeout, does not count. Its place is thus free at once, and a waiting effect takes
+      // it before the retry of this slow one can.
       if (!abort.signal.aborted) this.countFailure()
       throw error
     } finally {
@@ -294,12 +313,15 @@ export class Effects<Effect> {
   }
 
   private countFailure(): void {
-    if (this.failures === 0) this.failuresEnd = this.parts.member.now() + retryMs
-    this.failures++
+    if (this.recentFailures === 0) this.recentFailuresExpireAt = this.parts.member.now() + retryMs
+    this.recentFailures++
   }
 
-  /** A call that succeeds after its timeout still counts, or a slow effect would be repeated forever. */
-  private async call(id: number, effect: Effect, abort: AbortController): Promise<void> {
+  /**
+   * Calls the user's `perform`, and notes its success. A success counts even if it comes after the timeout, because an
+   * effect that is always slow would otherwise be repeated forever.
+   */
+  private async callPerform(id: number, effect: Effect, abort: AbortController): Promise<void> {
     const details = {
       id,
       // A getter, because Node.js creates the signal on first use, and that costs more than the rest of an effect.
@@ -313,23 +335,27 @@ export class Effects<Effect> {
   }
 
   /**
-   * Records the effect as done, even if leadership was lost, so that the new leader need not repeat it. Throws
-   * immediate rejections, such as a full disk, because retrying them without a pause would be a busy loop.
+   * Records in the log that an effect is done. It does so even after a loss of leadership, so that the new leader need
+   * not repeat the effect. It retries until it succeeds or the member stops.
    */
   private async record(id: number): Promise<void> {
     for (;;) {
       const recorded = await this.parts.member.submit({ type: 'performed', effect: id })
-      if (!isError(recorded) || recorded.detail.code === 'stopping') return
-      if (recorded.detail.code === 'no-space' || recorded.detail.code === 'overloaded') throw recorded
+      if (!isError(recorded)) return
+
+      const { code } = recorded.detail
+      if (code === 'stopping') return
+      // These failures come back immediately, so retrying here would be a busy loop. The caller pauses the effect.
+      if (code === 'no-space' || code === 'overloaded') throw recorded
     }
   }
 
   /** Called when this member loses leadership, stops, or finds that its state may be wrong. */
-  private end(): void {
+  private endLeadership(): void {
     if (this.leadership === undefined) return
 
     for (const { abort } of this.calls.values()) abort.abort()
-    for (const { until } of this.paused) until.clear()
+    for (const { retryTimes } of this.pauseQueues) retryTimes.clear()
     this.failureCounts.clear()
     this.leadership = undefined
     this.pass = undefined

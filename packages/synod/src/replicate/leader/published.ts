@@ -1,6 +1,10 @@
 /**
- * What members publish in their metadata for the leader's work: the commands that their code declares, where those run,
- * and their `keyRetention`. Each is a _feature_, which is a short text such as `key-retention:86400000`.
+ * Each member publishes facts about itself in the cluster's membership, as short texts called _features_, such as
+ * `key-retention:86400000`. This module writes and reads the features that the leader needs for its work:
+ *
+ * - whether a member's commands are meant to run only on the leader
+ * - for how long a member wants idempotency keys to be kept (its option `keyRetention`)
+ * - which commands a member's code declares
  *
  * @module
  */
@@ -17,7 +21,7 @@ export function retentionFeature(keyRetention: number): string {
   return retentionPrefix + String(keyRetention)
 }
 
-/** Returns undefined if no member has published its setting. */
+/** Returns the longest `keyRetention` of any member, or undefined if no member has published its setting. */
 export function longestRetention(membership: Membership): number | undefined {
   const settings = membersOf(membership)
     .flatMap((member) => readContact(membership.contacts[member]).features)
@@ -27,19 +31,28 @@ export function longestRetention(membership: Membership): number | undefined {
   return settings.length === 0 ? undefined : Math.max(...settings)
 }
 
-/** The feature with a checksum of the names of a version's commands. A version with an `apply` has no names. */
+/**
+ * Returns the feature that tells which commands the code declares for one version of the machine. It has only a
+ * checksum of their names. A version that has a single `apply` function, instead of named commands, counts as having no
+ * names.
+ */
 export function commandsFeature(code: MachineCode, version: number): string {
   const names = handlersOf(code.machine)?.at(version)?.commands.keys() ?? []
-  const sum = hashOf(0, JSON.stringify([...names].toSorted())) >>> 0
-  return `commands:${version}:${sum}`
+  const sortedNames = JSON.stringify([...names].toSorted())
+
+  // The hash starts from 0, and `>>> 0` makes the result unsigned.
+  const checksum = hashOf(0, sortedNames) >>> 0
+  return `commands:${version}:${checksum}`
 }
 
-/** Returns the members that have started with other commands for this version than `code` has. */
+/** Returns the members whose commands for this version differ from those of `code`, or are not published. */
 export function membersWithOtherCommands(membership: Membership, code: MachineCode, version: number): NodeId[] {
   const own = commandsFeature(code, version)
   return membersOf(membership).filter((member) => {
     const { disk, features } = readContact(membership.contacts[member])
-    // A member publishes the ID of its disk when it first starts.
-    return disk !== undefined && !features.includes(own)
+
+    // Nothing is known about a member that has never started. It has not even published the ID of its disk.
+    const hasStarted = disk !== undefined
+    return hasStarted && !features.includes(own)
   })
 }

@@ -22,24 +22,30 @@ interface TimersParts {
   readonly log: Logger
 }
 
-/** Limits on the number of timers in flight. */
-const batch = { min: 8, max: 1024 }
-/** A batch shrinks if it takes this much longer than the fastest one, since callers' commands wait behind it. */
-const delayMs = 25
-/** An alarm follows the monotonic clock, so the leader checks this often whether its wall clock has jumped. */
+/** Due timers are fired in batches, whose size adapts within these limits. */
+const batchSize = { min: 8, max: 1024 }
+/**
+ * Callers' commands wait behind a batch. So if a batch takes this much longer than the fastest, the next is smaller.
+ */
+const toleratedDelayMs = 25
+/** Timers follow the wall clock, which can jump without affecting an alarm. So the leader wakes at least this often. */
 const sleepMaxMs = 1000
 
 /**
- * Lets the leader fire the timers that are due. Before that, it suspends the timers whose command its code lacks, and
- * resumes those whose command all members have. In the replicated state, a suspended timer is `waiting`, and one that
- * fires at its time is `pending`.
+ * A command can set a timer, which runs another command later. The timers are part of the replicated state, and this
+ * class makes the leader fire them when they are due.
+ *
+ * A deployment may remove the command that a timer is to run. The leader then _suspends_ the timers with that command,
+ * which moves them from the state's `pending` timers to its `waiting` ones. It _resumes_ them when all members have the
+ * command again. Suspending and resuming always come before firing.
  */
 export class Timers {
   private readonly parts: TimersParts
   private readonly alarm: Alarm
-  private isFiring = false
-  /** The time of the earliest timer when the alarm was last set. */
-  private awaited = Infinity
+  /** Whether an operation to fire, suspend or resume timers is in progress. */
+  private isBusy = false
+  /** The time of the earliest timer when the alarm was last set. Infinity if there was none for this member to fire. */
+  private awaitedTime = Infinity
   /** The machine's version and the number of waiting timers when the alarm was last set. */
   private readonly seen = { version: 0, waiting: 0 }
 
@@ -55,20 +61,21 @@ export class Timers {
     signals.applied.on(() => {
       if (this.hasChanges && this.mayFire) this.alarm.soon()
     })
+    // A member that becomes unreachable may have been the only obstacle to resuming timers.
     signals.healthChanged.on(() => {
       if (machine.system.timers.waiting.size > 0) this.alarm.soon()
     })
     signals.timerDropped.on((name) => {
       this.parts.log.error('too many timers have failed, so the oldest failure was dropped', { name })
     })
-    signals.timerRejected.on(({ name, command, error }) => this.rejected(name, command, error))
+    signals.timerRejected.on(({ name, command, error }) => this.reportRejection(name, command, error))
   }
 
   /** Whether the timers have changed in a way that the alarm does not cover. */
   private get hasChanges(): boolean {
     const { system, version } = this.parts.machine
     const { pending, waiting } = system.timers
-    return pending.firstTime < this.awaited || version !== this.seen.version || waiting.size !== this.seen.waiting
+    return pending.firstTime < this.awaitedTime || version !== this.seen.version || waiting.size !== this.seen.waiting
   }
 
   private get mayFire(): boolean {
@@ -76,32 +83,36 @@ export class Timers {
     return state.allows.leaderWork && member.status.leading
   }
 
+  /** Starts the work that is due, or sets the alarm for the earliest timer. */
   private advance(): void {
     const { machine, clock } = this.parts
-    if (this.isFiring) return
+    if (this.isBusy) return
 
     const { pending, waiting } = machine.system.timers
     this.seen.version = machine.version
     this.seen.waiting = waiting.size
-    this.awaited = this.mayFire ? pending.firstTime : Infinity
+    this.awaitedTime = this.mayFire ? pending.firstTime : Infinity
 
-    if (this.suspendOrResume() !== undefined || this.countDue(1) > 0) {
-      void this.fire()
+    if (this.neededSuspendOrResume() !== undefined || this.countDue(1) > 0) {
+      void this.doDueWork()
       return
     }
-    if (this.awaited === Infinity) return
+    if (this.awaitedTime === Infinity) return
 
-    // There is no estimate while the clock is being checked. The end of that check calls `advance` again.
-    const timeLeft = this.awaited - (clock.estimate() ?? -Infinity)
+    // While the clock is being verified, there is no estimate, and the alarm gets the longest sleep. The end of the
+    // verification calls `advance` anyway.
+    const now = clock.estimate()
+    const timeLeft = now === undefined ? Infinity : this.awaitedTime - now
     this.alarm.after(timeLeft > 0 ? Math.min(timeLeft, sleepMaxMs) : sleepMaxMs)
   }
 
   /** Returns the operation that suspends or resumes timers, if one is needed. */
-  private suspendOrResume(): Operation | undefined {
+  private neededSuspendOrResume(): Operation | undefined {
     const { machine, code } = this.parts
+    // Timers can be suspended only after the Synod upgrade that sets the rule `keptTimers`.
     if (!machine.rules.keptTimers || !this.mayFire) return undefined
 
-    // `declared` is undefined for a machine with an `apply`, which takes any command.
+    // `declared` is undefined if the machine has a single `apply` function, which takes any command.
     const declared = handlersOf(code.machine)?.at(machine.version)?.commands
     const { pendingCommands, waitingCommands } = machine.system.timers
     if (declared !== undefined) {
@@ -113,13 +124,16 @@ export class Timers {
     return command !== undefined && this.allHaveSameCommands() ? { type: 'resumeTimers', command } : undefined
   }
 
-  /** A deployment can bring a command back without a new version. A member that still lacks it would have to stop. */
+  /**
+   * Whether resuming is safe. A deployment can bring a command back without a new version of the machine, one member at
+   * a time. If a timer fired too early, a member that still lacks the command would have to stop.
+   */
   private allHaveSameCommands(): boolean {
     const { member, machine, code } = this.parts
     const { committedMembership } = member.status
     const others = membersWithOtherCommands(committedMembership, code, machine.version)
 
-    // As in a switch of the version, a non-voting member that is gone delays nobody.
+    // A non-voting member that is unreachable does not count, so that it cannot delay the timers forever.
     return others.every((other) => !committedMembership.voters.includes(other) && member.isUnreachable(other))
   }
 
@@ -129,42 +143,49 @@ export class Timers {
     const timers = machine.system.timers.pending
     if (timers.size === 0 || !this.mayFire) return 0
 
-    // The estimate comes first, because `read` may begin a check of the clock, which an idle cluster should not need.
-    if (timers.firstTime > Math.max(machine.clock, clock.estimate() ?? 0) || !clock.read()) return 0
+    // `clock.read()` may start a verification of the clock with the other members, which an idle cluster should not
+    // need. So first use the estimate, which costs nothing. `machine.clock` is the time that the state has reached.
+    const estimatedNow = Math.max(machine.clock, clock.estimate() ?? 0)
+    if (timers.firstTime > estimatedNow || !clock.read()) return 0
+
     return timers.countThrough(Math.max(machine.clock, clock.reading), limit)
   }
 
-  private async fire(): Promise<void> {
-    this.isFiring = true
-    const operation = this.suspendOrResume()
+  /** Suspends or resumes timers if that is needed, and otherwise fires the due ones. */
+  private async doDueWork(): Promise<void> {
+    this.isBusy = true
+    const operation = this.neededSuspendOrResume()
     const hasSucceeded =
       operation === undefined ? await this.fireBatches() : !isError(await this.parts.member.submit(operation))
-    this.isFiring = false
+    this.isBusy = false
 
     if (hasSucceeded) this.alarm.soon()
     else this.alarm.after(retryMs)
   }
 
-  /** Fires the due timers in batches, whose size doubles while they stay fast. Returns false if an operation has failed. */
+  /**
+   * Fires the due timers in batches, whose size doubles while they stay fast. Returns false if an operation has failed.
+   */
   private async fireBatches(): Promise<boolean> {
     const { member, execution } = this.parts
     let fastest = Infinity
 
-    let count = this.countDue(batch.min)
-    while (count > 0 && this.suspendOrResume() === undefined) {
+    let count = this.countDue(batchSize.min)
+    while (count > 0 && this.neededSuspendOrResume() === undefined) {
       const began = member.now()
       const hasFired = await execution.current.fire(count)
       if (!hasFired) return false
 
       const took = member.now() - began
       fastest = Math.min(fastest, took)
-      const next = took > fastest + delayMs ? count >> 1 : 2 * count
-      count = this.countDue(Math.max(batch.min, Math.min(next, batch.max)))
+      const wasSlow = took > fastest + toleratedDelayMs
+      const nextSize = wasSlow ? Math.floor(count / 2) : 2 * count
+      count = this.countDue(Math.max(batchSize.min, Math.min(nextSize, batchSize.max)))
     }
     return true
   }
 
-  private rejected(name: string, command: unknown, error: Rejected): void {
+  private reportRejection(name: string, command: unknown, error: Rejected): void {
     const { machine, log, events } = this.parts
 
     const fate = machine.rules.keptTimers ? 'is kept as failed: see `synod replicate timers`' : 'will not be retried'

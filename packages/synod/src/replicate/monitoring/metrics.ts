@@ -11,25 +11,32 @@ import { nameIn } from '../names.ts'
 import type { Replica } from '../replica.ts'
 import { exposition, type Metric } from './prometheus.ts'
 
-/** The figures that only a real process has. */
+/** The figures that come from files and certificates. A simulated member has none. */
 export interface ProcessFigures {
   readonly counters: { readonly journalSync: Histogram; readonly journalBytes: number }
-  /** In milliseconds since 1970. Undefined without TLS. */
+  /** Returns when the member's certificate expires, in milliseconds since 1970. Returns undefined without TLS. */
   readonly certificateExpiry: () => number | undefined
   /** Returns the size of a file in the data directory, or undefined if it does not exist. */
   sizeOf(file: string): number | undefined
 }
 
+/** What a metric can read its value from. */
 interface Sources {
   readonly replica: Replica
+  /** The replicated state, as far as this member has applied the log. */
   readonly state: Replica['machine']['state']
+  /** The health of all members, as this member sees it. */
   readonly health: ClusterHealth
   readonly figures: ProcessFigures | undefined
 }
 
-type Define = (name: string, help: string, read: Metric<Sources>['read'], label?: string) => Metric<Sources>
+/**
+ * Defines a metric. If `read` returns undefined, the metric is omitted. If it returns a map, each entry becomes a
+ * sample, and the entry's key becomes the value of the label that `label` names.
+ */
+type DefineMetric = (name: string, help: string, read: Metric<Sources>['read'], label?: string) => Metric<Sources>
 
-function ofType(type: Metric<Sources>['type']): Define {
+function ofType(type: Metric<Sources>['type']): DefineMetric {
   return (name, help, read, label) => ({ name: `synod_replicate_${name}`, type, help, read, label })
 }
 
@@ -40,11 +47,10 @@ const histogram = ofType('histogram')
 /** The help texts also appear in docs/reference/metrics.md. */
 export const replicateMetrics: readonly Metric<Sources>[] = [
   gauge('ready', '1 if this member has caught up and reaches a quorum.', ({ replica }) => replica.events.isReady),
-  gauge(
-    'is_leader',
-    '1 if this member is the leader.',
-    ({ replica: { local } }) => local.refusal === undefined && local.status.leading,
-  ),
+  gauge('is_leader', '1 if this member is the leader.', ({ replica: { local } }) => {
+    const isRunning = local.refusal === undefined
+    return isRunning && local.status.leading
+  }),
   counter(
     'leader_changes_total',
     'How often this member learned of a new leader.',
@@ -84,6 +90,7 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     ({ state }) => state.level,
   ),
 
+  // Commands and reads
   histogram(
     'command_duration_seconds',
     'Latency of the successful commands that this member proposed.',
@@ -117,12 +124,14 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     'code',
   ),
 
+  // Members regularly compare checksums of their states. A state that a majority has confirmed is called "shared".
   gauge(
     'last_comparison_timestamp_seconds',
     "When a majority last confirmed this member's state, or 0 if none has since it started. An idle cluster does not compare.",
     ({ replica: { comparison, local, parts } }) => {
       if (comparison.sharedAt === undefined) return 0
 
+      // `sharedAt` is a time of the member's monotonic clock, in milliseconds.
       const monotonicToWallClock = parts.host.wallClock() - local.now()
       return Math.round((monotonicToWallClock + comparison.sharedAt) / 1000)
     },
@@ -133,6 +142,7 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     ({ replica, state }) => state.commands - replica.comparison.sharedCommands,
   ),
 
+  // Effects, timers and idempotency keys. The `length` of a collection is the space that it uses.
   gauge('effects_pending', 'Effects that are not yet recorded as performed.', ({ state }) => state.effects.size),
   gauge('timers_pending', 'Timers that have not fired yet.', ({ state }) => state.system.timers.pending.size),
   gauge(
@@ -166,10 +176,11 @@ export const replicateMetrics: readonly Metric<Sources>[] = [
     'The retention that is in force. Absent until a key is used.',
     ({ state }) => {
       const { retention } = state.system.keys
-      return retention && retention.duration / 1000
+      return retention === undefined ? undefined : retention.duration / 1000
     },
   ),
 
+  // Files and certificates
   histogram(
     'journal_sync_duration_seconds',
     'Duration of journal syncs.',

@@ -13,26 +13,30 @@ interface ChangesParts {
 }
 
 /**
- * Implements `Replicated.changes`.
+ * Implements `Replicated.changes`, which streams the state of the user's machine each time that it changes.
  *
- * Streams a machine's states, but not the history through which a starting member passes. Readers get one state when
- * the member has replayed its own log, another when it has caught up with the cluster, and every state after that.
- * They get none while the state is in doubt.
+ * A starting member passes through many old states, and readers should not see those. So they get:
+ *
+ * 1. one state when the member has replayed the log on its own disk,
+ * 2. another when it has caught up with the cluster, and
+ * 3. every state after that.
+ *
+ * They get nothing while the state may not be read, for example because it may differ from the other members' states.
  */
 export class Changes {
   private readonly parts: ChangesParts
   private readonly feed = new Feed<unknown>()
-  /** Whether readers have been given the state that the replay has restored. */
+  /** Whether step 1 is over: readers have been given the state after the replay, or a later one. */
   private hasShownReplay = false
 
   constructor(parts: ChangesParts) {
     this.parts = parts
 
     const { state, signals } = parts
-    signals.changed.on(() => this.changed())
-    signals.opened.on(() => this.refresh())
-    signals.statusChanged.on(() => this.refresh())
-    state.changed.on(() => this.refresh())
+    signals.changed.on(() => this.publishOrSkip())
+    signals.opened.on(() => this.catchUpReaders())
+    signals.statusChanged.on(() => this.catchUpReaders())
+    state.changed.on(() => this.catchUpReaders())
   }
 
   private get isReadable(): boolean {
@@ -40,29 +44,29 @@ export class Changes {
     return state.allows.localReads && !machine.awaitsMigration
   }
 
-  /** Whether the member has passed through its history, and its state is in no doubt. */
+  /** Whether the state is readable, and the member has caught up. A new cluster has nothing to catch up with. */
   private get isCurrent(): boolean {
     const { state, member } = this.parts
     return this.isReadable && (state.name !== 'catchingUp' || member.isNewCluster)
   }
 
+  /** Whether the state is readable, and the member has restored the data on its own disk. */
   private get hasReplayed(): boolean {
     return this.isReadable && this.parts.replay.hasRestoredData
   }
 
   private readonly currentState = (): unknown => this.parts.machine.storage.state
 
-  private changed(): void {
+  /** Called after each change of the machine's state. The feed remembers which readers have missed a skipped state. */
+  private publishOrSkip(): void {
     if (this.isCurrent) this.feed.add(this.currentState())
     else this.feed.skip()
   }
 
-  /**
-   * Gives the current state to the readers that have missed it: once after the replay, and when the member is current.
-   */
-  private refresh(): void {
-    const showsReplay = this.hasReplayed && !this.hasShownReplay
-    if (!this.isCurrent && !showsReplay) return
+  /** Gives the current state to the readers that have missed it, at the moments of steps 1 and 2. */
+  private catchUpReaders(): void {
+    const hasJustReplayed = this.hasReplayed && !this.hasShownReplay
+    if (!this.isCurrent && !hasJustReplayed) return
 
     this.hasShownReplay = true
     this.feed.refresh(this.currentState)
@@ -73,7 +77,9 @@ export class Changes {
     this.feed.end(why)
   }
 
+  /** Opens a stream, which `signal` ends. It begins with the current state, if that may be shown already. */
   from(signal: AbortSignal | undefined): AsyncGenerator<unknown, void, void> {
-    return this.feed.from(() => (this.isCurrent || this.hasReplayed ? [this.currentState()] : []), signal)
+    const firstStates = (): unknown[] => (this.isCurrent || this.hasReplayed ? [this.currentState()] : [])
+    return this.feed.from(firstStates, signal)
   }
 }

@@ -1,9 +1,11 @@
 import { interruptible } from '../../core/index.ts'
 
 /**
- * Returns a stream that `return()` and `throw()` end at once.
+ * Opens a stream that its reader can leave at once, even while the stream waits for its next item. With a plain async
+ * generator, `return()` and `throw()` would have to wait for that item.
  *
- * `open` is called now. Its generator must finish when `closed` is aborted, which also happens when `signal` is.
+ * `open` is called immediately, and creates the underlying generator. That generator must finish when the signal
+ * `closed` is aborted, which happens when the reader leaves, or when the caller's own `signal` is aborted.
  */
 export function closable<Item>(
   signal: AbortSignal | undefined,
@@ -17,9 +19,12 @@ export function closable<Item>(
   if (signal?.aborted === true) close()
   else signal?.addEventListener('abort', close)
 
-  return interruptible(closeAfter(open(controller.signal), close), close)
+  const items = closeAfter(open(controller.signal), close)
+  // `interruptible` makes `return()` and `throw()` call `close` first.
+  return interruptible(items, close)
 }
 
+/** Yields the items, and calls `close` however they end, so that no listener stays on the caller's signal. */
 async function* closeAfter<Item>(
   items: AsyncGenerator<Item, void, void>,
   close: () => void,

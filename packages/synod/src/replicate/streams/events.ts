@@ -22,26 +22,31 @@ interface EventsParts {
   readonly signals: Signals
 }
 
+/** Whether this member can serve calls, as an event: `ready`, `quorum-lost` or `unhealthy`. */
 type Condition = Exclude<ReplicatedEvent, { type: 'leader' }>
 
 /**
- * Implements `Replicated.events` and `Replicated.ready`. It turns changes of the replica's state, and of its member's
- * leader and health, into events. A _condition_ is the last `ready`, `quorum-lost` or `unhealthy` event.
+ * Implements `Replicated.events` and `Replicated.ready`. Whenever something may have changed, `update` looks at the
+ * member's leader, state and health, and emits an event for each difference from what it has reported before.
  */
 export class Events {
   private readonly parts: EventsParts
   private readonly alarm: Alarm
+  /** For ordinary readers, who get only the leader and the condition. */
   private readonly feed = new Feed<ReplicatedEvent>()
   /** For the readers that have asked for all events. */
   private readonly fullFeed = new Feed<ClusterEvent>()
-  /** The events that describe the cluster's current state, by their JSON text. */
-  private current = new Map<string, ClusterEvent>()
+  /** The last reported events about the cluster's health and version. The keys are their JSON texts, for comparison. */
+  private clusterFacts = new Map<string, ClusterEvent>()
   private leader: NodeId | undefined
   /** Undefined while the member starts, and once it has stopped. */
   private condition: Condition | undefined
   /**
-   * The first commit index that a quorum has confirmed after it was lost, or undefined until then. The member is ready
-   * again once it has applied that index. It is 0 until the quorum is first lost.
+   * After a loss of the quorum, the member must apply the log up to this index before it is ready again. The value is:
+   *
+   * - 0 as long as the quorum has never been lost
+   * - undefined while the quorum is lost
+   * - afterwards, the first commit index that a quorum has confirmed again
    */
   private readyAtIndex: Index | undefined = 0
   private hasEnded = false
@@ -53,6 +58,8 @@ export class Events {
     const { state, signals } = parts
     const { statusChanged, healthChanged, migrated } = signals
     for (const signal of [state.changed, statusChanged, healthChanged, migrated]) signal.on(this.alarm.soon)
+
+    // No signal announces that the member has caught up after a lost quorum, so check after each of its steps.
     signals.ticked.on(() => {
       if (this.condition?.type === 'quorum-lost') this.alarm.soon()
     })
@@ -95,21 +102,22 @@ export class Events {
     if (condition !== undefined && condition.type !== this.condition?.type) this.add(condition)
     this.condition = condition ?? this.condition
 
-    // A member that is still catching up passes through old versions, which are not reported.
-    const isVersionCurrent = this.condition !== undefined || this.awaitsMigration
-    this.follow([this.tolerance(), ...(isVersionCurrent ? versionSwitch.events : [])])
+    // A member that is still catching up passes through old versions of the machine, which must not be reported.
+    const hasCaughtUp = this.condition !== undefined || this.awaitsMigration
+    this.reportChangedFacts([this.toleranceEvent(), ...(hasCaughtUp ? versionSwitch.events : [])])
   }
 
+  /** Passes an event to all readers. */
   private add(event: ReplicatedEvent): void {
     this.feed.add(event)
     this.fullFeed.add(event)
   }
 
-  /** Replaces the events that describe the cluster's state, and reports those that are new. */
-  private follow(events: readonly ClusterEvent[]): void {
-    const before = this.current
-    this.current = new Map(events.map((event) => [JSON.stringify(event), event]))
-    for (const [text, event] of this.current) if (!before.has(text)) this.report(event)
+  /** Takes the events that describe the cluster now, and reports those that were not among them last time. */
+  private reportChangedFacts(events: readonly ClusterEvent[]): void {
+    const before = this.clusterFacts
+    this.clusterFacts = new Map(events.map((event) => [JSON.stringify(event), event]))
+    for (const [text, event] of this.clusterFacts) if (!before.has(text)) this.report(event)
   }
 
   /** Passes an event to the readers that have asked for all. */
@@ -117,7 +125,7 @@ export class Events {
     this.fullFeed.add(event)
   }
 
-  private tolerance(): ClusterEvent {
+  private toleranceEvent(): ClusterEvent {
     const { tolerance: failures, members } = this.parts.watched.health.view()
     const unhealthy = members
       .filter(({ condition }) => !isHealthy(condition))
@@ -132,18 +140,25 @@ export class Events {
     if (health.own.isQuorumLost) return { type: 'quorum-lost' }
     if (health.own.problem !== undefined) return { type: 'unhealthy', reason: health.own.problem }
 
-    const unconfirmed = (): Condition => ({ type: 'unhealthy', reason: transitions.obstacle ?? state.name })
+    const inDoubt = (): Condition => ({ type: 'unhealthy', reason: transitions.obstacle ?? state.name })
     switch (state.name) {
+      // This member's data differs from that of other members.
       case 'disputed':
       case 'repairing':
-        return unconfirmed()
+        return inDoubt()
+
+      // The member waits for others to confirm its data. Directly after a start, that is just a part of catching up.
       case 'comparing':
-        // After a start, this is a part of catching up.
-        return this.condition === undefined ? undefined : unconfirmed()
-      case 'serving':
-        // Whoever waits for `ready` before stopping the next member counts on this one's vote.
-        return isHealthy(health.condition) && applied >= (this.readyAtIndex ?? Infinity) ? { type: 'ready' } : undefined
-      // An upgrade takes a moment and happens on all members at once, so it must not take them all out of service.
+        return this.condition === undefined ? undefined : inDoubt()
+
+      // In a rolling restart, the operator stops the next member as soon as this one is `ready`. The cluster then
+      // depends on this member's vote, so serving is not enough: the member must also be healthy and up to date.
+      case 'serving': {
+        const isUpToDate = this.readyAtIndex !== undefined && applied >= this.readyAtIndex
+        return isHealthy(health.condition) && isUpToDate ? { type: 'ready' } : undefined
+      }
+
+      // All members await an upgrade at the same moment. Reporting that would take them all out of service at once.
       case 'awaitingUpgrade':
       case 'catchingUp':
       case 'closing':
@@ -161,7 +176,7 @@ export class Events {
     this.hasEnded = true
     this.condition = undefined
     this.leader = undefined
-    this.current.clear()
+    this.clusterFacts.clear()
   }
 
   /** Ends the streams. If `why` is set, they end with an error. */
@@ -171,12 +186,14 @@ export class Events {
     this.fullFeed.end(why)
   }
 
+  /** Opens a stream of the events about the leader and this member's condition. */
   from(signal: AbortSignal | undefined): AsyncGenerator<ReplicatedEvent, void, void> {
     return this.feed.from(() => this.initialEvents(), signal)
   }
 
+  /** Opens a stream of all events. */
   all(signal: AbortSignal | undefined): AsyncGenerator<ClusterEvent, void, void> {
-    return this.fullFeed.from(() => [...this.initialEvents(), ...this.current.values()], signal)
+    return this.fullFeed.from(() => [...this.initialEvents(), ...this.clusterFacts.values()], signal)
   }
 
   /** What a new reader gets first: the current leader and condition, if they are known. */

@@ -10,7 +10,9 @@ import { closable } from './closable.ts'
 
 /** Options for `subscribe`. */
 export interface SubscribeOptions {
-  /** The position of an event or a read, from any member. The events after it are delivered. Default: the current one. */
+  /**
+   * The position of an event or a read, from any member. The events after it are delivered. Default: the current one.
+   */
   readonly after?: string | undefined
   /** Ends the subscription. */
   readonly signal?: AbortSignal | undefined
@@ -36,47 +38,53 @@ interface SubscriptionsParts {
 const sliceMs = 25
 
 /**
- * Implements `subscribe` on a member, for its own callers and for its clients. The replicated state keeps the recent
- * events, so a subscriber is only a position among them, and nothing is buffered for it.
+ * Implements `subscribe`, which streams the events that commands emit. It serves this member's own callers and its
+ * remote clients.
+ *
+ * The replicated state keeps the recent events, and each has a _position_, a string that orders it. So nothing is
+ * buffered for a subscriber. It only remembers its position, and reads the later events from the state.
  */
 export class Subscriptions {
   private readonly parts: SubscriptionsParts
-  /** The checks of the pending `until` calls. Each is called after every change, until it removes itself. */
+  /** One function for each `waitUntil` in progress. It is called after every change, to check the awaited condition. */
   private readonly waits = new Set<() => void>()
   /** Set by `end`. `why` is undefined after an orderly end. */
   private ended: { readonly why: string | undefined } | undefined
-  /** The subscriptions that wait for their first position. */
+  /** The subscriptions that wait for their first position, as the functions that resolve their promises. */
   private readonly starting: ((position: string | Failure) => void)[] = []
   private readonly alarm: Alarm
 
   constructor(parts: SubscriptionsParts) {
     this.parts = parts
-    // The waits must also end after the member has stopped.
+    // This alarm belongs to the host and not to the member, because it must still ring after the member has stopped.
     this.alarm = new Alarm(parts.host, () => {
       for (const wait of this.waits) wait()
     })
 
     const { state, signals } = parts
-    signals.emitted.on(() => this.changed())
-    signals.replaced.on(() => this.changed())
+    signals.emitted.on(() => this.recheckWaits())
+    signals.replaced.on(() => this.recheckWaits())
     signals.opened.on(() => this.stateChanged())
     state.changed.on(() => this.stateChanged())
   }
 
-  private changed(): void {
+  private recheckWaits(): void {
     if (this.waits.size > 0) this.alarm.soon()
   }
 
-  /** The position is taken before any waiting command is sent, so a subscriber misses none of their events. */
+  /**
+   * Gives the waiting subscriptions their first position, if there is one now. This happens synchronously, before any
+   * command that has also been waiting is sent, so the subscribers miss none of those commands' events.
+   */
   private stateChanged(): void {
     const position = this.startingPosition()
     if (position !== undefined) for (const start of this.starting.splice(0)) start(position)
-    this.changed()
+    this.recheckWaits()
   }
 
   /**
-   * Returns the current position, or the failure if the member has stopped. Returns undefined, so that the subscription
-   * waits, while the member passes through its history or its state is in doubt.
+   * Returns the position at which a new subscription begins, or a failure if the member has stopped. Returns undefined
+   * if the subscription must wait, because the member is still catching up, or its state may not be read.
    */
   private startingPosition(): string | Failure | undefined {
     const { member, machine, state } = this.parts
@@ -87,7 +95,7 @@ export class Subscriptions {
   /** Ends the streams. If `why` is set, they end with an error. */
   end(why: string | undefined): void {
     this.ended ??= { why }
-    this.changed()
+    this.recheckWaits()
   }
 
   /** Returns the position at which a subscription without `after` begins. Throws `Rejected` if the member stops. */
@@ -97,7 +105,10 @@ export class Subscriptions {
     return position
   }
 
-  /** The starting position is taken now, not when the caller first asks for an event. */
+  /**
+   * Opens a subscription. Its starting position is taken now, and not when the caller first asks for an event.
+   * `decode` turns the stored text of an event into the value to deliver.
+   */
   from(
     { after, signal }: SubscribeOptions = {},
     decode: (text: string) => unknown = decodeValue,
@@ -106,23 +117,24 @@ export class Subscriptions {
       throw new Rejected('`after` must be the position of an event or a read', { code: 'position-unknown' })
 
     const start = after === undefined ? this.currentPosition() : Promise.resolve(after)
-    return closable(signal, (closed) => this.follow(start, closed, decode))
+    return closable(signal, (closed) => this.streamEvents(start, closed, decode))
   }
 
   private async currentPosition(): Promise<string | Failure> {
     return this.startingPosition() ?? new Promise((resolve) => this.starting.push(resolve))
   }
 
-  private async *follow(
+  private async *streamEvents(
     start: Promise<string | Failure>,
     signal: AbortSignal | undefined,
     decode: (text: string) => unknown,
   ): AsyncGenerator<Emitted<unknown>, void, void> {
     const { member, machine } = this.parts
     const first = await abortable(start, signal)
-    // There is no position only if the signal was aborted or the member has stopped, and the loop is then skipped.
+    // `first` is a failure only if the signal was aborted or the member has stopped. The loop below does not run then,
+    // so the empty position is never used.
     let position = typeof first === 'string' ? first : ''
-    let pausedAt = member.now()
+    let sliceBegan = member.now()
 
     while (!this.isOver(signal)) {
       for (const next of await this.eventsAfter(position, signal)) {
@@ -131,15 +143,16 @@ export class Subscriptions {
         yield { position, event: decode(next.text) }
       }
 
-      // A backlog needs no waiting, so give the event loop a turn after each time slice.
+      // A subscriber that is behind never has to wait for events, so it would keep the event loop to itself. Make it
+      // pause after each time slice.
       const hasBacklog = machine.position !== position
-      if (hasBacklog && member.now() - pausedAt < sliceMs) continue
+      if (hasBacklog && member.now() - sliceBegan < sliceMs) continue
       if (hasBacklog) await this.sleep(0, signal)
-      pausedAt = member.now()
+      sliceBegan = member.now()
     }
 
-    // If the member has stopped, wait for `end`, which tells whether that is an error.
-    await this.until(() => false, signal)
+    // If the member has stopped, only the call of `end` tells whether the stream ends with an error.
+    await this.waitForEnd(signal)
     if (signal?.aborted !== true && this.ended?.why !== undefined)
       throw new Rejected(this.ended.why, { code: 'stopping' })
   }
@@ -151,22 +164,26 @@ export class Subscriptions {
   /** Waits for the next few events. Returns none if the subscription is over, or the state is in doubt. */
   private async eventsAfter(position: string, signal: AbortSignal | undefined): Promise<readonly LoggedEvent[]> {
     const { machine, state } = this.parts
-    await this.until(() => machine.position !== position && state.allows.localReads, signal)
+    await this.waitUntil(() => machine.position !== position && state.allows.localReads, signal)
 
     let events = machine.system.events.after(position)
     if (events === 'ahead') {
-      // The position may come from a member that has applied more than this one.
-      await abortable(this.caughtUp(signal), signal)
+      // The position is ahead of this member's state. It may come from a member that has applied more of the log.
+      await abortable(this.catchUp(signal), signal)
       events = machine.system.events.after(position)
     }
 
     if (this.isOver(signal) || !state.allows.localReads) return []
-    if (typeof events === 'string') throw events === 'expired' ? expired(position) : unknown(position)
+    if (events === 'expired') throw expiredPosition(position)
+    if (typeof events === 'string') throw unknownPosition(position)
     return events
   }
 
-  /** Returns the position at a linearizable read. It waits for a quorum until the subscription is over. */
-  private async caughtUp(signal: AbortSignal | undefined): Promise<string | Failure> {
+  /**
+   * Catches up with the cluster through a linearizable read, and returns the position then. Without a quorum, it keeps
+   * trying until the subscription is over.
+   */
+  private async catchUp(signal: AbortSignal | undefined): Promise<string | Failure> {
     const { member, machine } = this.parts
     for (;;) {
       const read = await member.read(() => machine.position)
@@ -180,15 +197,20 @@ export class Subscriptions {
     let hasRung = false
     const cancel = this.parts.host.startTimer(delay, () => {
       hasRung = true
-      this.changed()
+      this.recheckWaits()
     })
 
-    await this.until(() => hasRung, signal)
+    await this.waitUntil(() => hasRung, signal)
     cancel()
   }
 
-  /** Also resolves when the signal is aborted or the streams end. */
-  private async until(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+  /** Waits until the signal is aborted or the streams end. There is no other condition to wait for. */
+  private waitForEnd(signal: AbortSignal | undefined): Promise<void> {
+    return this.waitUntil(() => false, signal)
+  }
+
+  /** Waits until the condition holds, the signal is aborted, or the streams end. */
+  private async waitUntil(condition: () => boolean, signal: AbortSignal | undefined): Promise<void> {
     const isDone = (): boolean => condition() || signal?.aborted === true || this.ended !== undefined
     if (isDone()) return
 
@@ -207,13 +229,13 @@ export class Subscriptions {
 
 const remedy = 'read the state again, and subscribe after the position of that read'
 
-function expired(position: string): Rejected {
+function expiredPosition(position: string): Rejected {
   return new Rejected(`the events after position ${position} are no longer kept: ${remedy}`, {
     code: 'position-expired',
   })
 }
 
-function unknown(position: string): Rejected {
+function unknownPosition(position: string): Rejected {
   return new Rejected(
     `position ${position} belongs to another cluster, or to events that were lost in a restore from a backup: ${remedy}`,
     { code: 'position-unknown' },

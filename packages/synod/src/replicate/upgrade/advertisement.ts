@@ -10,18 +10,22 @@ interface AdvertisementParts {
   readonly member: Pick<LocalMember, 'self' | 'status' | 'alarm' | 'enter' | 'publish'>
   readonly signals: Signals
   readonly code: MachineCode
+  /** The rest of this member's metadata, which is published unchanged. */
   readonly description: Omit<MemberDescription, 'features'>
   readonly runtime: string
   readonly keyRetention: number
+  /** The option with which an operator keeps the cluster at its level, so that members can still be downgraded. */
   readonly holdUpgrade: boolean
 }
 
 /**
- * Publishes in this member's metadata what its Synod release and its code support, and which upgrades it consents to.
- * `LevelRaiser` and `VersionSwitch` decide from what all members have published.
+ * Tells the other members which upgrades this member supports and agrees to. There are two kinds of upgrade:
  *
- * There are two kinds of upgrade. The cluster's _level_ selects Synod's own formats and rules, and the _version_ is
- * that of the user's machine. What a member publishes about them is a list of strings, its _features_.
+ * - Raising the cluster's _level_ enables newer formats and rules of Synod itself.
+ * - Switching the _version_ activates newer code of the user's state machine.
+ *
+ * The information is a list of strings, called _features_, in this member's metadata. This class publishes the list
+ * again whenever it changes.
  */
 export class Advertisement {
   /** The versions of the machine to which this member would switch. */
@@ -31,7 +35,7 @@ export class Advertisement {
   private readonly parts: AdvertisementParts
   private readonly alarm: Alarm
   /** The features that were published last, joined by commas. */
-  private published = ''
+  private lastPublished = ''
 
   constructor(parts: AdvertisementParts) {
     this.parts = parts
@@ -39,7 +43,7 @@ export class Advertisement {
     this.isHolding = parts.holdUpgrade
     this.alarm = parts.member.alarm(() => parts.member.enter(() => this.publish()))
 
-    // Publish before the member opens, so that its metadata never looks like that of an earlier release.
+    // Publish at once, before the member opens. Metadata without features would look like that of an earlier release.
     this.publish()
     parts.signals.opened.on(() => this.publish())
     parts.signals.statusChanged.on(this.alarm.soon)
@@ -58,13 +62,14 @@ export class Advertisement {
 
   private publish(): void {
     const { member, code, description, runtime, keyRetention } = this.parts
-    // Unless it is holding, the member consents to the highest level that all its peers support. 0 consents to no
-    // raise.
+
+    // Level 0 is the lowest, so consenting to it allows no raise. A member that is not holding consents to the highest
+    // level that all its peers support.
     const consentedLevel = this.isHolding ? 0 : commonLevelOf(member.status.membership, member.self)
     const features = featuresOf(code, { versions: this.versions, consentedLevel, runtime, keyRetention })
-    if (features.join() === this.published) return
+    if (features.join() === this.lastPublished) return
 
-    this.published = features.join()
+    this.lastPublished = features.join()
     member.publish({ ...description, features })
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Each member advertises in its metadata what its Synod release and its machine support, as short texts called _features_.
- * This module lists them, and reads the ones that tell the builds of cluster level 0 apart.
+ * Each member advertises in its metadata what its Synod release and the user's state machine support. It does so with
+ * short texts called _features_, such as `versions:1,2`. This module builds that list for one member, and finds the
+ * members whose release lacks a feature.
  *
  * @module
  */
@@ -14,19 +15,27 @@ import { perMembership } from './per-membership.ts'
 import { kindFeatures, migrationFeatures, versionsFeature } from './versions.ts'
 
 /**
- * The features that say that this release reads and writes notes, knows strict commands, and responds to `compare` and
- * `clock` notes. Every release with cluster level 1 has all four. Newer abilities come with a cluster level, and get no
- * feature of their own.
+ * Early builds of Synod gained these abilities one at a time, so each has a feature of its own:
+ *
+ * - `notes`: it reads and writes notes, a kind of message between members.
+ * - `strict`: it knows strict commands.
+ * - `compare` and `clock`: it responds to the notes with those names.
+ *
+ * The list is complete. Later abilities are announced together, by one number, the _cluster level_. Every release that
+ * supports level 1 has all four features.
  */
 const releaseFeatures = ['notes', 'strict', 'compare', 'clock'] as const
 type ReleaseFeature = (typeof releaseFeatures)[number]
 
+/** What a member advertises that does not follow from its code alone. */
 interface Offer {
   /** The versions of the machine to which the member would switch. */
   readonly versions: readonly number[]
-  /** The level to which it would raise the cluster. It is 0 if the member holds the upgrade. */
+  /** The level to which the member would raise the cluster. It is 0 if the operator holds the upgrade. */
   readonly consentedLevel: number
+  /** The JavaScript runtime that the member runs on. */
   readonly runtime: string
+  /** For how many milliseconds the member wants idempotency keys to be kept. */
   readonly keyRetention: number
 }
 
@@ -34,36 +43,49 @@ interface Offer {
 export function featuresOf(code: MachineCode, { versions, consentedLevel, runtime, keyRetention }: Offer): string[] {
   const { library } = code.machine
   return [
+    // What the Synod release supports, and which raise of the level the member agrees to.
     ...releaseFeatures,
     levelSupport.feature,
     ...consentFeaturesUpTo(consentedLevel),
-    // The reserved version is none of the machine's. It shows support for cluster levels: see level-support.ts.
+
+    // The versions of the machine, how each stores its state, and their migrations. `reservedVersion` is not a real
+    // version: listing it is how a member shows that it knows about cluster levels.
     versionsFeature([...versions, reservedVersion]),
     ...kindFeatures(code.kinds),
     ...migrationFeatures(code),
+
+    // What could make members compute different results: a library such as SQLite, the runtime, and the code's
+    // checksum.
     ...(library === undefined ? [] : [libraryPrefix + library]),
     runtimePrefix + runtime,
     ...code.versions.map((version) => codePrefix(version) + String(code.sums[version])),
+
+    // What the leader needs to know about this member's options and commands.
     retentionFeature(keyRetention),
     ...code.versions.map((version) => commandsFeature(code, version)),
     ...(handlersOf(code.machine)?.runsOnLeader === true ? [leaderExecutionFeature] : []),
   ]
 }
 
-/** For each release feature, the members that lack it. A member that has never started has published no `disk`. */
-const lacking = perMembership((membership) => {
+/** Maps each release feature to the members that lack it. The result is cached for each membership. */
+const membersLackingEach = perMembership((membership) => {
   const without = (feature: string): NodeId[] =>
     membersOf(membership).filter((member) => {
       const { disk, features } = readContact(membership.contacts[member])
-      return disk !== undefined && !features.includes(feature)
+      // A member publishes the ID of its disk when it first starts.
+      const hasStarted = disk !== undefined
+      return hasStarted && !features.includes(feature)
     })
   return new Map(releaseFeatures.map((feature) => [feature, without(feature)]))
 })
 
 /**
- * Returns the members that are known to run a release without this feature. One that has never started may have it.
- * Under PBFT this decides which entries are applied, so the rule must never change.
+ * Returns the members that are known to run a release without this feature. A member that has never started is not
+ * among them.
+ *
+ * This rule must never change. Under PBFT, each member uses it to decide whether a log entry is applied, so all
+ * releases must give the same answer.
  */
 export function membersWithout(feature: ReleaseFeature, membership: Membership): readonly NodeId[] {
-  return lacking(membership).get(feature) ?? []
+  return membersLackingEach(membership).get(feature) ?? []
 }

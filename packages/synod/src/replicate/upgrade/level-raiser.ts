@@ -24,32 +24,39 @@ interface LevelRaiserParts {
   readonly machine: Pick<MachineState, 'level' | 'commands'>
   readonly signals: Signals
   readonly advertisement: Pick<Advertisement, 'setHolding'>
+  /** The option with which an operator prevents the automatic raise. A member that has it is said to "hold". */
   readonly holdUpgrade: boolean
+  /** Whether the cluster runs PBFT, in which no single member is trusted. */
   readonly isByzantine: boolean
-  /** Whether the cluster was just restored, and would repeat effect IDs at its level. */
+  /** Whether the raise cannot wait: a cluster that was just restored would reuse effect IDs at its current level. */
   readonly isUrgent?: () => boolean
   readonly log: Logger
 }
 
-/** How long to wait for a member that has never published its release, in election timeouts. */
-const unknownTimeout = 2
+/**
+ * How many election timeouts the raise waits for a member that has never started, and whose release is thus unknown.
+ */
+const unknownMemberTimeouts = 2
 
 /**
- * Raises the cluster level to the highest that all members support, unless the operator holds it. The manual calls that
- * finalizing the upgrade. Every member proposes the raise, and only the first one counts.
+ * The _cluster level_ is a number that says which of Synod's formats and rules are in force. After an upgrade of Synod,
+ * the level stays where it was at first, so members can still go back to the earlier release. Raising the level ends
+ * that possibility, and the manual calls it _finalizing_ the upgrade.
  *
- * The _cluster level_ says which formats and rules are in force. Once it is raised, releases without it can no longer run.
+ * This class raises the level to the highest that all members support: automatically, unless the operator holds the
+ * upgrade, or when `finalize` is called. Every member proposes the raise, and only the first proposal has an effect.
  */
 export class LevelRaiser {
   private readonly parts: LevelRaiserParts
   private readonly alarm: Alarm
   /** Number of calls of `finalize` in progress. */
-  private requests = 0
+  private finalizeCalls = 0
   private isProposing = false
+  /** The earliest time for the next proposal, after one that had no effect. */
   private nextAttempt = -Infinity
-  /** Since when a majority has been ready, and no member has been known to object. */
+  /** Since when nothing has stood in the way of a raise. Undefined while something does. */
   private possibleSince: number | undefined
-  private hasWarned = false
+  private hasWarnedOfInputs = false
   private loggedObstacle: string | undefined
 
   constructor(parts: LevelRaiserParts) {
@@ -59,7 +66,7 @@ export class LevelRaiser {
     const { signals } = parts
     signals.statusChanged.on(this.alarm.soon)
     signals.healthChanged.on(this.alarm.soon)
-    signals.raised.on((level) => this.raised(level))
+    signals.raised.on((level) => this.announceRaise(level))
     signals.inputsUsed.on(() => this.warnOfInputs())
   }
 
@@ -70,17 +77,17 @@ export class LevelRaiser {
 
   /** Whether the level is about to be raised. Calls and migrations wait for that. */
   get isImminent(): boolean {
-    return !this.isFinished && this.target > this.parts.machine.level && this.objection === undefined
+    return !this.isFinished && this.target > this.parts.machine.level && this.reasonToWait === undefined
   }
 
   /** Why the upgrade is not finalized automatically, and what to do about it. */
   get obstacle(): string | undefined {
-    return this.isFinished ? undefined : (this.outdated ?? this.objection)
+    return this.isFinished ? undefined : (this.outdatedMembersText ?? this.reasonToWait)
   }
 
   /** The level that the next operation would ask for. */
   private get target(): number {
-    // A member that has never started does not lower the target. `dueAt` gives it a moment to start.
+    // A member that has never started does not lower the target. `updateDueTime` gives it a moment to start.
     const supported = this.members.map((id) => this.levelOf(id) ?? newestLevel)
     return nextLevel(this.parts.machine.level, Math.min(newestLevel, ...supported))
   }
@@ -95,7 +102,9 @@ export class LevelRaiser {
   private levelOf(id: NodeId): number | undefined {
     const { member } = this.parts
     if (id === member.self) return newestLevel
-    // Its handshake shows the earliest release, whatever it has published before.
+
+    // The handshake of a live connection is more recent than the metadata. If it shows a build without levels, the
+    // member has gone back to that build, whatever it has published before.
     if (member.greetedAsEarliest(id)) return 0
 
     const { membership, committedMembership } = member.status
@@ -104,14 +113,14 @@ export class LevelRaiser {
   }
 
   /** Describes the members that run an earlier release, if there are any. */
-  private get outdated(): string | undefined {
+  private get outdatedMembersText(): string | undefined {
     const outdated = this.members.filter((id) => (this.levelOf(id) ?? newestLevel) < newestLevel)
     if (outdated.length === 0) return undefined
     return `an earlier release still runs on ${names(outdated)}: upgrade Synod there`
   }
 
   /** Why a level that all members support is not raised automatically. */
-  private get objection(): string | undefined {
+  private get reasonToWait(): string | undefined {
     const { machine, member, holdUpgrade } = this.parts
     const { membership, committedMembership } = member.status
 
@@ -122,9 +131,10 @@ export class LevelRaiser {
     if (holders.size > 0)
       return `\`holdUpgrade\` is set on ${names([...holders])}: call \`finalizeUpgrade()\`, or run \`synod replicate finalize\``
 
-    // A member that fails with this release must be able to go back. A new cluster has nothing to go back to.
-    const isNew = machine.commands === 0 || this.parts.isUrgent?.() === true
-    const failed = isNew ? [] : member.unhealthy()
+    // If a member fails with this release, the operator must be able to go back, so the raise waits for all to be
+    // healthy. It does not wait in a new cluster, which has nothing to go back to, nor if it is urgent.
+    const skipsHealthCheck = machine.commands === 0 || this.parts.isUrgent?.() === true
+    const failed = skipsHealthCheck ? [] : member.unhealthy()
     return failed.length === 0 ? undefined : `waiting for ${names(failed)} to be healthy`
   }
 
@@ -133,13 +143,13 @@ export class LevelRaiser {
     if (this.isFinished || this.isProposing) return
     this.logObstacle()
 
-    const due = Math.max(this.dueAt(), this.nextAttempt)
+    const due = Math.max(this.updateDueTime(), this.nextAttempt)
     if (member.now() >= due) void this.propose()
     else this.alarm.at(due)
   }
 
-  /** Returns Infinity while the level cannot be raised. */
-  private dueAt(): number {
+  /** Updates `possibleSince`, and returns when to propose the raise. That is Infinity while it is not possible. */
+  private updateDueTime(): number {
     const { member } = this.parts
     const { committedMembership } = member.status
     if (!this.isImminent || !mayRaise(committedMembership, this.target)) {
@@ -149,7 +159,7 @@ export class LevelRaiser {
 
     this.possibleSince ??= member.now()
     const hasUnknown = this.members.some((id) => levelSupport.of(committedMembership, id) === undefined)
-    return this.possibleSince + (hasUnknown ? unknownTimeout * member.electionTimeout : 0)
+    return this.possibleSince + (hasUnknown ? unknownMemberTimeouts * member.electionTimeout : 0)
   }
 
   private async propose(): Promise<void> {
@@ -160,7 +170,8 @@ export class LevelRaiser {
     // Catch up with a linearizable read first. A member that lags may not know that another one has gone back to an
     // earlier release, or holds the upgrade.
     const read = await member.read(() => undefined)
-    if (!isError(read) && this.dueAt() <= member.now()) await member.submit({ type: 'raise', level: this.target })
+    if (!isError(read) && this.updateDueTime() <= member.now())
+      await member.submit({ type: 'raise', level: this.target })
 
     if (machine.level === levelBefore) this.nextAttempt = member.now() + member.electionTimeout
     this.isProposing = false
@@ -168,42 +179,46 @@ export class LevelRaiser {
   }
 
   /**
-   * Raises the level although members hold it, and returns the failure if it cannot. Under PBFT, most voters must call
-   * this at the same time.
+   * Raises the level on the operator's request, even if members hold it. Returns the failure, or undefined on success.
+   * Under PBFT, most voters must call this at the same time, and each waits for the others until the time `until`.
    */
   async finalize(until: number): Promise<Failure | undefined> {
     const { member, isByzantine, advertisement, holdUpgrade } = this.parts
     const read = await member.read(() => undefined)
     if (isError(read)) return asRejected(read)
-    if (this.isFinished || !isByzantine || this.outdated !== undefined) return this.raiseToNewest()
 
-    // Under PBFT, this member withdraws its hold for the duration of the call, and waits for enough voters to do the
-    // same.
-    this.requests++
+    // Without PBFT, one member may decide alone. `raiseToNewest` also handles the cases in which there is nothing to
+    // agree on: the level is raised already, or an outdated member prevents the raise.
+    if (this.isFinished || !isByzantine || this.outdatedMembersText !== undefined) return this.raiseToNewest()
+
+    // Under PBFT, this member suspends its hold for the duration of the call, and waits for most voters to do the same.
+    this.finalizeCalls++
     advertisement.setHolding(false)
     const isAgreed = (): boolean => this.isFinished || mayRaise(member.status.committedMembership, this.target)
 
     const hasConsent = await member.waitFor(isAgreed, until)
     const failure = hasConsent ? await this.raiseToNewest() : noMajority()
 
-    this.requests--
-    advertisement.setHolding(holdUpgrade && this.requests === 0)
+    this.finalizeCalls--
+    advertisement.setHolding(holdUpgrade && this.finalizeCalls === 0)
     return failure
   }
 
+  /** Raises the level step by step, since one operation cannot always reach the newest. Returns the failure, if any. */
   private async raiseToNewest(): Promise<Failure | undefined> {
     const { member, machine } = this.parts
     while (!this.isFinished) {
-      const { outdated, target } = this
+      const { outdatedMembersText: outdated, target } = this
       if (outdated !== undefined) return new Rejected(`cannot finalize the upgrade: ${outdated}`, { code: 'malformed' })
 
       const outcome = await member.submit({ type: 'raise', level: target })
+      // A failed operation does not matter if another member's raise has reached the target.
       if (isError(outcome) && machine.level < target) return outcome
     }
     return undefined
   }
 
-  private raised(level: number): void {
+  private announceRaise(level: number): void {
     const { log, signals } = this.parts
     if (level === newestLevel)
       log.info('the Synod upgrade is finalized: members can no longer return to an earlier release', { level })
@@ -222,13 +237,14 @@ export class LevelRaiser {
   }
 
   /**
-   * Called when a command has used `Date` or a random function, which the release of level 0 does not replicate. It
-   * only warns, because programs written for that release may read the clock just for their logs.
+   * Called when a command has used `Date` or a random function. This release gives all members the same values, but the
+   * release of level 0 does not, so going back to it may be unsafe. That is only a warning, because programs written
+   * for that release may read the clock just for their logs.
    */
   private warnOfInputs(): void {
-    if (this.hasWarned || this.parts.machine.level > 0) return
+    if (this.hasWarnedOfInputs || this.parts.machine.level > 0) return
 
-    this.hasWarned = true
+    this.hasWarnedOfInputs = true
     this.parts.log.warn(
       'a command has used `Date` or a random function, which build d088bcb2 of Synod does not replicate. If it stores ' +
         'the result, members cannot go back despite `holdUpgrade`: use `context.now` and `context.random()`',

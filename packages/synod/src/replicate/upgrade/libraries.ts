@@ -1,6 +1,7 @@
 /**
- * Reads what each member has published about the things on which its results depend: its code, its runtime, and a library
- * such as SQLite.
+ * Members compute the same results only if they have the same code, the same JavaScript runtime, and the same version
+ * of the machine's library, such as SQLite. Each member publishes these facts in its metadata, as short texts called
+ * _features_. A feature is a prefix followed by a value. This module reads those values.
  *
  * @module
  */
@@ -19,38 +20,49 @@ export function codePrefix(version: number): string {
 
 /** Returns undefined if the member has never started, or runs a Synod release that advertises no library. */
 export function libraryOf(membership: Membership, member: NodeId): string | undefined {
-  return featureAfter(libraryPrefix, membership, member)
+  return featureValue(libraryPrefix, membership, member)
 }
 
 /** Returns undefined if the member has not published its runtime. */
 export function runtimeOf(membership: Membership, member: NodeId): string | undefined {
-  return featureAfter(runtimePrefix, membership, member)
+  return featureValue(runtimePrefix, membership, member)
 }
 
 /** The checksum of a member's code for a version of the machine. Returns undefined if it has not published one. */
 export function codeSumOf(membership: Membership, member: NodeId, version: number): string | undefined {
-  return featureAfter(codePrefix(version), membership, member)
+  return featureValue(codePrefix(version), membership, member)
 }
 
-function featureAfter(prefix: string, { contacts }: Membership, member: NodeId): string | undefined {
+/** Returns the rest of the member's feature that begins with `prefix`, or undefined if it has no such feature. */
+function featureValue(prefix: string, { contacts }: Membership, member: NodeId): string | undefined {
   const { features } = readContact(contacts[member])
   return features.find((feature) => feature.startsWith(prefix))?.slice(prefix.length)
 }
 
-/** Lists each member's library, or returns undefined if no two are known to differ. */
+/** If the members' libraries differ, returns a text that lists each member's library. Otherwise returns undefined. */
 export const differingLibraries: (membership: Membership) => string | undefined = perMembership((membership) => {
   const members = membersOf(membership).filter((member) => libraryOf(membership, member) !== undefined)
-  if (new Set(members.map((member) => libraryOf(membership, member))).size < 2) return undefined
+
+  const libraries = new Set(members.map((member) => libraryOf(membership, member)))
+  if (libraries.size < 2) return undefined
+
   return members.map((member) => `${nameIn(member)} has ${libraryOf(membership, member)}`).join('; ')
 })
 
 /**
- * Whether the members' libraries differ in known behavior, and every started member publishes its library. A release
- * that publishes none would ignore the difference. The behavior, or _dialect_, is the part of a library's name from the
- * first parenthesis on.
+ * Whether the members' libraries are known to behave differently, which a different version number alone does not
+ * imply.
+ *
+ * A library's name ends with a description of its behavior in parentheses, called its _dialect_. The result is false if
+ * any started member publishes no library, because that member's release would ignore the difference.
  */
 export const hasDialects: (membership: Membership) => boolean = perMembership((membership) => {
   const started = membersOf(membership).filter((member) => hasStarted(membership, member))
-  const dialects = new Set(started.map((member) => libraryOf(membership, member)?.replace(/^[^(]*/, '')))
+  const dialects = new Set(started.map((member) => dialectOf(libraryOf(membership, member))))
   return dialects.size > 1 && !dialects.has(undefined)
 })
+
+/** Removes everything before the first parenthesis from a library's name. */
+function dialectOf(library: string | undefined): string | undefined {
+  return library?.replace(/^[^(]*/, '')
+}

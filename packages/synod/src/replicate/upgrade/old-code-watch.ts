@@ -17,16 +17,19 @@ interface OldCodeWatchParts {
 }
 
 /**
- * How many election timeouts to wait before the stop, so that a peer that has just got the new code can publish that.
+ * How many election timeouts to wait before stopping. A peer that has just got the new code needs time to announce it.
  */
-const publishTimeout = 10
+const graceTimeouts = 10
 
 /**
- * Stops a member whose code can migrate the state, but cannot run the cluster's current version of the machine, if
- * other voters keep running that version. The member would have to stop at their next command anyway, and as their
- * leader it would hold up their timers and effects until then.
+ * Suppose that the cluster runs version 1 of the user's state machine, and this member starts with code that has only
+ * version 2 and the migration to it. The member can do nothing until the cluster switches to version 2, which needs the
+ * new code on the other voters too.
  *
- * A voter that is down stops nobody, since it may be about to start with the new code.
+ * If other voters keep running version 1 instead, this class stops the member. It would have to stop at their next
+ * command anyway, and if it became their leader, it would hold up their timers and effects until then.
+ *
+ * A voter that is down is no reason to stop, since it may be about to start with the new code.
  */
 export class OldCodeWatch {
   private readonly parts: OldCodeWatchParts
@@ -45,10 +48,11 @@ export class OldCodeWatch {
     for (const signal of [statusChanged, healthChanged, replaced]) signal.on(this.alarm.soon)
   }
 
-  /** The running voters that support the cluster's version, and none of this member's. */
+  /** The running voters that can run the cluster's current version, but none of the versions in this member's code. */
   private get peersWithOldCode(): NodeId[] {
     const { member, machine, code } = this.parts
     const { membership, leader } = member.status
+    // `awaitsMigration` is the situation described above: this code can only migrate the state, and cannot run it.
     if (!machine.awaitsMigration || leader === undefined) return []
 
     const upgraded = new Set(code.versions.flatMap((version) => supportersOf(membership, version)))
@@ -66,7 +70,7 @@ export class OldCodeWatch {
     }
 
     this.seenSince ??= member.now()
-    const due = this.seenSince + publishTimeout * member.electionTimeout
+    const due = this.seenSince + graceTimeouts * member.electionTimeout
     if (member.now() >= due) void this.confirmAndStop()
     else this.alarm.at(due)
   }
@@ -80,7 +84,9 @@ export class OldCodeWatch {
     this.isConfirming = false
     if (isError(read) || read.state.length === 0) return this.alarm.after(retryMs)
 
-    const message = code.besideOldCode(machine.version, read.state.map(nameIn))
+    // `read.state` is what the callback has returned. The signal `failed` stops the member with this explanation.
+    const peerNames = read.state.map(nameIn)
+    const message = code.besideOldCode(machine.version, peerNames)
     member.enter(() => signals.failed.emit({ code: 'incompatible', message }))
   }
 }

@@ -39,8 +39,9 @@ interface VersionSwitchParts {
   >
   readonly signals: Signals
   readonly clock: Pick<ClusterClock, 'read' | 'reading'>
+  /** The versions to which this member has told the others that it would switch. */
   readonly advertisement: Pick<Advertisement, 'versions' | 'withdraw'>
-  /** A migration may depend on the level, so it waits for a raise that is about to happen. */
+  /** Raises the cluster level, which enables newer rules of Synod. A migration may depend on those rules. */
   readonly levelRaiser: Pick<LevelRaiser, 'isImminent'>
   readonly log: Logger
 }
@@ -57,19 +58,22 @@ function notDeployed(version: number, members: readonly string[]): string {
 }
 
 /**
- * Switches the cluster to the newest version of the user's machine that all voters support, which runs its migration.
- * Every member proposes the switch, and only the first proposal counts. This class also explains why a switch is waiting,
- * for events, logs and errors.
+ * The user's state machine has numbered versions, and the whole cluster runs one of them. When all voters have been
+ * deployed with a newer version, this class switches the cluster to it, which runs the version's migration. Every
+ * member proposes the switch, and only the first proposal has an effect.
+ *
+ * The class also explains why a switch is waiting, for events, logs and errors. A _blocker_ is a member that prevents
+ * the switch because it lacks the version. A _learner_ is a non-voting member.
  */
 export class VersionSwitch {
   private readonly parts: VersionSwitchParts
-  /** Why the last attempt to switch was given up, if the members have different migrations. */
-  private conflict: string | undefined
+  /** If the last attempt was given up because members have different migrations, this describes the difference. */
+  private migrationMismatch: string | undefined
   private readonly alarm: Alarm
   /** The earliest time for the next proposal. */
   private nextAttempt = -Infinity
   /** The members' differing libraries, as they were last logged. */
-  private libraries: string | undefined
+  private loggedLibraries: string | undefined
   private isProposing = false
   /** Set once a migration has failed. */
   private failure: Obstacle | undefined
@@ -88,7 +92,7 @@ export class VersionSwitch {
   }
 
   /** The newest version to which this member would switch. */
-  private get newest(): number {
+  private get newestOffered(): number {
     return this.parts.advertisement.versions.at(-1) ?? 0
   }
 
@@ -98,35 +102,47 @@ export class VersionSwitch {
    */
   get isReady(): boolean {
     const { machine, member } = this.parts
-    if (machine.commands > 0) return machine.isSupported
-    // The cluster has no commands yet. It waits for the switch, unless a _blocker_, a member without the version,
-    // prevents it.
-    if (machine.version >= this.newest) return true
-    return machine.isSupported && blockersOf(member.status.committedMembership, this.newest).length > 0
-  }
+    const isNewCluster = machine.commands === 0
+    if (!isNewCluster) return machine.isSupported
 
-  /** Resolves once the cluster has a version that `allows` accepts. Throws `Rejected` if it has none at `until`. */
-  async until(allows: (version: number) => boolean, until: number): Promise<void> {
-    const { member, machine, code } = this.parts
-    while (!allows(machine.version)) {
-      const { version } = machine
-      await member.waitFor(() => machine.version > version || this.failure !== undefined, until)
-      if (machine.version > version) continue
-
-      if (member.refusal !== undefined) throw member.refusal
-      if (!this.isReady) throw new Rejected(this.whyNotReady(), { code: 'no-leader' })
-      const reason = this.obstacle?.reason
-      throw new Rejected(
-        `the command needs version ${code.versions.at(-1)} of the machine, but the cluster still runs version ` +
-          `${version}: ${reason ?? 'no quorum of the members responds'}`,
-        { code: reason === undefined ? 'no-leader' : 'version-pending' },
-      )
-    }
+    // A new cluster should begin at the newest version, so calls wait for that switch. They do not wait if a blocker
+    // prevents the switch, provided that this code can run the current version.
+    if (machine.version >= this.newestOffered) return true
+    return machine.isSupported && blockersOf(member.status.committedMembership, this.newestOffered).length > 0
   }
 
   /**
-   * Called inside the member. After a failure, this process no longer offers the version. The switch is therefore tried
-   * again only when all voters have been restarted, presumably with a fix.
+   * Resolves once the cluster has a version that `allows` accepts. Throws `Rejected` if it has none by the deadline.
+   */
+  async until(allows: (version: number) => boolean, deadline: number): Promise<void> {
+    const { member, machine } = this.parts
+    while (!allows(machine.version)) {
+      const { version } = machine
+      await member.waitFor(() => machine.version > version || this.failure !== undefined, deadline)
+
+      const hasSwitched = machine.version > version
+      if (!hasSwitched) throw this.stuckAtVersion(version)
+    }
+  }
+
+  /** Returns the error for a call that has waited in vain for the cluster to leave this version. */
+  private stuckAtVersion(version: number): Rejected {
+    const { member, code } = this.parts
+    // `refusal` is set if the member has stopped.
+    if (member.refusal !== undefined) return member.refusal
+    if (!this.isReady) return new Rejected(this.whyNotReady(), { code: 'no-leader' })
+
+    const reason = this.obstacle?.reason
+    return new Rejected(
+      `the command needs version ${code.versions.at(-1)} of the machine, but the cluster still runs version ` +
+        `${version}: ${reason ?? 'no quorum of the members responds'}`,
+      { code: reason === undefined ? 'no-leader' : 'version-pending' },
+    )
+  }
+
+  /**
+   * Called when a migration has succeeded or failed. After a failure, this process no longer offers the version. The
+   * switch is therefore tried again only when all voters have been restarted, presumably with a fix.
    */
   private migrated(version: number, failure: { readonly error: unknown } | undefined): void {
     const { log, machine, advertisement } = this.parts
@@ -148,7 +164,7 @@ export class VersionSwitch {
     return [{ type: 'version', version: this.parts.machine.version }, ...(obstacle === undefined ? [] : [obstacle])]
   }
 
-  /** The switch that has failed or is waiting, even if only other members have the new code. */
+  /** Like `obstacle`, but it also reports a waiting switch to a version that only other members have so far. */
   get blockedSwitch(): Obstacle | undefined {
     const { obstacle } = this
     const { membership } = this.parts.member.status
@@ -172,28 +188,32 @@ export class VersionSwitch {
       .filter((candidate) => candidate !== member.self)
       .map(nameIn)
 
-    // With _dialects_, the members run different versions of SQLite, and a migration could give different results.
+    // `hasDialects`: the members' SQLite versions behave differently, so the migration could give different results.
     const libraries = hasDialects(membership) ? differingLibraries(membership) : undefined
     const reason =
       members.length > 0
         ? notDeployed(version, members)
-        : (this.conflict ?? libraries ?? this.whyNotAtThisLevel(version))
+        : (this.migrationMismatch ?? libraries ?? this.whyAwaitsSynodUpgrade(version))
     return reason === undefined ? undefined : { type: 'switch-blocked', version, members, reason }
   }
 
   /**
-   * Returns why a migration must wait for a higher cluster level, if it must. At a low level, a member must be able to
-   * go back to a release that refuses some migrations. A new or restored cluster has nothing to go back to.
+   * Until the Synod upgrade is finalized, members must be able to go back to an earlier release, and that release
+   * refuses some migrations. Such a migration has to wait, and this returns the explanation. It need not wait in a new
+   * or restored cluster, which has nothing to go back to.
    */
-  private whyNotAtThisLevel(version: number): string | undefined {
+  private whyAwaitsSynodUpgrade(version: number): string | undefined {
     const { rules, isSupported, sessions, commands, storage } = this.parts.machine
+    // After a restore from a backup with an older version, no member has been able to open a session yet.
     const isRestored = !isSupported && sessions.count === 0
     if (rules.allMigrations || isRestored || commands === 0) return undefined
     if (databaseStorageOf(storage)?.needsAllMigrations(version) !== true) return undefined
     return 'build d088bcb2 of Synod refuses its migration, so it waits until the Synod upgrade is finalized'
   }
 
-  /** Returns the non-voting members that lack the version, except those that have been unreachable for long. */
+  /**
+   * Returns the learners that lack the version, except those that have long been unreachable. Updates `learnersSeen`.
+   */
   private awaitedLearners(version: number): NodeId[] {
     const { member } = this.parts
     const now = member.now()
@@ -212,12 +232,14 @@ export class VersionSwitch {
     this.parts.log.info(`the cluster stays on version ${this.parts.machine.version} for now: ${obstacle.reason}`)
   }
 
+  /** Proposes a switch to the newest version that the members support, if there is one. */
   private advance(): void {
     const { member, machine, advertisement, levelRaiser } = this.parts
     this.reportLibraries()
     this.logObstacle()
     if (this.isProposing || levelRaiser.isImminent) return
 
+    // A change of the membership may be in progress, so both the newest and the committed one must allow the switch.
     const { membership, committedMembership } = member.status
     const version = advertisement.versions.findLast(
       (candidate) =>
@@ -232,9 +254,9 @@ export class VersionSwitch {
   /** Warns if the members have different versions of the machine's library, once for each such combination. */
   private reportLibraries(): void {
     const membership = this.parts.member.status.committedMembership
-    const before = this.libraries
+    const before = this.loggedLibraries
     const differing = differingLibraries(membership)
-    this.libraries = differing
+    this.loggedLibraries = differing
     if (differing === undefined || differing === before) return
 
     const also = hasDialects(membership) ? '. Migrations wait until then' : ''
@@ -249,42 +271,49 @@ export class VersionSwitch {
     // switch has happened or failed.
     const read = await member.read(() => undefined)
 
-    const isDue = version > machine.version && this.parts.advertisement.versions.includes(version)
-    const { membership } = member.status
+    const isStillWanted = version > machine.version && this.parts.advertisement.versions.includes(version)
     const kind = present(code.kinds.get(version), 'each version has a kind')
-    const isAllowed =
-      !isError(read) &&
-      isDue &&
-      this.whyNotAtThisLevel(version) === undefined &&
-      this.awaitedLearners(version).length === 0 &&
-      (machine.commands === 0 || !hasDialects(membership)) &&
-      maySwitch(membership, version) &&
-      isMajorityKind(membership, version, kind) &&
-      !this.hasConflict(version)
+    const isAllowed = !isError(read) && isStillWanted && this.isSafeToSwitch(version, kind)
 
+    // The migration needs the time. `clock.read()` returns false if the clock has to be verified first.
     const awaitsClock = isAllowed && !clock.read()
     if (isAllowed && !awaitsClock) await member.submit({ type: 'upgrade', version, time: clock.reading, kind })
 
     this.isProposing = false
-    // The end of the clock's check calls `advance` again.
+    // The end of the clock's verification calls `advance` again, so that case needs no alarm.
     if (awaitsClock) return
     this.nextAttempt = member.now() + retryMs
     this.alarm.at(this.nextAttempt)
   }
 
-  /** Whether another voter has a different migration. Logs each new conflict. */
-  private hasConflict(version: number): boolean {
+  /** `kind` is how the version stores its state, such as `sqlite`. */
+  private isSafeToSwitch(version: number, kind: string): boolean {
+    const { member, machine } = this.parts
+    const { membership } = member.status
+
+    if (this.whyAwaitsSynodUpgrade(version) !== undefined) return false
+    if (this.awaitedLearners(version).length > 0) return false
+    // Different SQLite versions could migrate the data differently. A new cluster has no data yet.
+    if (machine.commands > 0 && hasDialects(membership)) return false
+
+    return (
+      maySwitch(membership, version) && isMajorityKind(membership, version, kind) && !this.checkForMismatch(version)
+    )
+  }
+
+  /** Returns whether another voter has a different migration. Remembers the difference, and logs it if it is new. */
+  private checkForMismatch(version: number): boolean {
     const { member, machine, code, log } = this.parts
-    const conflict = migrationConflict(member.status.membership, member.self, code, machine.version, version)
-    if (conflict !== undefined && conflict !== this.conflict)
-      log.error(`the cluster cannot switch to version ${version}: ${conflict}`, { version })
-    this.conflict = conflict
-    return conflict !== undefined
+    const migrationMismatch = migrationConflict(member.status.membership, member.self, code, machine.version, version)
+    if (migrationMismatch !== undefined && migrationMismatch !== this.migrationMismatch)
+      log.error(`the cluster cannot switch to version ${version}: ${migrationMismatch}`, { version })
+    this.migrationMismatch = migrationMismatch
+    return migrationMismatch !== undefined
   }
 
   /** Explains why a new cluster does not start at a version, although no member lacks it. */
   private whyWithoutBlockers(version: number): string {
-    if (this.conflict !== undefined) return this.conflict
+    if (this.migrationMismatch !== undefined) return this.migrationMismatch
     const { committedMembership: membership } = this.parts.member.status
     const kind = this.parts.code.kinds.get(version) ?? ''
     return maySwitch(membership, version) && !isMajorityKind(membership, version, kind)
@@ -294,7 +323,7 @@ export class VersionSwitch {
 
   /** Explains why `isReady` is false. */
   whyNotReady(): string {
-    const { newest, failure, obstacle } = this
+    const { newestOffered: newest, failure, obstacle } = this
     const { machine } = this.parts
     if (failure !== undefined)
       return (

@@ -1,7 +1,13 @@
 /**
- * Which versions of the user's machine the members advertise, and whether the cluster may switch to one. A member
- * advertises through _features_, which are short texts in its metadata (`contacts`). The _kind_ of a version is how it
- * stores its state, such as `sqlite`.
+ * The user's state machine has numbered versions, and the whole cluster switches from one to the next. This module
+ * finds out which versions the members have, and whether the cluster may switch.
+ *
+ * Each member advertises its versions through _features_: short texts, such as `versions:1,2`, in its entry of the
+ * membership's `contacts`. It also advertises each version's _kind_, which is how it stores its state, such as
+ * `sqlite`.
+ *
+ * Under PBFT, each member uses `isMajorityKind` and `maySwitch` to decide whether a log entry is applied. All releases
+ * must give the same answer, so those two rules must never change.
  *
  * @module
  */
@@ -10,13 +16,15 @@ import { reservedVersion, type MachineCode } from '../../machine/index.ts'
 import { readContact } from '../../member/index.ts'
 import { nameIn } from '../names.ts'
 
-const prefix = 'versions:'
-/** How many migrations a member advertises. Its metadata has a size limit, and a cluster rarely skips a version. */
+const versionsPrefix = 'versions:'
+/**
+ * A member advertises only this many of its newest migrations. Metadata is limited, and clusters rarely skip versions.
+ */
 const migrationsMax = 16
 
 /** The feature with which a member advertises the versions of the machine that it can run. */
 export function versionsFeature(versions: readonly number[]): string {
-  return prefix + versions.join(',')
+  return versionsPrefix + versions.join(',')
 }
 
 /** The features with which a member advertises the kind of each version, such as `kind:sqlite:1,2`. */
@@ -32,18 +40,18 @@ export function kindFeature(kind: string, versions: readonly number[]): string {
 /** The features with which a member advertises a checksum of each of its migrations. */
 export function migrationFeatures({ migrations, kinds }: MachineCode): string[] {
   const newest = [...migrations].slice(-migrationsMax)
-  return newest.map(([version, sum]) => `migration:${kinds.get(version)}:${version}:${sum}`)
+  return newest.map(([version, checksum]) => `migration:${kinds.get(version)}:${version}:${checksum}`)
 }
 
 /** Returns undefined if the features list no versions. */
 export function versionsAmong(features: readonly string[]): number[] | undefined {
-  const feature = features.find((candidate) => candidate.startsWith(prefix))
+  const feature = features.find((candidate) => candidate.startsWith(versionsPrefix))
   return feature === undefined ? undefined : (feature.match(/\d+/g) ?? []).map(Number)
 }
 
 /**
- * Whether most voters advertise this kind for a version. A switch needs that, because it stops the members with another
- * kind. Under PBFT this decides which entries are applied, so the rule must never change.
+ * Whether most voters advertise this kind for a version. A switch needs that, because members with another kind stop
+ * when it happens. This rule must never change.
  */
 export function isMajorityKind({ voters, contacts }: Membership, version: number, kind: string): boolean {
   const isListed = (feature: string): boolean => {
@@ -55,12 +63,17 @@ export function isMajorityKind({ voters, contacts }: Membership, version: number
   return 2 * supporters.length > voters.length
 }
 
-/**
- * Returns the versions that a member advertises. `unknown`: it has never started. `old-release`: it runs a Synod
- * release that has only version 0, and cannot read the operation that switches versions.
- */
-function advertised({ contacts }: Membership, member: NodeId): readonly number[] | 'unknown' | 'old-release' {
+type Advertised =
+  | readonly number[]
+  /** The member has never started. */
+  | 'unknown'
+  /** The member runs a Synod release that has only version 0, and cannot read the operation that switches versions. */
+  | 'old-release'
+
+/** Returns the versions that a member advertises, or the reason why it advertises none. */
+function advertised({ contacts }: Membership, member: NodeId): Advertised {
   const { disk, features } = readContact(contacts[member])
+  // Every release publishes the ID of the member's disk when it first starts.
   return versionsAmong(features) ?? (disk === undefined ? 'unknown' : 'old-release')
 }
 
@@ -70,12 +83,14 @@ export function hasStarted(membership: Membership, member: NodeId): boolean {
 
 /** Returns the newest version of the machine that any member advertises. */
 export function newestVersionOf(membership: Membership): number {
-  const versions = membersOf(membership)
-    .flatMap<number | string>((member) => advertised(membership, member))
-    .filter((version) => typeof version === 'number')
+  const versions = membersOf(membership).flatMap((member) => {
+    const ofMember = advertised(membership, member)
+    return typeof ofMember === 'string' ? [] : ofMember
+  })
 
-  // The reserved version stands for a cluster level, and not for the user's machine.
-  return versions.reduce((newest, version) => (version === reservedVersion ? newest : Math.max(newest, version)), 0)
+  // Members also list `reservedVersion`, which signals an ability of Synod, and is not a version of the user's machine.
+  const realVersions = versions.filter((version) => version !== reservedVersion)
+  return realVersions.reduce((newest, version) => Math.max(newest, version), 0)
 }
 
 /** Returns the voters that are known to support a version. */
@@ -99,8 +114,10 @@ export function outdatedLearners(membership: Membership, version: number): NodeI
 export function blockersOf(membership: Membership, version: number): NodeId[] {
   return membersOf(membership).filter((member) => {
     const versions = advertised(membership, member)
-    if (typeof versions === 'string') return versions === 'old-release'
+    if (versions === 'unknown') return false
+    if (versions === 'old-release') return true
 
+    // During a change of the membership, the `outgoing` voters of the old one still vote.
     const isVoter = membership.voters.includes(member) || membership.outgoing.includes(member)
     return isVoter && !versions.includes(version)
   })
@@ -108,7 +125,7 @@ export function blockersOf(membership: Membership, version: number): NodeId[] {
 
 /**
  * Whether the cluster may switch to a version. A voter that has never started does not prevent that, so that a new
- * cluster needs only a majority. Under PBFT this decides which entries are applied, so the rule must never change.
+ * cluster needs only a majority. This rule must never change.
  */
 export function maySwitch(membership: Membership, version: number): boolean {
   if (blockersOf(membership, version).length > 0) return false
@@ -116,8 +133,10 @@ export function maySwitch(membership: Membership, version: number): boolean {
 }
 
 /**
- * Describes the first migration after `current` and up to `target` whose text differs on another voter, if there is
- * one. Voters that advertise no migrations do not count. Nor do those with another kind of machine, which stop at the
+ * Checks that the other voters have the same migrations as this member, from the version `current` to `target`. Returns
+ * a description of the first difference, or undefined if there is none.
+ *
+ * Voters that advertise no migrations do not count. Nor do those with another kind of machine, which stop at the
  * switch.
  */
 export function migrationConflict(
@@ -130,8 +149,8 @@ export function migrationConflict(
   for (const [version, sum] of code.migrations) {
     if (version <= current || version > target) continue
 
-    const name = `migration:${code.kinds.get(version)}:${version}:`
-    const isOther = (feature: string): boolean => feature.startsWith(name) && feature !== `${name}${sum}`
+    const prefix = `migration:${code.kinds.get(version)}:${version}:`
+    const isOther = (feature: string): boolean => feature.startsWith(prefix) && feature !== `${prefix}${sum}`
     const others = voters.filter((voter) => voter !== self && readContact(contacts[voter]).features.some(isOther))
     if (others.length === 0) continue
 

@@ -7,15 +7,15 @@ import { systemFailure } from '../../runtime/index.ts'
 import { tokensOf } from '../sql-rules.ts'
 
 /**
- * Reads the folder that `drizzle-kit generate` writes, and returns the `migrations` for `sqlite`. A file that was checked
- * out with CRLF line ends is read with LF.
+ * Reads the folder that `drizzle-kit generate` writes, and returns the `migrations` for `sqlite`. A file that was
+ * checked out with CRLF line ends is read with LF.
  */
 export function readMigrations(folder: string | URL): string[] {
   const migrationsFolder = typeof folder === 'string' ? resolve(folder) : fileURLToPath(folder)
-  return filesIn(migrationsFolder).map(({ sql }) => scriptOf(withLfLineEnds(sql)))
+  return readFiles(migrationsFolder).map(({ sql: statements }) => scriptOf(withLfLineEnds(statements)))
 }
 
-function filesIn(migrationsFolder: string): MigrationMeta[] {
+function readFiles(migrationsFolder: string): MigrationMeta[] {
   const journal = join(migrationsFolder, 'meta/_journal.json')
   if (!existsSync(journal))
     throw new Error(
@@ -35,23 +35,29 @@ function filesIn(migrationsFolder: string): MigrationMeta[] {
 }
 
 /**
- * Members must store the same text for a literal of several lines, wherever their code was checked out. Git converts all
- * line ends of a file or none, so a file with both kinds has them on purpose.
+ * Undoes Git's conversion of line ends to CRLF. A string literal may span several lines, and members must store the
+ * same text for it, whether or not their code was checked out on Windows.
+ *
+ * Git converts either all line ends of a file or none. So if a file has a plain LF anywhere, any CRLF in it is
+ * deliberate.
  */
 function withLfLineEnds(statements: readonly string[]): readonly string[] {
   const hasBareLf = statements.some((sql) => /(?<!\r)\n/.test(sql))
   return hasBareLf ? statements : statements.map((sql) => sql.replaceAll('\r\n', '\n'))
 }
 
-/** Joins the statements of one migration, which Drizzle has split at its breakpoints. */
+/**
+ * Drizzle splits a migration's file at its `--> statement-breakpoint` comments. This joins the parts into one script.
+ */
 function scriptOf(statements: readonly string[]): string {
   const last = statements.length - 1
   return statements.map((sql, at) => (at < last ? terminated(sql) : sql)).join('\n')
 }
 
 /**
- * Adds a missing semicolon, since a custom migration may end a statement with a breakpoint alone. A needless one would
- * change the migration's fingerprint.
+ * Adds a semicolon if the statement lacks one, since a hand-written migration may separate statements by breakpoints
+ * alone. It adds no needless one, because that would change the hash by which a database recognizes the migration. The
+ * semicolon goes on a new line, in case the statement ends with a comment.
  */
 function terminated(sql: string): string {
   const lastToken = tokensOf(sql).at(-1)

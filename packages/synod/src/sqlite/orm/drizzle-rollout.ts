@@ -6,36 +6,42 @@ import { SQLiteSyncDialect } from 'drizzle-orm/sqlite-core'
 import type { SelectedFieldsOrdered, SQLiteColumn, SQLiteInsertConfig, SQLiteTable } from 'drizzle-orm/sqlite-core'
 import type { PendingColumns } from '../pending-columns.ts'
 
+/** A method of a prepared Drizzle statement. It takes the values of the statement's placeholders. */
 type Method = (values?: Record<string, unknown>) => unknown
+/** The keys that lead to a field in a nested row, such as `['author', 'email']`. */
 type Path = readonly string[]
 type RelationalQuery = BuildRelationalQueryResult<SQLiteTable, SQLiteColumn>
 
 /**
- * Matches a marker in SQL text: a quoted number between two NUL characters, which stands for a pending column. The
- * quoted name of its table may precede it.
+ * Matches a marker in SQL text: a number between two NUL characters, in double quotes like a column name. The quoted
+ * name of a table may precede it.
  */
 // oxlint-disable-next-line no-control-regex -- no SQL contains them
-const marked = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
+const markerPattern = /(?:"(?:[^"]|"")*"\.)?"\0(\d+)\0"/g
 
 /**
  * During a rolling deployment, new code runs on the old schema until the cluster _switches_ to the new version and
- * migrates. A column that the Drizzle schema has, but the database still lacks, is _pending_. Drizzle names every
- * column in its statements, so they would all fail. `drizzle()` then uses this dialect, in which a pending column is
- * never written, and reads as its default.
+ * migrates. A column is _pending_ if the code's Drizzle schema has it, but the database does not yet. Drizzle names
+ * every column in its statements, so they would all fail.
  *
- * Drizzle asks its casing cache for each column's name. For a pending column, this class returns a numbered marker,
- * which `sqlToQuery` replaces with the default.
+ * This dialect generates SQL in which a pending column is never written, and reads as its default. For reading, it uses
+ * a trick. Drizzle looks up each column's name in its "casing cache", which this class replaces. For a pending column,
+ * the replacement returns a numbered marker, and `sqlToQuery` later substitutes the column's default for that marker.
  */
 export class RolloutDialect extends SQLiteSyncDialect {
   /**
-   * Returns the pending columns, or undefined after the switch. A program may keep its Drizzle database beyond the
-   * switch, so this is called for each statement.
+   * Returns the pending columns with their defaults, or undefined after the switch. It is called anew for each
+   * statement, because a program may keep its Drizzle database beyond the switch.
    */
   private readonly pending: () => PendingColumns | undefined
+  /** An ordinary casing cache, which gives the real names of columns. */
   private readonly names: CasingCache
   /** The SQL of the default for each marker, by its number. */
-  private readonly fallbacks: string[] = []
-  /** The selection of the relational query that was built last. An outer query is complete after its inner ones. */
+  private readonly defaults: string[] = []
+  /**
+   * The fields that the latest relational query (`db.query.…`) selects. Drizzle builds nested queries first, so this
+   * ends up with the selection of the outermost one.
+   */
   private selection: RelationalQuery['selection'] = []
   /** Whether a pending column was met since the last statement was prepared. */
   private hasMetPending = false
@@ -46,12 +52,12 @@ export class RolloutDialect extends SQLiteSyncDialect {
     this.names = new CasingCache(casing)
 
     const getColumnCasing = (column: Column): string => {
-      const fallback = this.fallbackOf(column)
-      if (fallback === undefined) return this.names.getColumnCasing(column)
+      const defaultSql = this.defaultIfPending(column)
+      if (defaultSql === undefined) return this.names.getColumnCasing(column)
 
       this.hasMetPending = true
-      this.fallbacks.push(fallback)
-      return `\0${this.fallbacks.length - 1}\0`
+      this.defaults.push(defaultSql)
+      return `\0${this.defaults.length - 1}\0`
     }
 
     // Replace the base class's casing cache, which is not part of its public type.
@@ -59,15 +65,16 @@ export class RolloutDialect extends SQLiteSyncDialect {
   }
 
   /** Returns the SQL of a pending column's default, or undefined for any other field. */
-  private fallbackOf(field: unknown): string | undefined {
+  private defaultIfPending(field: unknown): string | undefined {
     if (!is(field, Column)) return undefined
 
+    // Drizzle keeps a table's real name under this symbol, even if the query gives the table an alias.
     const table = String(Reflect.get(field.table, Symbol.for('drizzle:OriginalName')))
     return this.pending()?.get(`${table}.${this.names.getColumnCasing(field)}`.toLowerCase())
   }
 
   private isPending(field: unknown): boolean {
-    return this.fallbackOf(field) !== undefined
+    return this.defaultIfPending(field) !== undefined
   }
 
   /** Returns a view of the table without its pending columns, or the table itself if it has none. */
@@ -77,13 +84,15 @@ export class RolloutDialect extends SQLiteSyncDialect {
     if (columns.length === all.length) return table
 
     this.hasMetPending = true
+    // The view inherits everything from the table, except the property in which Drizzle keeps the columns.
     return Object.create(table, { [Symbol.for('drizzle:Columns')]: { value: Object.fromEntries(columns) } })
   }
 
   override sqlToQuery(given: SQL): QueryWithTypings {
     const query = super.sqlToQuery(given)
-    // `coalesce` makes the default an expression. In ORDER BY, a bare integer would mean the position of a column.
-    const text = query.sql.replaceAll(marked, (_, at) => `coalesce(${this.fallbacks[Number(at)]}, NULL)`)
+    // `coalesce(…, NULL)` does not change the value. It keeps a default such as 1 from being a bare integer, which in
+    // ORDER BY would mean the position of a column.
+    const text = query.sql.replaceAll(markerPattern, (_, at) => `coalesce(${this.defaults[Number(at)]}, NULL)`)
     return { ...query, sql: text }
   }
 
@@ -91,7 +100,8 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const table = this.withoutPending(config.table)
     if (table === config.table || Array.isArray(config.values)) return super.buildInsertQuery({ ...config, table })
 
-    // In INSERT … SELECT, the query yields all columns of the schema. Name them, and select only those that exist.
+    // This is an INSERT … SELECT, whose query also yields values for the pending columns. To drop those, wrap the query
+    // in a WITH clause that names all its columns, and select only the existing ones from that.
     const namesOf = (owner: SQLiteTable): SQL =>
       sql.join(
         writableColumns(owner).map(([key]) => sql.identifier(key)),
@@ -109,7 +119,8 @@ export class RolloutDialect extends SQLiteSyncDialect {
     const assignments = super.buildUpdateSet(existing, set)
     const setsPending = Object.keys(set).some((key) => this.isPending(getTableColumns(table)[key]))
 
-    // An update that names no column at all must fail, as it does with the old code.
+    // There is nothing to repair if an assignment is left. Nor is there if the update was empty to begin with: that
+    // must fail, as it does with the old code.
     if (assignments.queryChunks.length > 0 || !setsPending) return assignments
 
     // Only pending columns were set. SQL requires an assignment, so assign one existing column to itself.
@@ -123,8 +134,9 @@ export class RolloutDialect extends SQLiteSyncDialect {
   }
 
   /**
-   * Turns pending columns into expressions. Drizzle takes a joined row as missing if its first column is null, which a
-   * pending one may always be. It ignores expressions for that.
+   * Turns the pending columns among the selected fields into SQL expressions. In an outer join, Drizzle concludes that
+   * the joined row is missing if its first column is null, and a pending column may be null in every row. Expressions
+   * take no part in that test.
    */
   asExpressions(fields: SelectedFieldsOrdered): SelectedFieldsOrdered {
     return fields.map(({ path, field }) => ({
@@ -133,7 +145,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
     }))
   }
 
-  /** Makes a statement that has ignored a pending column throw if it runs after the switch, when that column exists. */
+  /**
+   * A statement that was built around pending columns is wrong once those columns exist. This makes such a statement
+   * throw if it is run after the switch. Any other statement is returned unchanged.
+   */
   untilSwitch<Statement extends Record<'run' | 'all' | 'get' | 'values', Method>>(statement: Statement): Statement {
     if (!this.hasMetPending) return statement
 
@@ -152,16 +167,16 @@ export class RolloutDialect extends SQLiteSyncDialect {
   }
 
   /**
-   * Makes the pending fields in a statement's rows non-enumerable. A command can still read them, but a row that it
-   * returns, emits or stores is then the same as on the members that have the old code.
+   * Makes the pending fields in a statement's rows non-enumerable. A command can still read them. But if it returns,
+   * emits or stores a whole row, those fields are left out, so the result is the same as on members with the old code.
    */
   hidingPending<Statement extends Record<'all' | 'get', Method>>(
     statement: Statement,
     fields: SelectedFieldsOrdered | undefined,
   ): Statement {
     // A relational query has no `fields`. Its selection was recorded when it was built.
-    const paths =
-      fields?.filter(({ field }) => this.isPending(field)).map(({ path }) => path) ?? this.pathsIn(this.selection)
+    const pendingFields = fields?.filter(({ field }) => this.isPending(field))
+    const paths = pendingFields?.map(({ path }) => path) ?? this.pathsIn(this.selection)
     this.selection = []
 
     for (const method of ['all', 'get'] as const) {
@@ -177,9 +192,10 @@ export class RolloutDialect extends SQLiteSyncDialect {
 
   /** Returns the paths of the pending fields in a relational query's rows. */
   private pathsIn(selection: BuildRelationalQueryResult['selection']): Path[] {
-    return selection.flatMap(({ tsKey, field, selection: inner }) =>
-      this.isPending(field) ? [[tsKey]] : this.pathsIn(inner).map((path) => [tsKey].concat(path)),
-    )
+    return selection.flatMap(({ tsKey: key, field, selection: nested }) => {
+      if (this.isPending(field)) return [[key]]
+      return this.pathsIn(nested).map((path) => [key].concat(path))
+    })
   }
 }
 

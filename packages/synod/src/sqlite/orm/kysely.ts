@@ -6,8 +6,10 @@ import type { ReadonlyDatabase } from '../database.ts'
 import { statementOf } from './statements.ts'
 
 /**
- * Creates a query builder for `execute`. Given a member, its own asynchronous methods and `introspection` also work, each
- * statement as one linearizable read.
+ * Creates a Kysely query builder. In a command or a query, build a statement with it, and run that with `execute`.
+ *
+ * If you pass a member, the builder's own asynchronous methods, such as `executeTakeFirst()`, and its `introspection`
+ * also work. They run each statement as one linearizable read on that member.
  */
 export function kysely<Tables>(member?: {
   read(query: (db: Pick<ReadonlyDatabase, 'prepare'>) => unknown[]): Promise<unknown[]>
@@ -23,14 +25,15 @@ export function kysely<Tables>(member?: {
     },
   }
 
+  // There is no real connection to open or close, so most of the driver's methods have nothing to do.
   const driver: Driver = {
-    init: nothing,
+    init: doNothing,
     acquireConnection: async () => connection,
-    beginTransaction: noTransaction,
-    commitTransaction: noTransaction,
-    rollbackTransaction: noTransaction,
-    releaseConnection: nothing,
-    destroy: nothing,
+    beginTransaction: refuseTransaction,
+    commitTransaction: refuseTransaction,
+    rollbackTransaction: refuseTransaction,
+    releaseConnection: doNothing,
+    destroy: doNothing,
   }
 
   return new Kysely({
@@ -44,8 +47,8 @@ export function kysely<Tables>(member?: {
 }
 
 /**
- * Runs a statement synchronously in a command or a query, and returns what Kysely's `execute()` resolves to. Plugins do not
- * transform the result, because they do so asynchronously.
+ * Runs a statement synchronously in a command or a query, and returns what Kysely's own `execute()` would resolve to.
+ * Kysely's plugins are not applied to the result, because they transform results asynchronously.
  */
 export function execute<Row>(
   db: Pick<ReadonlyDatabase, 'prepare'>,
@@ -55,8 +58,11 @@ export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compil
   const { sql, parameters, query } = 'compile' in statement ? statement.compile() : statement
   const isWrite =
     query.kind === 'InsertQueryNode' || query.kind === 'UpdateQueryNode' || query.kind === 'DeleteQueryNode'
-  if (!isWrite || query.returning !== undefined) return statementOf(db, sql).all(...parameters)
 
+  const returnsRows = !isWrite || query.returning !== undefined
+  if (returnsRows) return statementOf(db, sql).all(...parameters)
+
+  // For a write without RETURNING, Kysely returns one object with counts, whose form depends on the kind of statement.
   const { changes, lastInsertRowid } = statementOf(db, sql).run(...parameters)
   const count = BigInt(changes)
   if (query.kind === 'InsertQueryNode')
@@ -66,7 +72,7 @@ export function execute(db: Pick<ReadonlyDatabase, 'prepare'>, statement: Compil
 }
 
 class Adapter extends SqliteAdapter {
-  /** Otherwise each read would wait for the previous one's round trip. */
+  /** Lets reads run concurrently. Kysely would otherwise make each read wait until the previous one has returned. */
   override get supportsMultipleConnections(): boolean {
     return true
   }
@@ -79,8 +85,8 @@ class Introspector extends SqliteIntrospector {
   }
 }
 
-async function nothing(): Promise<void> {}
+async function doNothing(): Promise<void> {}
 
-function noTransaction(): never {
+function refuseTransaction(): never {
   throw new Error('a transaction cannot span several reads: run the statements in one command or query')
 }

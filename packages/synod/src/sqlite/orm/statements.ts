@@ -1,6 +1,6 @@
 /**
- * Runs the SQL that Drizzle or Kysely has built on the database of a command or a query, and returns rows as
- * better-sqlite3 would.
+ * Runs the SQL that Drizzle or Kysely has built, on the database that a command or a query has received. Both libraries
+ * expect the driver better-sqlite3, so rows are converted to the form that it returns.
  *
  * @module
  */
@@ -10,22 +10,24 @@ import type { Database, Query, ReadonlyDatabase, SqlRow, SqlValue, Statement } f
 /** The result of a statement that returns no rows. */
 export type RunResult = ReturnType<Statement<never>['run']>
 
-/** A statement for a query builder, whose parameters are checked only when it runs. */
+/** A statement whose parameters may have any type, as query builders require. They are checked when it runs. */
 export interface BuiltStatement {
   get(...parameters: readonly unknown[]): unknown
   all(...parameters: readonly unknown[]): unknown[]
   run(...parameters: readonly unknown[]): RunResult
 }
 
-/** Returns the database if it is that of a command, and throws if it is that of a read. */
+/** Returns `db` as a writable database, or throws if it is read-only. Only a command's database has `transaction`. */
 export function writable(db: Pick<ReadonlyDatabase, 'prepare'> | Database): Database {
   if ('transaction' in db) return db
   throw new Error('a read cannot write: propose a command instead')
 }
 
 /**
- * Wraps one SQL statement. With `returnArrays`, each row is an array instead of an object. A query builder cannot ask
- * for `bigint`s, so an integer is returned as one only if a number would lose digits.
+ * Wraps one SQL statement. With `returnArrays`, each row is an array instead of an object.
+ *
+ * A query builder has no way to ask for `bigint`s. So all integers are read as `bigint`, and `convertRow` turns them
+ * into numbers wherever that loses no digits.
  */
 export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, returnArrays = false): BuiltStatement {
   const query = (): Query<SqlRow> => db.prepare(sql, { readBigInts: true, returnArrays })
@@ -45,6 +47,7 @@ export function statementOf(db: Pick<ReadonlyDatabase, 'prepare'>, sql: string, 
   }
 }
 
+/** Converts a row's integers and blobs in place, and returns the row. */
 function convertRow(row: SqlRow): unknown {
   for (const [column, value] of Object.entries(row)) {
     if (typeof value === 'bigint' && Number.isSafeInteger(Number(value))) row[column] = Number(value)
