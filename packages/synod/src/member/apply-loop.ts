@@ -26,7 +26,7 @@ type Core<Context> = Pick<
   | 'faultModel'
 >
 
-/** The parts that the engine's outputs concern. */
+/** The other parts of the member that the loop notifies. */
 interface Parts<Context> {
   readonly journal: { readonly hasOpenBatch: boolean }
   readonly proposals: Pick<
@@ -41,18 +41,30 @@ interface Parts<Context> {
   readonly requests: Pick<Requests, 'leaderChanged'>
 }
 
-/** How long decided entries wait for a slow disk. See `MemberOptions.acknowledgesFirst`. */
+/** The longest that decided entries wait for the disk in the stage `awaitingSync`. */
 const syncWaitMax: Milliseconds = 50
+/** A pause of this length lets the event loop handle other work before the apply loop continues. */
+const yieldTime: Milliseconds = 1
 const idle: ApplyStage = { type: 'idle' }
 const ended: ApplyStage = { type: 'ended' }
 
 /**
- * Carries out the engine's outputs in order: applies decided entries to the state machine, installs snapshots, and
- * notifies the requests that wait for them. `Member` passes it the outputs after every call into the engine.
+ * Carries out the outputs of the consensus engine, in order. An output is an event such as "entry 7 is decided" or
+ * "install this snapshot". The loop applies decided entries to the state machine, installs snapshots, and notifies the
+ * client requests that wait for them.
  *
- * Usually an output is carried out at once. While the loop is paused, is in the middle of a long entry or is installing
- * a snapshot, outputs wait in a backlog instead. `ApplyStage` describes these stages. The loop pauses whenever the
- * state machine has used up its time slice, so that the event loop stays responsive.
+ * The loop is always in one stage, `state.stage`. While it is `idle`, an output is carried out at once. In every other
+ * stage, outputs wait in a backlog:
+ *
+ * - `yielding`: the state machine has used up its time slice, and pauses to keep the event loop responsive.
+ * - `awaitingSync`: a follower waits for its disk before it applies more.
+ * - `inEntry`: the state machine is working through an entry. A long entry takes several steps.
+ * - `blocked`: in the middle of an entry, the state machine waits for something else.
+ * - `installing`: a snapshot is being loaded.
+ * - `ended`: the member is shutting down, and applies nothing more.
+ *
+ * Any call into the state machine may halt the member. That is why the code so often checks `state.runsEngine`, which
+ * is false from then on.
  */
 export class ApplyLoop<Context> implements ApplyControl {
   private readonly core: Core<Context>
@@ -61,11 +73,11 @@ export class ApplyLoop<Context> implements ApplyControl {
   private readonly backlog: Output[] = []
   /** The term of the last entry or snapshot that was applied. */
   private lastTerm: Term = 0
-  /** The total apply time before the current command. */
+  /** The total apply time when the current command began, for measuring how long that command takes. */
   private applyTimeBeforeCommand: Milliseconds = 0
-  /** The size of the current command. */
+  /** The size of the command that is being applied. */
   private commandBytes = 0
-  /** Whether this member's clients wait for the current command. */
+  /** Whether clients of this member wait for the command that is being applied. */
   private hasLocalClients = false
   /** Set by `end`: no further entry may begin. */
   private isEnding = false
@@ -76,10 +88,11 @@ export class ApplyLoop<Context> implements ApplyControl {
     core.timers.on('apply', () => this.proceed())
   }
 
-  /** Continues after the snapshot that the state machine holds, or from the start of the log if it holds none. */
+  /** Makes the loop continue after the snapshot that the state machine holds, or from the start if it holds none. */
   startAfter(snapshot: SnapshotId | undefined): void {
     this.core.state.applied = snapshot?.index ?? 0
     this.lastTerm = snapshot?.term ?? 0
+    // The log's growth towards the next snapshot is counted from here.
     this.parts.compaction.snapshotBegan()
   }
 
@@ -97,22 +110,28 @@ export class ApplyLoop<Context> implements ApplyControl {
 
   /** Takes the outputs of one call into the engine. */
   accept(outputs: readonly Output[]): void {
-    if (this.shouldAcknowledgeFirst(outputs))
+    if (this.shouldAcknowledgeFirst(outputs)) {
       this.pause({ type: 'awaitingSync', records: this.core.effects.appended }, syncWaitMax)
+    }
     this.carryOutAll(outputs)
   }
 
-  /** Whether this follower should wait for its sync, and so acknowledge new entries, before it applies these. */
+  /**
+   * A follower often receives new entries together with the news that earlier ones are decided. If it applied the
+   * earlier ones first, the leader would have to wait that much longer for the acknowledgement of the new ones. With
+   * the option `acknowledgesFirst`, the follower therefore syncs and acknowledges first, unless its own clients wait.
+   */
   private shouldAcknowledgeFirst(outputs: readonly Output[]): boolean {
     const { options, state, status } = this.core
     const { journal, proposals, reads } = this.parts
 
+    // An open batch holds journal records that are not written yet.
     if (options.acknowledgesFirst !== true || !journal.hasOpenBatch || status.leading) return false
     if (state.stage.type !== 'idle' || proposals.outstanding + reads.outstanding > 0) return false
     return state.phase === 'running' && outputs.every(({ type }) => type === 'decided')
   }
 
-  /** Called at the end of each tick. The acknowledgement has left by then, if the sync is done. */
+  /** Ends the stage `awaitingSync` if the sync is done. Called at the end of a tick, after the acknowledgement left. */
   resumeIfSynced(): void {
     const { state, effects, timers } = this.core
     if (state.stage.type !== 'awaitingSync' || effects.durable < state.stage.records) return
@@ -127,18 +146,21 @@ export class ApplyLoop<Context> implements ApplyControl {
       // An earlier output may have halted the member, and left the state machine in the middle of an entry.
       if (!state.runsEngine) return
 
+      // `led` means that the leader or the term has changed. Client requests hear of that in order, in `carryOut`. The
+      // part that manages leadership is told at once.
       if (output.type === 'led') this.parts.leadership.update()
 
       const mustYield = output.type === 'decided' && state.stage.type === 'idle' && this.isSliceOver
-      if (mustYield) this.pause({ type: 'yielding' }, 1)
+      if (mustYield) this.pause({ type: 'yielding' }, yieldTime)
 
-      // A confirmed read index skips the backlog, so that peers get it without delay. That is safe for this member's
-      // own reads too, because they still wait until the index is applied.
+      // `readable` names the log index that must be applied before some reads may be served. It skips the backlog, so
+      // that a peer that asked for it gets it without delay. This member's own reads still wait for that index.
       const overtakes = output.type === 'readable' && state.stage.type !== 'installing'
       if (state.stage.type === 'idle' || overtakes) this.carryOut(output)
       else this.backlog.push(output)
     }
 
+    // Serve the reads that were waiting for the entries just applied.
     this.parts.reads.applied()
   }
 
@@ -176,14 +198,15 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (index !== state.applied + 1) assert(false, `decisions are applied in order: ${index} after ${state.applied}`)
 
     if (term > this.lastTerm) {
-      if (this.isRecovery(term)) this.announceRecovery(index)
+      if (this.isFirstTermAfterRecovery(term)) this.announceRecovery(index)
       this.lastTerm = term
       proposals.termDecided(term)
     }
 
     // An entry without a command, such as a no-op or a membership change, belongs to the engine.
     if (command === undefined) {
-      this.entryApplied(index, term, true)
+      const isInternal = true
+      this.entryApplied(index, term, isInternal)
       return
     }
 
@@ -197,19 +220,19 @@ export class ApplyLoop<Context> implements ApplyControl {
 
     applyTime.start()
     try {
-      // `applyInSteps` returns true if more steps follow, and false if the command is done. Undefined means that the
-      // state machine cannot work in steps, so the command is applied in one call.
-      const isUnfinished = machine.applyInSteps?.(index, command.bytes, contexts, this)
-      if (isUnfinished === undefined) machine.apply(index, command.bytes, contexts)
-      this.stepEnded(index, term, isUnfinished === true)
+      // `applyInSteps` returns true if more steps follow, and false if the command is done. If the state machine does
+      // not work in steps, the result is undefined, and the whole command is applied in one call instead.
+      const hasMoreSteps = machine.applyInSteps?.(index, command.bytes, contexts, this)
+      if (hasMoreSteps === undefined) machine.apply(index, command.bytes, contexts)
+      this.stepEnded(index, term, hasMoreSteps === true)
     } catch (error) {
       this.haltIfIncompatible(error)
     }
   }
 
   /**
-   * Halts if the state machine has met an entry that needs a later release. The entry stays unapplied, so that release
-   * finds it in the log. Any other error is a bug, and is thrown again.
+   * Halts the member if the entry needs a later release of Synod. The entry stays unapplied, so that it is still in the
+   * log after an upgrade. Any other error is a bug, and is thrown again.
    */
   private haltIfIncompatible(error: unknown): void {
     if (!(error instanceof Incompatible)) throw error
@@ -217,14 +240,15 @@ export class ApplyLoop<Context> implements ApplyControl {
   }
 
   /**
-   * Whether this term comes from a recovery election, which follows the loss of a majority's data and begins a new
-   * generation of terms. A Byzantine engine has no such elections, and a faulty member could choose the term.
+   * When a majority has lost data, an operator may let the cluster recover from the best log that is left. The terms
+   * then jump to a higher range, called a generation. A Byzantine cluster never recovers in this way, and there a jump
+   * proves nothing, because a faulty member could have chosen the term.
    */
-  private isRecovery(term: Term): boolean {
+  private isFirstTermAfterRecovery(term: Term): boolean {
     return generationOf(term) > generationOf(this.lastTerm) && !this.core.faultModel.isByzantine
   }
 
-  /** The entry at `index` is the first one since a recovery election. */
+  /** Tells the operator, the state machine and the host program that the entry at `index` follows a recovery. */
   private announceRecovery(index: Index): void {
     const { ports, machine, hooks } = this.core
     ports.log.warn(
@@ -236,15 +260,15 @@ export class ApplyLoop<Context> implements ApplyControl {
   }
 
   /** Called when the state machine returns from a command, or from one step of it. */
-  private stepEnded(index: Index, term: Term, isUnfinished: boolean): void {
+  private stepEnded(index: Index, term: Term, hasMoreSteps: boolean): void {
     const { state, applyTime, timers } = this.core
     applyTime.stop()
 
     if (!state.runsEngine) return
 
-    if (isUnfinished) {
-      // A blocked state machine wakes the loop itself.
-      if (state.stage.type !== 'blocked') timers.set('apply', 1)
+    if (hasMoreSteps) {
+      // Schedule the next step, unless the state machine is blocked. In that case, it wakes the loop itself.
+      if (state.stage.type !== 'blocked') timers.set('apply', yieldTime)
       return
     }
 
@@ -252,7 +276,9 @@ export class ApplyLoop<Context> implements ApplyControl {
     const duration = applyTime.total - this.applyTimeBeforeCommand
     this.parts.proposals.applied(this.commandBytes, duration)
     this.core.hooks.applied?.(duration, this.hasLocalClients ? this.parts.proposals.timings : undefined)
-    this.entryApplied(index, term, false)
+
+    const isInternal = false
+    this.entryApplied(index, term, isInternal)
   }
 
   /** `isInternal` is true for an entry of the engine itself, which has no command. */
@@ -265,15 +291,16 @@ export class ApplyLoop<Context> implements ApplyControl {
     return this.core.applyTime.isSliceOver
   }
 
-  /** Suspends the current entry until the state machine calls the returned function. */
+  /** Called by the state machine. Suspends the current entry until the returned function is called. */
   block(on: Blocker): () => void {
     const { state, ports } = this.core
-    const entry = state.stage
+    const interruptedStage = state.stage
     const blocked: ApplyStage = { type: 'blocked', on, since: ports.clock.now() }
     if (state.runsEngine) state.enterStage(blocked)
 
+    // Go back to the interrupted entry. A timer without delay then takes its next step.
     return () => {
-      if (state.stage === blocked && state.runsEngine) this.pause(entry, 0)
+      if (state.stage === blocked && state.runsEngine) this.pause(interruptedStage, 0)
     }
   }
 
@@ -287,8 +314,8 @@ export class ApplyLoop<Context> implements ApplyControl {
     if (stage.type === 'inEntry') {
       applyTime.start()
       try {
-        const isUnfinished = machine.proceed?.(this) === true
-        this.stepEnded(stage.index, stage.term, isUnfinished)
+        const hasMoreSteps = machine.proceed?.(this) === true
+        this.stepEnded(stage.index, stage.term, hasMoreSteps)
       } catch (error) {
         this.haltIfIncompatible(error)
         return
@@ -299,7 +326,8 @@ export class ApplyLoop<Context> implements ApplyControl {
 
     if (state.stage.type !== 'idle') return
 
-    // A member that stays behind is never idle at the end of a tick, but must still serve reads and take snapshots.
+    // Snapshots are normally taken at the end of a tick, while the loop is idle. A member that always has a backlog is
+    // idle only at this point, so this is its chance to serve reads and to take a snapshot.
     if (this.backlog.length > 0) {
       this.parts.reads.applied()
       this.parts.snapshots.advance()

@@ -1,47 +1,47 @@
 import type { Clock, Milliseconds } from '../core/index.ts'
 
-/** How long the state machine may block the event loop before it pauses. */
+/** The length of a time slice: how long the state machine may block the event loop before it has to pause. */
 export const sliceMs = 15
 
 /**
- * Measures the time that the state machine spends on entries. `ApplyLoop` calls `start` and `stop` around each call
- * into the state machine, and pauses once the time slice of the current tick is used up.
+ * A stopwatch for the time that the state machine spends applying log entries. The caller wraps each call into the
+ * state machine in `start` and `stop`. When `isSliceOver` becomes true, it pauses, so that other work can run.
  */
 export class ApplyTime {
-  /** The sum of all completed calls since the member started. */
+  /** The time of all completed calls since the member started. */
   total: Milliseconds = 0
   private readonly clock: Pick<Clock, 'now'>
-  /** The value of `total` at which the current slice is over. */
-  private sliceEnd: Milliseconds = sliceMs
-  /** When the current call began, if one is in progress. */
-  private began: Milliseconds | undefined
+  /** The current slice is over when `total` reaches this value. */
+  private totalAtSliceEnd: Milliseconds = sliceMs
+  /** When the current call began, or undefined between calls. */
+  private callStartedAt: Milliseconds | undefined
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.clock = clock
   }
 
-  /** Whether the member should yield to the event loop. The state machine may ask in the middle of an entry. */
+  /** Whether it is time to pause. The call in progress counts too, because a state machine may ask during one. */
   get isSliceOver(): boolean {
-    const currentCall = this.began === undefined ? 0 : this.clock.now() - this.began
-    return this.total + currentCall >= this.sliceEnd
+    const currentCall = this.callStartedAt === undefined ? 0 : this.clock.now() - this.callStartedAt
+    return this.total + currentCall >= this.totalAtSliceEnd
   }
 
-  /** Whether the state machine is being called. */
+  /** Whether a call into the state machine is in progress. */
   get isRunning(): boolean {
-    return this.began !== undefined
+    return this.callStartedAt !== undefined
   }
 
-  /** Gives the state machine another `sliceMs`. Called once per tick, which is one turn of the member's event loop. */
+  /** Gives the state machine another `sliceMs`. Called once per turn of the event loop. */
   beginSlice(): void {
-    this.sliceEnd = this.total + sliceMs
+    this.totalAtSliceEnd = this.total + sliceMs
   }
 
   start(): void {
-    this.began = this.clock.now()
+    this.callStartedAt = this.clock.now()
   }
 
   stop(): void {
-    if (this.began !== undefined) this.total += this.clock.now() - this.began
-    this.began = undefined
+    if (this.callStartedAt !== undefined) this.total += this.clock.now() - this.callStartedAt
+    this.callStartedAt = undefined
   }
 }

@@ -1,30 +1,33 @@
 import type { Milliseconds, NodeId } from '../core/index.ts'
 
+/** What `DeferredMessages` needs from the member that it works for. */
 export interface DeferredMessagesDependencies<Message> {
-  /** How long deferrable messages wait. */
+  /** How long a deferrable message is held back. */
   readonly delay: Milliseconds
   now(): Milliseconds
-  /** Calls `sendDue` after `delay`, unless an earlier call is scheduled. */
+  /** Arranges a call of `sendDue` after the given delay, unless one is already scheduled. */
   scheduleSend(delay: Milliseconds): void
-  /** Whether this message makes deferred messages redundant. Entries do, because they also carry the commit index. */
+  /** Whether sending this message makes a deferred message to the same peer unnecessary. */
   supersedes(message: Message): boolean
-  /** Returns false if the message was dropped. */
+  /** Sends a message to a peer. Returns false if the link has dropped it. */
   transmit(to: NodeId, message: Message): boolean
 }
 
 interface DeferredMessage<Message> {
   readonly message: Message
-  readonly until: Milliseconds
+  readonly dueAt: Milliseconds
 }
 
 /**
- * Delays messages that no client waits for, such as a leader's commit index. The next entries carry the same
- * information, and under load they follow at once. Deferring saves each peer one frame and one response per command.
- * Only the newest message is kept for each peer. It is sent after `delay`, unless entries are sent first.
+ * Holds back messages that no client is waiting for, in the hope that they become unnecessary.
+ *
+ * For example, a leader tells its followers when the commit index has advanced. But its next log entries carry the
+ * commit index too, and under load they follow at once. Holding the notice back for a moment saves each peer one
+ * message and one response per command. At most one message is held for each peer: the newest.
  */
 export class DeferredMessages<Message> {
   private readonly dependencies: DeferredMessagesDependencies<Message>
-  /** In the order in which they are due. */
+  /** The message that is held for each peer. All wait equally long, so the map's order is the order of `dueAt`. */
   private readonly deferred = new Map<NodeId, DeferredMessage<Message>>()
 
   constructor(dependencies: DeferredMessagesDependencies<Message>) {
@@ -42,15 +45,15 @@ export class DeferredMessages<Message> {
     if (wasSent && this.deferred.size > 0 && this.dependencies.supersedes(message)) this.deferred.delete(to)
   }
 
-  /** A newer message replaces the earlier one and inherits its deadline. */
+  /** If a message is already held for the peer, the new one replaces it and inherits its deadline. */
   private defer(to: NodeId, message: Message): void {
     const { delay } = this.dependencies
-    const until = this.deferred.get(to)?.until ?? this.dependencies.now() + delay
-    this.deferred.set(to, { message, until })
+    const dueAt = this.deferred.get(to)?.dueAt ?? this.dependencies.now() + delay
+    this.deferred.set(to, { message, dueAt })
     this.dependencies.scheduleSend(delay)
   }
 
-  /** Sends the deferred message at once, because a client of this peer has begun to wait for it. */
+  /** Sends the message that is held for this peer, if any. Called when one of the peer's clients begins to need it. */
   sendNow(to: NodeId): void {
     const deferred = this.deferred.get(to)
     if (deferred === undefined) return
@@ -62,9 +65,9 @@ export class DeferredMessages<Message> {
   /** Sends the messages whose delay is over, and schedules the next call if any others are left. */
   sendDue(): void {
     const now = this.dependencies.now()
-    for (const [to, { message, until }] of this.deferred) {
-      if (until > now) {
-        this.dependencies.scheduleSend(until - now)
+    for (const [to, { message, dueAt }] of this.deferred) {
+      if (dueAt > now) {
+        this.dependencies.scheduleSend(dueAt - now)
         return
       }
 

@@ -19,7 +19,7 @@ import type {
   Term,
 } from '../core/index.ts'
 
-/** The environment that a member gives its engine. */
+/** Everything that a consensus engine, such as Raft, may ask of the member in which it runs. */
 export type EngineEnvironment<Message, Durable> = Environment<Message, Durable> &
   Decides &
   Leads &
@@ -27,12 +27,12 @@ export type EngineEnvironment<Message, Durable> = Environment<Message, Durable> 
   ChangesMembership &
   InstallsSnapshots
 
-/** A message or an action that waits until the first `after` records of the journal are durable. */
+/** A message or an action that is held back until the journal has synced its first `after` records. */
 export type Held<Message> =
   | { readonly after: number; readonly to: NodeId; readonly message: Message }
   | { readonly after: number; readonly action: () => void }
 
-/** An event that a handler reported. The member processes these in order, after the handler has returned. */
+/** An event that the engine has reported. The methods of `Effects` that create the events say what each means. */
 export type Output =
   | { readonly type: 'decided'; readonly index: Index; readonly term: Term; readonly command: Command | undefined }
   | { readonly type: 'led' }
@@ -42,40 +42,48 @@ export type Output =
   | { readonly type: 'takeSnapshot'; readonly snapshot: SnapshotId }
   | { readonly type: 'reconfigured'; readonly membership: Membership; readonly index: Index }
 
-/** The functions that carry out the effects of a protocol's handlers. */
+/** The journal, the network and the timers, as plain functions. */
 export interface EffectsDependencies<Message, Durable> {
   readonly self: NodeId
-  /** Returns the number of records appended so far, including this one. */
+  /** Appends a record to the journal. Returns the number of records appended so far, including this one. */
   append(record: Durable): number
-  /** See `Environment.sendAhead` for `deferrable`. */
+  /** Sends a message to a peer. If it is `deferrable`, no client is waiting for it, and it may be delayed briefly. */
   transmit(to: NodeId, message: Message, deferrable: boolean): void
   setTimer(timer: string, delay: Milliseconds): void
   clearTimer(timer: string): void
+  /** Returns a random number in [0, 1). */
   random(): number
+  /** Measurements of the network, with which the engine adapts to distant peers. */
   readonly links?: LinkDelays
+  /** Whether this non-voting member may become a voter now. */
   mayPromote?(learner: NodeId): boolean
+  /** Measurements of the disks, with which the engine adapts to slow syncs. */
   readonly syncs?: Required<SlowSyncs>
-  /** Called inside the handler, before the decision is queued. */
+  /** Called as soon as the engine decides a command, before the decision is queued as an output. */
   decided?(index: Index, command: Command): void
 }
 
 /**
- * A protocol's environment, which is the same in production and in the simulator. It collects the effects that a
- * handler requests, and never calls back into the handler. **Durable before sent**: a message passed to `send` is held
- * until all records persisted before it are durable, even if it is addressed to this member.
+ * The consensus engine's only way to affect the world, in production and in the simulator alike. While the engine
+ * handles a message or a timeout, it calls these methods to store records, send messages and report events. None of
+ * them calls back into the engine. Events are queued, and the member processes them after the engine has returned.
+ *
+ * This class enforces the rule **durable before sent**: a message passed to `send` is held back until all records that
+ * were persisted before it are synced, even if it is addressed to this member. A vote, for example, must not leave
+ * while a crash could still make the voter forget it.
  */
 export class Effects<Message, Durable> implements EngineEnvironment<Message, Durable>, TakesSnapshots {
   readonly self: NodeId
   private readonly dependencies: EffectsDependencies<Message, Durable>
-  /** In the order of `after`. */
+  /** What is waiting for the disk, in ascending order of `after`. */
   private held: Held<Message>[] = []
-  /** The number of journal records up to the last one that was persisted here. */
+  /** The journal's record count after the last call of `persist`. */
   appended = 0
-  /** The number of journal records that are durable. */
+  /** The number of journal records that are synced. While it is below `appended`, messages are held back. */
   durable = 0
-  /** This member's messages to itself that are ready for delivery. */
+  /** The engine's messages to itself. The member delivers them after the engine has returned. */
   readonly inbox: Message[] = []
-  /** The member drains these after each handler. */
+  /** The events that the engine has reported since the last call of `takeOutputs`. */
   outputs: Output[] = []
 
   constructor(dependencies: EffectsDependencies<Message, Durable>) {
@@ -106,12 +114,13 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     this.dependencies.clearTimer(timer)
   }
 
-  // Optional services. A host that lacks one behaves as if links and disks were fast.
+  // Optional services. Where a dependency is missing, the engine is told that links and disks are fast.
 
   roundTrip(to: NodeId): Milliseconds {
     return this.dependencies.links?.roundTrip?.(to) ?? 0
   }
 
+  /** How long the oldest entries on the link to this peer have been in transit. */
   backlog(to: NodeId): Milliseconds {
     return this.dependencies.links?.backlog?.(to) ?? 0
   }
@@ -120,18 +129,22 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     return this.dependencies.mayPromote?.(learner) ?? true
   }
 
+  /** Whether this member is waiting for a disk that is known to be slow. */
   isSyncSlow(): boolean {
     return this.dependencies.syncs?.isSyncSlow() ?? false
   }
 
+  /** How long a quorum of members currently needs to sync their disks. */
   quorumSyncTime(): Milliseconds {
     return this.dependencies.syncs?.quorumSyncTime() ?? 0
   }
 
+  /** Extends a timer by the time that a quorum needs for this many syncs. */
   allowForSyncs(timer: string, syncs: number): void {
     this.dependencies.syncs?.allowForSyncs(timer, syncs)
   }
 
+  /** Tells the leader that this follower is alive, although its response to heartbeat `round` waits for the disk. */
   sendSignOfLife(leader: NodeId, term: Term, round: number): void {
     this.dependencies.syncs?.sendSignOfLife(leader, term, round)
   }
@@ -143,6 +156,7 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
 
   // Events, which are queued as outputs
 
+  /** The log entry at `index` is committed. It has no command if it is one of the engine's own, such as a no-op. */
   decide(index: Index, term: Term, command: Command | undefined): void {
     if (command !== undefined) this.dependencies.decided?.(index, command)
     this.outputs.push({ type: 'decided', index, term, command })
@@ -153,27 +167,32 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     this.outputs.push({ type: 'led' })
   }
 
+  /** The reads of request `id` may be served once the state machine has applied the entry at `index`. */
   readable(id: ReadId, index: Index): void {
     this.outputs.push({ type: 'readable', id, index })
   }
 
+  /** The engine could not confirm an index for the reads of request `id`. */
   unreadable(id: ReadId): void {
     this.outputs.push({ type: 'unreadable', id })
   }
 
+  /** The entry at `index` has changed the cluster's membership. */
   reconfigured(membership: Membership, index: Index): void {
     this.outputs.push({ type: 'reconfigured', membership, index })
   }
 
+  /** The state machine must replace its state with this snapshot. */
   install(snapshot: SnapshotId): void {
     this.outputs.push({ type: 'install', snapshot })
   }
 
+  /** The state machine must save its current state as this snapshot. */
   takeSnapshot(snapshot: SnapshotId): void {
     this.outputs.push({ type: 'takeSnapshot', snapshot })
   }
 
-  // The methods for the member
+  // The remaining methods are called by the member, not by the engine.
 
   /** Runs an action once everything persisted so far is durable. */
   onceDurable(action: () => void): void {
@@ -203,11 +222,11 @@ export class Effects<Message, Durable> implements EngineEnvironment<Message, Dur
     assert(count >= this.durable, 'a durable record stays durable')
     this.durable = count
 
-    let ready = 0
-    while (ready < this.held.length && (this.held[ready]?.after ?? Infinity) <= count) ready++
-    if (ready === 0) return
+    let readyCount = 0
+    while (readyCount < this.held.length && (this.held[readyCount]?.after ?? Infinity) <= count) readyCount++
+    if (readyCount === 0) return
 
-    for (const held of this.held.splice(0, ready)) this.release(held)
+    for (const held of this.held.splice(0, readyCount)) this.release(held)
   }
 
   private release(held: Held<Message>): void {

@@ -3,50 +3,53 @@ import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'state' | 'engine' | 'status' | 'afterEngineCall'>
 
-const noLeader = undefined
-
 /**
- * Turns connection events into hints for the engine, so that an election need not wait for a timeout. A hint may be
- * wrong or missing: the engine replaces a leader only if a quorum has lost it.
+ * Speeds up elections. Normally the consensus engine starts one only after a timeout. But connection events often show
+ * sooner that an election is needed, or that it has become possible, so this class passes them on as hints.
+ *
+ * A wrong or missing hint does no harm, because the engine replaces a leader only if a quorum has lost it.
  */
 export class Failover {
   private readonly core: Core
-  /** The peers that this process has connected to. */
-  private readonly reached = new Set<NodeId>()
+  /** The peers to which this process has connected at least once. */
+  private readonly everConnected = new Set<NodeId>()
 
   constructor(core: Core) {
     this.core = core
   }
 
-  /** The initial members of a new cluster connect before their engines start, so that hint is given only now. */
+  /** The members of a new cluster connect before their engines start. The hint for those connections is given now. */
   engineStarted(): void {
-    if (this.reached.size > 0) this.suspect(noLeader)
+    if (this.everConnected.size > 0) this.hintIfLeaderless()
   }
 
   /**
-   * This peer may complete a quorum in a cluster that is starting. Only the first connection counts, so that a flapping
-   * link cannot keep restarting an election.
+   * In a cluster that is starting, the new peer may complete a quorum, so an election is worth trying. Only the first
+   * connection to each peer counts, or a link that keeps breaking would keep restarting the election.
    */
   connected(peer: NodeId): void {
-    if (this.reached.has(peer)) return
+    if (this.everConnected.has(peer)) return
 
-    this.reached.add(peer)
-    this.suspect(noLeader)
+    this.everConnected.add(peer)
+    this.hintIfLeaderless()
   }
 
+  /** A leader whose connection closes has probably stopped. */
   disconnected(peer: NodeId): void {
-    this.suspect(peer)
+    if (this.isEnabled && this.core.status.leader === peer) this.hintAtElection()
   }
 
-  /**
-   * Hints that an election is needed, but only if `leader` is whom the engine takes for its leader. With `noLeader`,
-   * the hint is thus given only to an engine that knows none.
-   */
-  private suspect(leader: NodeId | undefined): void {
-    const { options, state, status, engine } = this.core
-    if (options.fastFailover !== true || state.phase !== 'running' || status.leader !== leader) return
+  private hintIfLeaderless(): void {
+    if (this.isEnabled && this.core.status.leader === undefined) this.hintAtElection()
+  }
 
-    engine.suspectLeader?.()
+  private get isEnabled(): boolean {
+    return this.core.options.fastFailover === true && this.core.state.phase === 'running'
+  }
+
+  private hintAtElection(): void {
+    this.core.engine.suspectLeader?.()
+    // Send whatever messages the engine has produced.
     this.core.afterEngineCall()
   }
 }

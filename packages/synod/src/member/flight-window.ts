@@ -1,75 +1,76 @@
 import type { Milliseconds } from '../core/index.ts'
 
-/** The state of the member when one of its commands was proposed. */
+/** Measurements taken when this member proposes a command. They are compared with new ones when it has been applied. */
 export interface Flight {
   readonly at: Milliseconds
-  /** The size of this member's undecided commands, including this one. */
+  /** The total size of this member's undecided commands, including this one. */
   readonly bytes: number
-  /** The totals so far, for the commands of all members. */
+  /** The total size of the commands that the state machine had applied by then, from all members. */
   readonly appliedBytes: number
+  /** The total time that the state machine had spent on those commands. */
   readonly applyTime: Milliseconds
 }
 
-/**
- * The load may delay commands by `tolerated` milliseconds. Beyond that the path is congested, and their delay is kept
- * near `target`.
- */
-const delays = { tolerated: 500, target: 250 }
-/** Without evidence of congestion, a path is assumed to carry this much: 10 Mbit/s, as the narrowest supported link. */
+/** The load may add this much to a command's usual latency. Anything more counts as congestion. */
+const toleratedDelay: Milliseconds = 500
+/** During congestion, the window is sized so that the load adds only this much. */
+const congestedDelay: Milliseconds = 250
+/** Until measurements show otherwise, the network is assumed to carry 10 Mbit/s, like the slowest supported link. */
 const assumedBytesPerMs = 1250
-/** A congestion is over once the window has not limited anything for this long. */
+/** Congestion is considered over once the window has not limited anything for this long. */
 const congestionMemory: Milliseconds = 10_000
-/** A command is quiet if the cluster applies at most this much while it is in flight. It has then met no queue. */
+/** If the cluster applies at most this much while a command is in flight, the command is "quiet": it met no queue. */
 const quietBytes = 64 * 1024
-/** How much of a window depends on the whole cluster's throughput, so that the members converge on equal shares. */
-const sharedPart = 0.25
+/** This part of the window follows the whole cluster's throughput, so that the members converge on equal shares. */
+const clusterWeight = 0.25
 
 /**
- * Limits the bytes that a member has in flight, so that they do not queue up on a link, at the leader or before the
- * state machine. A proposed write can be neither dropped nor overtaken, so writes should wait in the member's own queue
- * instead.
+ * Congestion control for a member's writes. The window is the number of bytes that the member may have in flight, that
+ * is, proposed but not yet decided. With too many in flight, they queue up on a link, at the leader or before the state
+ * machine, where a write can be neither dropped nor overtaken. Writes should wait in the member's own queue instead.
  *
- * Only a delay that grows with the load counts. Distance and slow syncs delay a small command as much as a large one,
- * and smaller commands would then only lower the throughput. The parameter `unavoidable` is that part of the latency:
- * the round trips, and the syncs of this member's own disk.
+ * The caller asks for the window's `size` before each command. It calls `depart` when it proposes the command, and
+ * `landed` when the command has been applied. A slow landing shrinks the window, and a fast one may enlarge it.
  *
- * `Proposals` asks for the `size` before each command, calls `depart` when it proposes one, and `landed` when that has
- * been applied. Each landing scales the window, so that the next commands take about as long as `delays` allows.
+ * Only a delay that grows with the load counts. Round trips and the syncs of this member's disk delay a small command
+ * as much as a large one, so a smaller window would only lower the throughput. The caller passes that part of the
+ * latency as `unavoidable`.
  */
 export class FlightWindow {
   /** The window, as learned from earlier commands. */
-  private bytes = 0
+  private learnedBytes = 0
   private congestedUntil: Milliseconds = -Infinity
-  /** The total size of all members' applied commands. */
+  /** The total size of the applied commands of all members. */
   private appliedBytes = 0
-  /** The latency of a command that meets no queue. */
+  /** The estimated latency of a command that meets no queue. */
   private baseLatency: Milliseconds = 0
-  /** The latency of the last command that met no queue, and when it was measured. */
+  /** The latency of the last quiet command, and when that command landed. */
   private lastQuiet = { latency: 0, at: -Infinity }
-  /** The cost of this member's recent operations. Both sums decay with each command. */
-  private readonly recent = { applyTime: 0, operations: 0 }
+  /** The number of this member's recent operations, and the time it took to apply them. Older ones count less. */
+  private readonly recentCost = { applyTime: 0, operations: 0 }
 
   isCongested(now: Milliseconds): boolean {
     return now < this.congestedUntil
   }
 
-  /** Returns how many bytes of operations with this mean size may be in flight. */
+  /** Returns how many bytes may be in flight. `operationBytes` is the mean size of the operations that are waiting. */
   size(now: Milliseconds, unavoidable: Milliseconds, operationBytes: number): number {
-    if (this.isCongested(now)) return this.bytes
+    if (this.isCongested(now)) return this.learnedBytes
 
-    // A burst must not overshoot by much before its first commands reveal a congestion.
-    const tolerated = this.usualLatency(unavoidable) + delays.tolerated
-    const transferable = Math.max(this.bytes, assumedBytesPerMs * tolerated)
+    // There is no congestion yet, but a burst of writes could cause one. To limit the overshoot, allow only what the
+    // network can carry within the tolerated latency.
+    const toleratedLatency = this.usualLatency(unavoidable) + toleratedDelay
+    const networkLimit = Math.max(this.learnedBytes, assumedBytesPerMs * toleratedLatency)
 
-    const { applyTime, operations } = this.recent
-    if (applyTime === 0) return transferable
+    // Likewise, allow only what the state machine can apply in that time, if its speed has been measured.
+    const { applyTime, operations } = this.recentCost
+    if (applyTime === 0) return networkLimit
 
-    // Nor may more be in flight than the state machine can apply in that time.
-    const applicable = (operationBytes * operations * tolerated) / applyTime
-    return Math.min(transferable, applicable)
+    const stateMachineLimit = (operationBytes * operations * toleratedLatency) / applyTime
+    return Math.min(networkLimit, stateMachineLimit)
   }
 
-  /** Returns the latency without load. A command may find a sync in progress, and then waits for two. */
+  /** Returns the latency without load. It is doubled, because a command that finds a sync in progress waits for two. */
   private usualLatency(unavoidable: Milliseconds): Milliseconds {
     return 2 * Math.max(this.baseLatency, unavoidable)
   }
@@ -79,21 +80,21 @@ export class FlightWindow {
     return { at: now, bytes, appliedBytes: this.appliedBytes, applyTime }
   }
 
-  /** Called for the applied commands of all members. */
+  /** Called with the size of every applied command, whichever member proposed it. */
   applied(bytes: number): void {
     this.appliedBytes += bytes
   }
 
-  /** Called with the time that the state machine took for one of this member's commands. */
+  /** Records how long the state machine took for one of this member's commands. Earlier ones lose half their weight. */
   measureCost(operations: number, applyTime: Milliseconds): void {
-    const { recent } = this
-    recent.operations = recent.operations / 2 + operations
-    recent.applyTime = recent.applyTime / 2 + applyTime
+    const { recentCost } = this
+    recentCost.operations = recentCost.operations / 2 + operations
+    recentCost.applyTime = recentCost.applyTime / 2 + applyTime
   }
 
   /**
-   * Called after `applied` for this member's own commands. `isShedding` says that the member is rejecting writes
-   * because of overload, in which case the path counts as congested.
+   * Adjusts the window after one of this member's commands was applied, and was reported to `applied`. `applyTime` is
+   * the state machine's total so far. `isShedding` is true while the member rejects writes because of overload.
    */
   landed(
     flight: Flight,
@@ -102,42 +103,49 @@ export class FlightWindow {
     unavoidable: Milliseconds,
     isShedding: boolean,
   ): void {
-    // Split the command's latency into the state machine's work, for any member, and all other waiting.
+    // Step 1: split the command's latency into the time that the state machine was busy, and all other waiting.
     const clusterBytes = this.appliedBytes - flight.appliedBytes
     const applying = applyTime - flight.applyTime
     const waiting = Math.max(0, now - flight.at - applying)
-    const isQuiet = clusterBytes <= quietBytes
+    const latency = applying + waiting
 
-    if (isQuiet) this.measureBase(flight, waiting, now)
+    // Step 2: update the latency without load. Only a quiet command can raise it, but any command can lower it.
+    const isQuiet = clusterBytes <= quietBytes
+    if (isQuiet) this.measureBaseLatency(flight, waiting, now)
     this.baseLatency = Math.min(this.baseLatency, waiting)
 
-    // A sync seems slow if the state machine keeps the member from noticing its end.
-    const usual = this.usualLatency(unavoidable - applying)
-    const took = applying + waiting
-    // Whatever else delayed a small command, smaller ones would not help.
-    const tookForLoad = isQuiet ? applying : took
+    // Step 3: decide whether the load made the command too slow. A busy state machine keeps the member from noticing
+    // that a sync has ended, which inflates `unavoidable`, so its time is subtracted.
+    const usualLatency = this.usualLatency(unavoidable - applying)
+    // A quiet command met no queue, so its waiting is not due to the load.
+    const latencyFromLoad = isQuiet ? applying : latency
 
-    const isCongested = this.isCongested(now) || isShedding || tookForLoad > usual + delays.tolerated
-    const allowed = usual + (isCongested ? delays.target : delays.tolerated)
-    const isTooSlow = tookForLoad > allowed
-    const isWindowInUse = flight.bytes >= this.bytes / 2
+    const isCongested = this.isCongested(now) || isShedding || latencyFromLoad > usualLatency + toleratedDelay
+    const allowedLatency = usualLatency + (isCongested ? congestedDelay : toleratedDelay)
+    const isTooSlow = latencyFromLoad > allowedLatency
+    const isWindowInUse = flight.bytes >= this.learnedBytes / 2
     if (isCongested && (isTooSlow || isWindowInUse)) this.congestedUntil = now + congestionMemory
 
-    // Scale the load that this command met to the load that would have taken exactly the allowed time.
-    const loadBytes = (1 - sharedPart) * flight.bytes + sharedPart * clusterBytes
-    const fittingBytes = (loadBytes * allowed) / Math.max(took, 1)
-    // A fast command shows that its load is fine, but not that more would be too much.
-    this.bytes = isTooSlow ? fittingBytes : Math.max(this.bytes, fittingBytes)
+    // Step 4: find the load that would have taken exactly the allowed time. If 1 MB took 500 ms and 250 ms are allowed,
+    // that is 0.5 MB. A fast command never shrinks the window, because it does not show that more would be too much.
+    const loadBytes = (1 - clusterWeight) * flight.bytes + clusterWeight * clusterBytes
+    const fittingBytes = (loadBytes * allowedLatency) / Math.max(latency, 1)
+    this.learnedBytes = isTooSlow ? fittingBytes : Math.max(this.learnedBytes, fittingBytes)
   }
 
-  /** One stall delays all commands in flight, so a higher latency counts only if a later command confirms it. */
-  private measureBase(flight: Flight, latency: Milliseconds, now: Milliseconds): void {
-    if (flight.at < this.lastQuiet.at) return
+  /**
+   * Updates `baseLatency` from a quiet command. A single stall delays all commands that are in flight, so a higher
+   * latency is believed only when two quiet commands show it that were not in flight at the same time.
+   */
+  private measureBaseLatency(flight: Flight, latency: Milliseconds, now: Milliseconds): void {
+    const overlapsLastQuiet = flight.at < this.lastQuiet.at
+    if (overlapsLastQuiet) return
 
-    const confirmed = Math.min(latency, this.lastQuiet.latency)
+    const confirmedLatency = Math.min(latency, this.lastQuiet.latency)
     this.lastQuiet = { latency, at: now }
-    // The load was not the cause of the delay, so there was no congestion.
-    if (confirmed > 2 * this.baseLatency + delays.tolerated) this.congestedUntil = -Infinity
-    this.baseLatency = confirmed
+
+    // If even quiet commands have become this much slower, then what looked like congestion was not caused by the load.
+    if (confirmedLatency > 2 * this.baseLatency + toleratedDelay) this.congestedUntil = -Infinity
+    this.baseLatency = confirmedLatency
   }
 }

@@ -5,55 +5,64 @@ import type { LogReport } from './peer-messages.ts'
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'faultModel' | 'halt'>
 
 /**
- * Keeps a learner from following a recovered cluster with entries that the recovery has discarded. After most voters
- * have lost data, a recovery election (see `Recovery`) keeps everything that a voter has committed. But a learner has
- * no vote, and its copy may be the newest.
+ * Halts a learner (a member without a vote) whose log may contradict that of its cluster.
  *
- * Each recovery begins a new generation, which is a higher range of terms. Such a learner therefore halts when it first
- * sees a term of a new generation.
+ * That can happen after most voters have lost data, for example because their volumes were restored from old copies.
+ * The cluster may then recover from the best log that a voter has left. A learner's log is not considered, so the
+ * learner may have applied entries that the recovery has discarded.
+ *
+ * A recovery shows in the term, which jumps to a higher range called a generation. When a learner first sees a new
+ * generation, it may continue only if some voter has committed at least as much as the learner itself.
  */
 export class LearnerCheck {
   private readonly core: Core
-  /** A voter has reported that it has committed the log up to here. */
-  private keptThrough: Index = 0
-  /** The voters that count this member as a learner. It may have been promoted after their copies were made. */
+  /** The highest commit index that a voter has reported. A recovery keeps the log at least up to here. */
+  private committedByVoter: Index = 0
+  /** The voters that do not know this member as a voter. Their copies may date from before it was promoted. */
   private readonly seenAsLearnerBy = new Set<NodeId>()
 
   constructor(core: Core) {
     this.core = core
   }
 
-  /** Called with the report that each member sends about its log while there is no leader. */
+  /** While there is no leader, each peer reports its commit index (`decided`) and the voters that it knows. */
   handleReport(from: NodeId, { decided, voters }: LogReport): void {
-    if (!voters.includes(from)) return
+    const isFromVoter = voters.includes(from)
+    if (!isFromVoter) return
 
-    this.keptThrough = Math.max(this.keptThrough, decided)
+    this.committedByVoter = Math.max(this.committedByVoter, decided)
     if (voters.includes(this.core.options.self)) this.seenAsLearnerBy.delete(from)
     else this.seenAsLearnerBy.add(from)
   }
 
-  /** Called when the engine has started. An earlier run may have learned of the recovery, and halted. */
+  /**
+   * Called when the engine has started. An earlier run of this member may have stored the term of a recovery and then
+   * halted. To halt again in that case, the stored term is checked against the term of the last committed entry.
+   */
   started(): void {
     const { engine, status, faultModel } = this.core
-    // Generation 0 means that there has never been a recovery.
+    // In generation 0, there has never been a recovery. A Byzantine cluster has none at all.
     if (generationOf(status.term) === 0 || faultModel.isByzantine) return
 
-    this.check(engine.snapshotAt(status.decided).term, status.decided)
+    const lastCommitted = engine.snapshotAt(status.decided)
+    this.check(lastCommitted.term, status.decided)
   }
 
   /**
-   * Called after a message has changed the term, with the term and the commit index from before it. The engine's
-   * response is still waiting for the record of the new term, so a halt suppresses it.
+   * Called after a message has changed the engine's term. `term` and `decided` are the term and the commit index from
+   * before that message. It is not too late to halt: the engine's response is still waiting for the disk, and a halted
+   * member never sends it.
    */
   check(term: Term, decided: Index): void {
     const { status, options, faultModel } = this.core
     if (generationOf(status.term) === generationOf(term) || faultModel.isByzantine) return
 
+    // A member that has been promoted still counts as a learner if all other voters have forgotten the promotion.
     const { voters, learners } = status.membership
     const isUnknownAsVoter =
       this.seenAsLearnerBy.size > 0 && voters.every((id) => id === options.self || this.seenAsLearnerBy.has(id))
     const isLearner = isUnknownAsVoter || learners.includes(options.self)
-    if (!isLearner || decided <= this.keptThrough) return
+    if (!isLearner || decided <= this.committedByVoter) return
 
     const message =
       'the cluster has recovered from a reverted majority, and may have discarded writes that this learner has ' +

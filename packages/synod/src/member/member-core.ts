@@ -29,12 +29,15 @@ import { Sequences } from './sequences.ts'
 import { MemberState } from './states.ts'
 import { Timers } from './timers.ts'
 
-/** The callbacks into `Member`, for actions that involve several of its parts. */
+/** Callbacks into the `Member` that owns the core, for actions that involve several of its parts. */
 interface Owner<Durable> {
   /** Appends a record to the journal, and returns the number of records so far. */
   append(record: Durable): number
+  /** Called as soon as the engine decides a command. */
   decided(index: Index, command: Command): void
+  /** Whether this non-voting member may become a voter now. */
   mayPromote(learner: NodeId): boolean
+  /** Records on disk that a further block of sequence numbers, called an epoch, is in use. */
   readonly reserveEpoch: (epoch: number, done: () => void) => void
   readonly afterEngineCall: () => void
   readonly scheduleFlush: () => void
@@ -42,33 +45,46 @@ interface Owner<Durable> {
 }
 
 /**
- * The engine, and the services that all parts of a member share: timers, links, counters and so on. `Member` creates it
- * first, and passes it to each part. A part declares the services that it uses with `Pick<MemberCore, …>`.
+ * The consensus engine of one cluster member, and the services that all parts of that member share. `Member` creates
+ * the core first, and passes it to each part. A part declares what it uses with `Pick<MemberCore, …>`. The core knows
+ * none of the parts: a part that needs another one gets it as a constructor argument.
  *
- * No part can be reached from here: one that needs another gets it as an argument of its constructor.
+ * `Context` identifies a waiting client. `Message` is what the engine sends, and `Durable` is what it stores.
  */
 export class MemberCore<Context = unknown, Message = unknown, Durable = unknown> {
   readonly state: MemberState = new MemberState()
   readonly counters: MemberCounters = new MemberCounters()
+  /** All I/O: the clock, the disk, the network and the logger. */
   readonly ports: Ports
   readonly options: MemberOptions
   readonly machine: StateMachine<Context>
   readonly hooks: MemberHooks<Context>
   readonly timers: Timers
+  /** Measures how long the state machine has been busy. */
   readonly applyTime: ApplyTime
+  /** Hands out unique numbers for commands and requests. */
   readonly sequences: Sequences
   readonly links: PeerLinks<Message>
+  /** How long each member's disk takes to sync. */
   readonly syncTimes: SyncTimes
+  /** Postpones the engine's timers while the disks are slow. */
   readonly syncAllowances: SyncAllowances
+  /** Briefly holds back messages that the next log entries would make unnecessary. */
   readonly deferredMessages: DeferredMessages<Message>
+  /** The engine's only way to store records, send messages and report events. */
   readonly effects: Effects<Message, Durable>
   readonly engine: LogEngine<unknown, Message, Durable>
   readonly faultModel: FaultModel
-  /** If set, a snapshot is identified by the digest of the whole state, so it is never incremental. */
+  /** Hash functions for snapshots. If they are set, a snapshot is identified by its hash, and is never incremental. */
   readonly digests: Digests | undefined
-  /** Must follow a call into the engine, unless the member is handling a message, a timer or the end of a tick. */
+  /**
+   * Carries out what the engine has requested. A part must call this after calling the engine, except while the member
+   * is handling a message, a timer or the end of a tick. In those cases, the member does it.
+   */
   readonly afterEngineCall: () => void
+  /** Asks for the work that ends a tick (one turn of the event loop), such as writing the journal. */
   readonly scheduleFlush: () => void
+  /** Stops the member immediately and for good. */
   readonly halt: (reason: Halt) => void
 
   constructor(parts: MemberParts<Message, Durable, Context>, owner: Owner<Durable>) {
@@ -104,11 +120,12 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       delay: options.newsDelay,
       now: () => ports.clock.now(),
       scheduleSend: (delay) => timers.ensure('deferred', delay),
-      // Messages with entries travel on the `bulk` channel, and heartbeats on the `urgent` one.
+      // Only messages with log entries are `bulk`. They also carry the news that a deferred message would bring.
       supersedes: (message) => codec.urgency(message) === 'bulk',
       transmit: (to, message) => {
         if (this.transmit(to, { type: 'protocol', message })) return true
 
+        // The link has dropped the message. A leader's `urgent` messages are mostly heartbeats.
         if (codec.urgency(message) === 'urgent' && this.status.leading) this.counters.heartbeatsDropped++
         return false
       },
@@ -133,6 +150,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       },
       setTimer: (timer, delay) => {
         this.syncAllowances.reset(timer)
+        // The engine's timers get a prefix, so that their names cannot clash with those of the member's own timers.
         timers.set(timers.engine.name(timer), delay)
       },
       clearTimer: (timer) => timers.clear(timers.engine.name(timer)),
@@ -140,6 +158,7 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
       links: this.links,
       mayPromote: (learner) => owner.mayPromote(learner),
       syncs: {
+        // True if records are waiting for a disk that is slow. The expected time of a fast disk counts as 0.
         isSyncSlow: () => this.effects.durable < this.effects.appended && expectedSyncTime(this.syncTimes.own) > 0,
         quorumSyncTime: () => this.syncTimes.ofQuorum,
         allowForSyncs: (timer, syncs) => this.syncAllowances.allow(timer, syncs),
@@ -153,12 +172,15 @@ export class MemberCore<Context = unknown, Message = unknown, Durable = unknown>
     return this.engine.status
   }
 
-  /** Returns false if the message was dropped. A member whose directory proved to be an older copy sends nothing. */
+  /**
+   * Sends a message to a peer, and returns false if it was dropped. A member that has found its data directory to be an
+   * older copy (`reverted`) sends nothing, because it may have forgotten its votes.
+   */
   transmit(to: NodeId, message: PeerMessage<Message>): boolean {
     return this.state.lifecycle.type !== 'reverted' && this.links.transmit(to, message)
   }
 
-  /** Ends an operation or a read without a result. */
+  /** Tells the client of a write or a read that its request has failed. */
   fail(context: Context, error: Failure): void {
     this.machine.fail(context, error)
     this.hooks.failed?.(error)

@@ -4,21 +4,22 @@ import type { EngineStatus, NodeId } from '../core/index.ts'
 export class MemberCounters {
   /** How often this member learned of a new leader, including itself. */
   leaderChanges = 0
-  /** Number of operations that were rejected or had an unknown outcome. */
+  /** Write operations that were rejected, or whose outcome is unknown. */
   proposalsFailed = 0
-  /** Of those, the operations that were rejected because of overload. */
+  /** The part of `proposalsFailed` that was rejected because of overload. */
   proposalsShed = 0
-  /** Of those, the operations whose callers had given up before they were proposed. */
+  /** The part of `proposalsFailed` whose callers had given up before the operation was proposed. */
   proposalsAbandoned = 0
   readsFailed = 0
-  /** Requests for a read index that were not confirmed within the retry interval. */
+  /** How often the leader was too slow to confirm the log index at which this member may serve its reads. */
   slowReadIndexes = 0
   /** Urgent protocol messages, mostly heartbeats, that the links dropped while this member was the leader. */
   heartbeatsDropped = 0
-  private leader: NodeId | undefined = undefined
+  private lastLeader: NodeId | undefined = undefined
 
+  /** Called when the leader or the term has changed. Losing the leader is not counted, but finding the next one is. */
   leaderChanged({ leader }: Pick<EngineStatus, 'leader'>): void {
-    if (leader !== undefined && leader !== this.leader) this.leaderChanges++
-    this.leader = leader
+    if (leader !== undefined && leader !== this.lastLeader) this.leaderChanges++
+    this.lastLeader = leader
   }
 }

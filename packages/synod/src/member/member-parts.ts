@@ -19,6 +19,7 @@ import type { MemberOptions } from './options.ts'
 /** The argument of `Member`'s constructor: ports, engine, codec, state machine and options. */
 export interface MemberParts<Message, Durable, Context> {
   readonly ports: Ports
+  /** Creates the consensus engine, such as Raft. Through `env`, the engine stores records and sends messages. */
   readonly engine: (env: EngineEnvironment<Message, Durable> & TakesSnapshots) => LogEngine<unknown, Message, Durable>
   readonly codec: Codec<Message, Durable>
   readonly machine: StateMachine<Context>
@@ -30,15 +31,17 @@ export interface MemberParts<Message, Durable, Context> {
 }
 
 /**
- * Lets the member's host, the server or `replicate()`, take part in its work, beyond what a state machine does.
+ * Optional callbacks with which the host takes part in the member's work. The host is the program that runs the member:
+ * the server, or `replicate()`.
  *
- * An operation is one request, and a command is a batch of operations in one log entry. `Context` is the value that the
- * host submits with an operation to receive its outcome. A tick is one pass over the events that have arrived.
+ * - An operation is one write request. A command is a batch of operations, and fills one log entry.
+ * - `Context` is a value that the host submits with an operation, and gets back with the outcome.
+ * - A tick is one turn of the event loop, in which the member handles all events that have arrived.
  */
 export interface MemberHooks<Context> {
   /**
-   * Runs before the directory is read, which waits for `done`. Pass a `Halt` to stop the member. `isSetAside` says that
-   * the state was moved away on purpose, so that the peers replace it.
+   * Runs before the member reads its data directory. The member waits for `done`, and stops if that receives a `Halt`.
+   * Pass `isSetAside: true` if the host has moved the saved state away on purpose, to get a new copy from the peers.
    */
   prepare?(done: (outcome: { readonly isSetAside: boolean } | Halt) => void): void
   /** Called when the directory is open, before the engine starts. */
@@ -47,27 +50,31 @@ export interface MemberHooks<Context> {
   started?(): void
   /** Called as soon as the engine decides a command, even while the state machine is blocked on an earlier one. */
   decided?(index: Index, command: Command): void
-  /** Called after `StateMachine.recovered`. */
+  /** Called when the cluster has continued after a majority lost data, once the state machine has been told. */
   recovered?(): void
-  /** Returns an operation with which a new command begins, for data that its other operations share. */
+  /** Returns an extra operation to put at the start of each new command, with data that its other operations share. */
   preface?(): { readonly operation: Uint8Array; readonly context: Context } | undefined
   /**
-   * Returns who waits for an operation, or undefined for an internal operation, which overtakes those of clients. Without
-   * this hook, all operations keep their order.
+   * Returns the client that waits for an operation. Undefined marks one of the host's internal operations, which is
+   * proposed ahead of those of clients. Without this hook, all operations keep their order.
    */
   callerOf?(context: Context): Caller | undefined
   /** Returns the size of the state, for health reports. */
   sizeBytes?(): number
-  /** Whether the state has differed from the peers', and no majority has confirmed it since. Called in every tick. */
+  /**
+   * Whether this member's state may be corrupt: it was found to differ from that of its peers, and no majority has
+   * confirmed it since. Called in every tick.
+   */
   isDiverged?(): boolean
   /**
-   * While this returns true, the state is saved only when the log must be compacted or a peer needs it. The next start
-   * can then compute it again.
+   * While this returns true, the member saves a snapshot only if the log must be compacted or a peer needs one. This
+   * lets the next start compute the state again from the log.
    */
   defersSaving?(): boolean
   /**
-   * Returns the index of the last applied entry that the next start should not replay. A member that stops with
-   * `stopAndSave` needs no snapshot if it has one at this index or later. Default: the last applied entry.
+   * A member that stops with `stopAndSave` takes a final snapshot, so that the next start need not replay commands. It
+   * skips that if it already has a snapshot at the index returned here, or a later one. Default: the last applied
+   * entry.
    */
   lastCommandIndex?(): Index
   /** Called with what a peer has passed to `Member.sendToHost`. The bytes are valid only during the call. */
@@ -81,11 +88,11 @@ export interface MemberHooks<Context> {
   /** Called with the duration of each sync, from the tick that started it to the tick that saw it complete. */
   synced?(duration: Milliseconds): void
   /**
-   * Called with the time that it took to apply a command. `own` is set only if this member has proposed the command.
-   * That object is reused, so do not keep it.
+   * Called with the time that it took to apply a command. If this member proposed the command, `own` has its timings.
+   * That object is reused for the next command, so do not keep it.
    */
   applied?(duration: Milliseconds, own: Readonly<CommandTimings> | undefined): void
-  /** Called after the reads that shared one confirmation were served. */
+  /** Called after a group of reads was served. The leader confirms all reads of a group together. */
   served?(timings: ReadTimings): void
   /** Called for each operation or read that ends without a result. */
   failed?(error: Failure): void
@@ -101,12 +108,14 @@ export interface CommandTimings {
   bytes: number
 }
 
-/** When the reads that shared a request passed each stage, for the slow request log. */
+/** When a group of reads passed each stage, for the slow request log. */
 export interface ReadTimings {
-  /** When the first of them arrived. */
+  /** When the first read arrived. */
   readonly opened: Milliseconds
-  /** When the member requested the index at which they may be served, and when that index was confirmed. */
+  /** When the member asked for the log index at which the reads may be served. */
   readonly asked: Milliseconds
+  /** When that index was confirmed. */
   readonly confirmed: Milliseconds
+  /** The number of reads in the group. */
   readonly reads: number
 }

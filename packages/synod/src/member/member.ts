@@ -7,8 +7,9 @@ import { ApplyLoop } from './apply-loop.ts'
 import { DiskManager } from './disk/disk-manager.ts'
 import { DiskSpace, noSpace } from './disk/disk-space.ts'
 import { DurableCommits, type CommitRecorded } from './disk/durable-commits.ts'
-import { openMember, StartupSlices, type Opened, type Recovered } from './disk/opening.ts'
+import { openMember, type Opened, type Recovered } from './disk/opening.ts'
 import { Replay } from './disk/replay.ts'
+import { StartupSlices } from './disk/startup-slices.ts'
 import { SyncWatch } from './disk/sync-watch.ts'
 import { Watermarks } from './disk/watermarks.ts'
 import { Failover } from './failover.ts'
@@ -37,16 +38,21 @@ import { GracefulStop } from './stopping/graceful-stop.ts'
 import type { Timers } from './timers.ts'
 
 /**
- * One member of a cluster. It connects an engine, a journal and a state machine, and orders their effects. All I/O goes
- * through its ports, which use Node.js in production and are virtual in the simulator.
+ * One member of a cluster. It connects three things, and puts their effects in the right order:
  *
- * Client requests arrive through the methods of `Replica`, and all other events through those of `Host`. At the end of
- * each tick of the event loop, `flush` batches the results: one command for all operations of the tick, one journal
- * write with one sync, and the frames for the peers.
+ * - The engine is the consensus protocol: Raft, Multi-Paxos or PBFT.
+ * - The journal stores the engine's records on disk.
+ * - The state machine applies the entries that the engine has decided.
  *
- * The engine is the consensus protocol: Raft, Multi-Paxos or PBFT. The host program is the server or `replicate()`. It
- * passes a `Context` with each request, and the state machine gets that back in order to respond. This class only
- * routes events and orders the steps. The work is done by its parts, which README.md lists.
+ * The program that runs the member, such as the server, is called the host. It submits client requests through the
+ * methods of `Replica`, each with a `Context` that the state machine gets back in order to respond. Events from the
+ * network and the clock arrive through the interface `Host`. All I/O goes through `ports`, so a simulator can replace
+ * it.
+ *
+ * Work is batched by tick, which is one turn of the event loop. At the end of each tick, `flush` proposes one command
+ * for all the writes that arrived, and writes all new journal records with one sync.
+ *
+ * This class only routes events and orders the steps. The work itself is done by the parts below.
  */
 export class Member<Message, Durable, Context> implements Host, Replica<Context> {
   readonly ports: Ports
@@ -62,28 +68,43 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** @internal */
   readonly core: MemberCore<Context, Message, Durable>
 
-  // The parts, in the order of their dependencies. They register their own timers.
+  // The parts, in the order of their dependencies. Each registers its own timers.
+
+  /** Takes client writes through consensus. */
   readonly proposals: Proposals<Context>
+  /** Serves linearizable reads. */
   readonly reads: Reads<Context>
   /** @internal */
   readonly health: Health
+  /** Moves leadership away from this member if another would serve better. */
   readonly leadership: Leadership
   readonly disk: DiskManager<Durable>
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
-  /** @internal */
+  /** @internal Runs the retries and timeouts for all kinds of client requests. */
   protected readonly requests: Requests
+  /** Feeds decided entries and snapshots to the state machine. */
   readonly applyLoop: ApplyLoop<Context>
+  /** Syncs the commit index to disk when the host asks for that. */
   private readonly durableCommits: DurableCommits
+  /** Starts an election early when the leader's connection closes. */
   private readonly failover: Failover
+  /** If this member has lost records, keeps their repair from its peers moving. */
   private readonly repairProgress: RepairProgress
+  /** Lets the cluster continue after most voters have lost records, if the operator has allowed that. */
   private readonly recovery: Recovery | undefined
+  /** Halts a non-voting member whose entries such a recovery may have discarded. */
   private readonly learnerCheck: LearnerCheck
   private readonly router: PeerRouter<Message>
   private readonly gracefulStop: GracefulStop
-  private readonly startup: StartupSlices
+  /** Reads the journal in short slices at startup, so that the event loop is not blocked. */
+  private readonly startupSlices: StartupSlices
+  /** Tracks whether the state machine has got back to where it was before a restart. */
   readonly replay: Replay = new Replay()
-  /** @internal Created from the directory's contents, if `MemberOptions.watermarks` is set. */
+  /**
+   * @internal Detects a data directory that was replaced by an older copy. It exists once the directory has been read,
+   * and only with `MemberOptions.watermarks`.
+   */
   watermarks: Watermarks | undefined
 
   private isFlushScheduled = false
@@ -108,6 +129,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.reads = reads
 
     const space = new DiskSpace()
+    // While the journal waits for the disk, this returns how many records are synced so far.
     const syncingAfter = (): number | undefined => (this.disk.isSyncing ? this.journal.durable : undefined)
     const candidacy = (): Leadership['candidacy'] => this.leadership.candidacy
     const health = new Health(core, { reads, space, syncingAfter, candidacy })
@@ -116,7 +138,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.leadership = leadership
 
     const syncWatch = new SyncWatch(core, () => this.syncTimeChanged())
-    this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable: (count) => this.durable(count) })
+    const durable = (count: number): void => this.journalSynced(count)
+    this.disk = new DiskManager(core, { codec, space, syncWatch, leadership, durable })
     const { journal } = this.disk
     const snapshots = new Snapshots(core, journal, leadership)
     this.journal = journal
@@ -128,7 +151,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       health,
       change: (changes, answer) => this.change(changes, answer),
       accepted: () => this.join(),
-      removed: () => this.removed(),
+      removed: () => this.handleOwnRemoval(),
     })
 
     const { changes } = this.membership
@@ -138,8 +161,16 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.durableCommits = requests.track(new DurableCommits(core, space))
 
     const { compaction } = snapshots
-    const waiting = { requests, proposals, reads, changes }
-    this.applyLoop = new ApplyLoop(core, { ...waiting, journal, snapshots, compaction, leadership })
+    this.applyLoop = new ApplyLoop(core, {
+      requests,
+      proposals,
+      reads,
+      changes,
+      journal,
+      snapshots,
+      compaction,
+      leadership,
+    })
 
     this.failover = new Failover(core)
     this.repairProgress = new RepairProgress(core, { proposals, requests, health })
@@ -148,10 +179,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     const { disk, membership, applyLoop, learnerCheck, recovery } = this
     const watermarks = (): Watermarks | undefined => this.watermarks
-    const handlers = { proposals, reads, health, leadership, disk, snapshots, membership, learnerCheck, recovery }
-    this.router = new PeerRouter(core, { ...handlers, codec, watermarks })
-    this.gracefulStop = new GracefulStop(core, { ...handlers, requests, applyLoop, space, watermarks })
-    this.startup = new StartupSlices(ports.clock, core.timers)
+    const sharedParts = { proposals, reads, health, leadership, disk, snapshots, membership, learnerCheck, recovery }
+    this.router = new PeerRouter(core, { ...sharedParts, codec, watermarks })
+    this.gracefulStop = new GracefulStop(core, { ...sharedParts, requests, applyLoop, space, watermarks })
+    this.startupSlices = new StartupSlices(ports.clock, core.timers)
   }
 
   private createCore(parts: MemberParts<Message, Durable, Context>): MemberCore<Context, Message, Durable> {
@@ -191,11 +222,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.membership.removal.begun
   }
 
+  /** Why this member cannot apply new entries, such as a full disk. */
   get problem(): string | undefined {
     return this.health.own.problem
   }
 
-  /** @internal What a repair is waiting for, which may be the operator. */
+  /** @internal If the member is getting lost records back from its peers: what that repair is waiting for. */
   get repairWaitsFor(): string | undefined {
     return this.repairProgress.waitsFor
   }
@@ -205,11 +237,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return this.core.syncTimes.own.usual
   }
 
-  // The life cycle. All of its transitions are made here, and states.ts lists them.
+  // The life cycle: opening, joining, running, and then stopping or halted
 
   /**
-   * Recovers from the data directory. `done` is called when links may open, which can be before the member
-   * participates. It receives undefined if the member halted instead.
+   * Starts the member from its data directory. `done` is called when the host may open the network links, which can be
+   * before the member takes part in consensus. It receives undefined if the member has halted instead.
    */
   open(done: (opened: Opened | undefined) => void): void {
     const { core, journal, codec, state } = this
@@ -217,7 +249,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
 
     const { directory } = this.disk
     const snapshots = this.snapshots.store
-    openMember({ core, directory, journal, snapshots, codec, run: this.startup.run }, (outcome) => {
+    openMember({ core, directory, journal, snapshots, codec, run: this.startupSlices.run }, (outcome) => {
+      // Only a `Halt` has a code.
       if ('code' in outcome) {
         this.halt(outcome)
         done(undefined)
@@ -230,8 +263,10 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   /**
-   * Writes the first journal record of this run, which lasts from this start to the end of the process. Everything that
-   * was read is durable once that record is.
+   * Begins a run, which lasts from this start to the end of the process. Each run has a new number, its epoch.
+   *
+   * After a crash, what was just read may exist only in the operating system's cache. So the member writes the run's
+   * first journal record, and waits for its sync. Everything that was read is then durable too.
    */
   private beginRun(opened: Recovered, done: (opened: Opened | undefined) => void): void {
     const { core, journal, state } = this
@@ -241,18 +276,19 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.applyLoop.startAfter(opened.snapshot)
     this.replay.opened(this.status, this.applied)
 
-    const begin = (): void => {
-      // The record that `journal.begin` writes is record 1 of this run.
-      core.effects.onceSynced(1, () => this.beginJoining(opened, done))
+    const writeFirstRecord = (): void => {
+      const recordCount = 1
+      core.effects.onceSynced(recordCount, () => this.beginJoining(opened, done))
       journal.begin(epoch)
-      // The first election needs to know whether the disk is slow.
+      // Measure this sync, because the first election needs to know whether the disk is slow.
       this.disk.syncWatch.begin()
     }
 
     if (this.options.watermarks !== true) {
-      // Without watermarks, a reverted directory is not detected, so the numbers need no random starting point.
-      core.sequences.begin(epoch, 0)
-      begin()
+      // A random starting point for the sequence numbers only serves to detect an older copy of the directory.
+      const startingPoint = 0
+      core.sequences.begin(epoch, startingPoint)
+      writeFirstRecord()
       return
     }
 
@@ -260,10 +296,13 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { knownDisks } = this.membership
     this.watermarks = new Watermarks(core, { journal, knownDisks, reverted }, history, epoch)
     core.sequences.begin(epoch, this.ports.random())
-    this.watermarks.closePreviousRun(begin)
+    this.watermarks.closePreviousRun(writeFirstRecord)
   }
 
-  /** Opens the links, and starts the engine unless the other initial members must first accept this disk. */
+  /**
+   * Opens the links to the peers, and starts the engine. A member with a new data directory must not vote yet: it could
+   * be one whose disk was wiped, and which has forgotten its votes. It waits until the other initial members accept it.
+   */
   private beginJoining(opened: Opened, done: (opened: Opened | undefined) => void): void {
     const { state } = this
     const { peerSet, knownDisks } = this.membership
@@ -271,8 +310,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       // A member that was stopped while it read its directory stays cancelled.
       state.enter(state.lifecycle.type === 'cancelled' ? { type: 'cancelled', isOpen: true } : { type: 'joining' })
       this.snapshots.compaction.removeSuperseded(opened.snapshot)
+      // The introducers are the peers through which a member that was added later joins.
       peerSet.begin(opened.peers?.introducers ?? {})
     }
+
+    // The member may have halted before this call, or during the steps above.
     if (state.isHalted) {
       done(undefined)
       return
@@ -308,13 +350,14 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.health.begin()
     this.leadership.update()
     this.replay.started(this.status)
+    // Tell the cluster this member's name and URLs, if the membership does not have them yet.
     this.membership.selfDescription.publishIfNew()
     this.afterEngineCall()
     this.failover.engineStarted()
   }
 
-  /** Called when this member learns of its removal. In the other states, it serves no new requests anyway. */
-  private removed(): void {
+  /** Called when this member learns that it was removed. If it is already stopping, nothing needs to change. */
+  private handleOwnRemoval(): void {
     if (this.state.lifecycle.type === 'running') this.state.enter({ type: 'removed' })
     else if (this.state.lifecycle.type === 'joining') this.state.enter({ type: 'cancelled', isOpen: true })
   }
@@ -343,6 +386,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     }
 
     this.gracefulStop.wait(done)
+    // `consents` exists only in a Byzantine cluster, where it tracks the membership changes that this member supports.
     this.membership.consents?.stop()
     if (!state.runsEngine) this.failRequests()
     this.membership.changes.close()
@@ -351,8 +395,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   /**
-   * @internal Like `stop`, but the member then applies nothing more and saves its state, so that the next start replays
-   * no command. It waits for requests and for a successor for at most `grace`, and always calls `done`.
+   * @internal Like `stop`, but the member then saves a final snapshot, so that the next start replays no command. It
+   * waits at most `grace` for its requests to complete and for another member to take over, and always calls `done`.
    */
   stopAndSave(grace: Milliseconds, done: (outcome: StopOutcome) => void): void {
     if (this.state.isHalted) return done('stopped')
@@ -398,7 +442,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.submitUnless(isStopping ? undefined : this.refusal, operation, context)
   }
 
-  /** Queues the operation. It is rejected if there is a `refusal`, the disk is full or the queue declines it. */
+  /** Queues the operation. It is rejected instead if `refusal` is given, if the disk is full, or if the queue is. */
   private submitUnless(refusal: Rejected | undefined, operation: Uint8Array, context: Context): void {
     const rejection = refusal ?? (this.hasSpace() ? this.proposals.submit(operation, context) : noSpace())
     if (rejection !== undefined) this.counters.proposalsFailed++
@@ -417,16 +461,17 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.scheduleFlush()
   }
 
-  /** @internal Calls `done` once the current commit index is durable. See `DurableCommits`. */
+  /** @internal Calls `done` once the current commit index is on disk. Normally, that index is recorded only lazily. */
   recordCommitIndex(done: CommitRecorded): void {
     this.durableCommits.request(done)
-    // An earlier operation of the same command may have halted the member, which has then failed its other requests.
+    // The state machine calls this while it applies an entry, and an earlier operation of that entry may have halted
+    // the member. All other requests have then been failed already, so fail this one too.
     if (!this.state.runsEngine) this.durableCommits.stop()
     this.scheduleFlush()
   }
 
   change(changes: readonly MembershipChange[], answer: ChangeAnswer): void {
-    // In a Byzantine cluster, this member only gives its consent to the change.
+    // In a Byzantine cluster, one member cannot change the membership by itself. It only gives its consent.
     const tracker = this.membership.consents ?? this.membership.changes
     const rejection = this.requests.unavailable() ?? tracker.submit(changes, answer)
     if (rejection !== undefined) this.requests.rejectLater(() => answer(rejection))
@@ -444,7 +489,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     return begun
   }
 
-  /** If members exchange health reports (`isShared`), a timer makes the checks, and this does nothing. */
+  /** Checks this member's health. If members exchange health reports (`isShared`), a timer does that instead. */
   checkHealth(): void {
     if (this.phase !== 'running' || this.health.isShared) return
     this.health.check()
@@ -478,16 +523,20 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
       return
     }
 
+    // First check that the peer's disk is the one that this member knows. Then check what the peer has seen of this
+    // member's writes, which reveals whether the local data directory is an older copy.
     this.membership.knownDisks.greeted(hello, (refusal) => {
       if (refusal === undefined) this.core.links.greeted(hello)
       answer(refusal ?? this.watermarks?.greeted(hello))
     })
   }
 
+  /** Returns how far the peer's journal had got when it last reported. The handshake tells that peer. */
   lastSeen(peer: NodeId): Watermark | undefined {
     return this.watermarks?.lastSeen(peer)
   }
 
+  /** Describes the cluster to a member that wants to join it. */
   introduce(): Introduction | undefined {
     if (!this.state.isOpen) return undefined
 
@@ -498,7 +547,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   connected(to: NodeId): void {
     if (this.state.isHalted) return
 
-    // The peer may have restarted, and must not take a response to its previous process for a new one.
+    // Drop the responses to this peer that still wait for the disk. The peer may have restarted, and its new process
+    // must not take them for responses to its own requests.
     this.core.effects.dropHeld(to)
     this.membership.knownDisks.handshakeAccepted(to)
 
@@ -533,12 +583,12 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.afterEngineCall()
   }
 
-  /** @internal */
+  /** @internal A subclass overrides this to handle further types of messages. */
   protected dispatch(from: NodeId, message: PeerMessage<Message>): void {
     this.router.dispatch(from, message)
   }
 
-  /** The engine receives a message only if its entries can be stored, and once the snapshot that it offers is here. */
+  /** Passes a peer's message to the engine, provided that the disk has room and any snapshot that it offers is here. */
   admit(from: NodeId, message: Message): void {
     this.router.admit(from, message)
   }
@@ -548,10 +598,11 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     const { state, timers } = this
     // While the journal is being read in slices, the alarm only continues that. Nothing else may run, because the
     // engine is only partly restored.
-    if (state.isHalted || this.startup.resume()) return
+    if (state.isHalted || this.startupSlices.resume()) return
 
     const now = this.ports.clock.now()
     for (let name = timers.due(now); name !== undefined; name = timers.due(now)) {
+      // A timer belongs either to the engine, or to one of the member's parts.
       const engineTimer = timers.engine.timer(name)
       if (engineTimer === undefined) timers.fire(name, now)
       else if (state.runsEngine) this.engineTimerDue(engineTimer)
@@ -564,15 +615,16 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     this.scheduleFlush()
   }
 
-  /** A timer that waits for syncs is postponed while the disks are slow. */
+  /** Passes a timeout to the engine, unless slow disks explain the wait. In that case, the timer is extended. */
   private engineTimerDue(timer: TimerName): void {
     const delay = this.core.syncAllowances.postpone(timer)
     if (delay > 0) this.timers.set(this.timers.engine.name(timer), delay)
     else this.engine.timeout(timer)
   }
 
+  /** Called when this member's disk has become slower or faster. The peers must know, and a leader may step down. */
   private syncTimeChanged(): void {
-    // A restored PBFT primary counts as leading before its engine has started.
+    // Do nothing before the engine has started, although a restored PBFT engine may already count as leading.
     if (!this.state.runsEngine) return
 
     this.health.reportSyncTime()
@@ -580,7 +632,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   }
 
   /** The first `count` journal records are durable, so the messages that waited for them can be sent. */
-  private durable(count: number): void {
+  private journalSynced(count: number): void {
     this.core.effects.durableUpTo(count)
     if (!this.state.isHalted) this.watermarks?.journalSynced()
     this.drainEngine()
@@ -597,7 +649,8 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Delivers the engine's messages to itself, and then passes its outputs to the apply loop. */
   private drainEngine(): void {
     const { effects, state, applyTime } = this.core
-    // If the state machine itself has called the member, the outputs wait for the end of the tick.
+    // If the state machine is in the middle of a call, it must not be called again. The outputs then wait for the end
+    // of the tick.
     if (!state.runsEngine || applyTime.isRunning) return
 
     for (let message = effects.inbox.shift(); message !== undefined; message = effects.inbox.shift())
@@ -605,6 +658,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (effects.outputs.length === 0) return
 
     this.applyLoop.accept(effects.takeOutputs())
+    // The outputs may have changed the membership, and with it the peers to connect to.
     this.membership.peerSet.refresh()
   }
 
@@ -619,7 +673,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
   /** Ends a tick: sends its requests, writes its records with one sync, and delivers the responses that are due. */
   flush(): void {
     const { state, requests } = this
-    // What the host submits here is part of this tick, and needs no further one.
+    // Let the host submit more operations. `isFlushScheduled` is still set, so they do not schedule another flush.
     if (state.runsEngine) this.core.hooks.proposing?.()
     this.isFlushScheduled = false
 
@@ -633,6 +687,7 @@ export class Member<Message, Durable, Context> implements Host, Replica<Context>
     if (requests.areOutstanding) requests.scheduleRepeat()
     if (state.runsEngine) {
       this.replay.advance(this.status, this.applied)
+      // These two add the commit index to the journal: lazily, and at the host's request.
       this.disk.followDecided()
       this.durableCommits.flush()
     }

@@ -3,33 +3,35 @@ import { assert, type Milliseconds } from '../core/index.ts'
 /** In a command, each operation follows its length as a little-endian 32-bit integer. */
 export const lengthBytes = 4
 
-/** Consecutive operations, encoded as in a command. Each has a context, which identifies the caller that waits. */
+/** Consecutive operations, encoded as in a command. The two lists have one item for each operation. */
 export interface Run<Context> {
   readonly bytes: Uint8Array
+  /** For each operation, the value that identifies its waiting caller. */
   readonly contexts: Context[]
-  /** When each operation was submitted. */
+  /** For each operation, when it was submitted. */
   readonly arrivals: Milliseconds[]
 }
 
-/** The operations of one tick, or of several ticks if no command could be sent meanwhile. */
+/** About one command's worth of operations. They are added at the end of the batch, and taken from its front. */
 interface Batch<Context> {
   bytes: Uint8Array
-  /** The operations that still wait occupy the bytes from `start` to `end`. */
+  /** The operations that are still queued occupy `bytes` from `start` up to `end`. */
   start: number
   end: number
   readonly contexts: Context[]
   readonly arrivals: Milliseconds[]
-  /** The index of the first operation that still waits. */
-  first: number
+  /** The position, in `contexts` and `arrivals`, of the first operation that is still queued. */
+  firstIndex: number
 }
 
-/** A callback that examines a queued operation. `bytesBehind` is the size of all operations after it. */
-export type Judge<Context, Verdict> = (context: Context, arrival: Milliseconds, bytesBehind: number) => Verdict
+/** A callback that examines a queued operation. `bytesBehind` is the total size of the operations queued after it. */
+export type Inspector<Context, Result> = (context: Context, arrival: Milliseconds, bytesBehind: number) => Result
 
-/** A larger buffer is not kept for the next batch. */
+const initialBufferBytes = 4096
+/** The buffer of an empty batch is kept for the next batch, unless it is larger than this. */
 const spareBytesMax = 4 * 1024 * 1024
 
-/** Writes an operation with its length at `offset`. */
+/** Writes the length of an operation at `offset`, followed by the operation itself. */
 export function writeOperationAt(target: Uint8Array, offset: number, operation: Uint8Array): void {
   target[offset] = operation.length & 0xff
   target[offset + 1] = (operation.length >>> 8) & 0xff
@@ -38,7 +40,7 @@ export function writeOperationAt(target: Uint8Array, offset: number, operation: 
   target.set(operation, offset + lengthBytes)
 }
 
-/** Returns the size of the operation at `offset`, including its length. */
+/** Returns how many bytes the operation at `offset` occupies, including its length field. */
 function sizeAt(bytes: Uint8Array, offset: number): number {
   const low = (bytes[offset] ?? 0) | ((bytes[offset + 1] ?? 0) << 8)
   const high = (bytes[offset + 2] ?? 0) | ((bytes[offset + 3] ?? 0) << 8)
@@ -46,17 +48,18 @@ function sizeAt(bytes: Uint8Array, offset: number): number {
 }
 
 /**
- * A first-in, first-out queue of operations, for `ProposalQueue`. The operations are stored side by side in batches,
- * already encoded as in a command, so that a command can be cut out without handling each one again:
+ * A first-in, first-out queue of write operations that wait to be proposed. Several operations are proposed together as
+ * one command, which is encoded like this:
  *
  *     | length | operation | length | operation | …
  *
- * A new batch begins when the last one has reached the size of a command.
+ * The queue stores its operations in the same form, so that a command is simply a slice of a buffer. Each buffer is
+ * called a batch. A new batch begins when the last one has reached the size of a command.
  */
 export class OperationQueue<Context> {
   /** The number of operations. */
   count = 0
-  /** Their size, including their lengths. */
+  /** The total size of the operations, including their length fields. */
   bytes = 0
   private readonly batches: Batch<Context>[] = []
   private readonly isFull: (bytes: number) => boolean
@@ -72,9 +75,9 @@ export class OperationQueue<Context> {
     return this.batches.length
   }
 
-  /** Whether the first batch has lost some of its operations, so that it does not fill a command by itself. */
+  /** Whether some operations were already removed from the first batch, so that only a remainder is left. */
   get isFirstBatchCut(): boolean {
-    return (this.batches[0]?.first ?? 0) > 0
+    return (this.batches[0]?.firstIndex ?? 0) > 0
   }
 
   get firstBatchBytes(): number {
@@ -88,7 +91,7 @@ export class OperationQueue<Context> {
   }
 
   includes(context: Context): boolean {
-    return this.batches.some(({ contexts, first }) => contexts.includes(context, first))
+    return this.batches.some(({ contexts, firstIndex }) => contexts.includes(context, firstIndex))
   }
 
   /** Appends a copy of the operation. */
@@ -112,67 +115,77 @@ export class OperationQueue<Context> {
   }
 
   private openBatch(): Batch<Context> {
-    const bytes = this.spareBuffer ?? new Uint8Array(4096)
+    const bytes = this.spareBuffer ?? new Uint8Array(initialBufferBytes)
     this.spareBuffer = undefined
 
-    const batch = { bytes, start: 0, end: 0, contexts: [], arrivals: [], first: 0 }
+    const batch = { bytes, start: 0, end: 0, contexts: [], arrivals: [], firstIndex: 0 }
     this.batches.push(batch)
     return batch
   }
 
-  /** Puts operations that were taken back at their old position. The queue may overwrite their bytes. */
+  /** Returns operations to the queue, at the place that their arrival time gives them. It may overwrite `bytes`. */
   putBack({ bytes, contexts, arrivals }: Run<Context>): void {
     if (contexts.length === 0) return
 
-    this.batches.unshift({ bytes, start: 0, end: bytes.length, contexts, arrivals, first: 0 })
-    // Refused commands come back one by one, oldest first, so `unshift` alone would reverse their order.
-    this.batches.sort((a, b) => (a.arrivals[a.first] ?? 0) - (b.arrivals[b.first] ?? 0))
+    this.batches.unshift({ bytes, start: 0, end: bytes.length, contexts, arrivals, firstIndex: 0 })
+    // Several runs may come back one after the other, oldest first. Without sorting, `unshift` would reverse them.
+    this.batches.sort((a, b) => (a.arrivals[a.firstIndex] ?? 0) - (b.arrivals[b.firstIndex] ?? 0))
     this.count += contexts.length
     this.bytes += bytes.length
   }
 
   /** Removes operations from the front for as long as `shouldDrop` returns true. */
-  dropWhile(shouldDrop: Judge<Context, boolean>): void {
+  dropWhile(shouldDrop: Inspector<Context, boolean>): void {
     for (let batch = this.batches[0]; batch !== undefined; batch = this.batches[0]) {
       const size = sizeAt(batch.bytes, batch.start)
-      const context = batch.contexts[batch.first] as Context
-      if (!shouldDrop(context, batch.arrivals[batch.first] ?? 0, this.bytes - size)) return
-      this.advance(batch, 1, size)
+      const context = batch.contexts[batch.firstIndex] as Context
+      if (!shouldDrop(context, batch.arrivals[batch.firstIndex] ?? 0, this.bytes - size)) return
+      this.removeFromFront(batch, 1, size)
     }
   }
 
   /**
-   * Takes the first operation, and those that follow it in its batch. It stops at `bytesMax`, or before the first one
-   * for which `objection` returns a value. The bytes are valid until the next `push`.
+   * Takes a run from the first batch. The first operation is always taken. The run then grows until the batch ends, the
+   * next operation would exceed `bytesMax`, or `objection` returns anything but undefined for the next operation.
+   *
+   * The returned bytes are not a copy, and are valid only until the next `push`.
    */
-  take(bytesMax: number, objection: Judge<Context, unknown>): Run<Context> {
+  take(bytesMax: number, objection: Inspector<Context, unknown>): Run<Context> {
     const batch = this.batches[0]
     assert(batch !== undefined, 'nothing is taken from an empty queue')
-    const { bytes, contexts, arrivals, start, first } = batch
+    const { bytes, contexts, arrivals, start, firstIndex } = batch
 
-    let length = sizeAt(bytes, start)
-    let next = first + 1
-    for (; next < contexts.length; next++) {
-      const lengthWithNext = length + sizeAt(bytes, start + length)
-      if (lengthWithNext > bytesMax) break
-      if (objection(contexts[next] as Context, arrivals[next] ?? 0, this.bytes - lengthWithNext) !== undefined) break
-      length = lengthWithNext
+    let runBytes = sizeAt(bytes, start)
+    let nextIndex = firstIndex + 1
+    for (; nextIndex < contexts.length; nextIndex++) {
+      const bytesWithNext = runBytes + sizeAt(bytes, start + runBytes)
+      if (bytesWithNext > bytesMax) break
+
+      const bytesBehind = this.bytes - bytesWithNext
+      if (objection(contexts[nextIndex] as Context, arrivals[nextIndex] ?? 0, bytesBehind) !== undefined) break
+      runBytes = bytesWithNext
     }
 
-    this.advance(batch, next - first, length)
-    const taken = bytes.subarray(start, start + length)
-    const isWholeBatch = next - first === contexts.length
-    if (isWholeBatch) return { bytes: taken, contexts, arrivals }
-    return { bytes: taken, contexts: contexts.slice(first, next), arrivals: arrivals.slice(first, next) }
+    const runCount = nextIndex - firstIndex
+    this.removeFromFront(batch, runCount, runBytes)
+    const taken = bytes.subarray(start, start + runBytes)
+
+    // If the run is the whole batch, its lists can be handed over without a copy.
+    if (runCount === contexts.length) return { bytes: taken, contexts, arrivals }
+    return {
+      bytes: taken,
+      contexts: contexts.slice(firstIndex, nextIndex),
+      arrivals: arrivals.slice(firstIndex, nextIndex),
+    }
   }
 
   /** Removes `count` operations of this total size from the front of the first batch. */
-  private advance(batch: Batch<Context>, count: number, bytes: number): void {
-    batch.first += count
+  private removeFromFront(batch: Batch<Context>, count: number, bytes: number): void {
+    batch.firstIndex += count
     batch.start += bytes
     this.count -= count
     this.bytes -= bytes
-    if (batch.first < batch.contexts.length) return
+    if (batch.firstIndex < batch.contexts.length) return
 
     this.batches.shift()
     if (batch.bytes.length <= spareBytesMax) this.spareBuffer = batch.bytes

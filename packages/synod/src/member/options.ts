@@ -80,11 +80,11 @@ export interface SnapshotLimits {
 export interface MemberOptions {
   /** This member's ID. */
   readonly self: NodeId
-  /** The cluster ID, as 16 hexadecimal digits. Directories and peers of other clusters are refused. */
+  /** The cluster ID, as 16 hexadecimal digits. The member refuses a data directory or a peer with a different one. */
   readonly cluster: string
   /**
    * The initial membership. It must be the same on all initial members, and empty for a member that is added later. It
-   * is used only when the directory is formatted.
+   * is used only at the first start, when the member formats its empty data directory.
    */
   readonly membership: Membership
   /**
@@ -92,7 +92,10 @@ export interface MemberOptions {
    * to them until it has a membership. This option is used only when the directory is formatted.
    */
   readonly introducers: Readonly<Record<NodeId, string>>
-  /** A random ID. If the directory is formatted, it is stored there, and tells this disk from any that replaces it. */
+  /**
+   * A random ID, which is stored in the data directory when that is formatted. Peers use it to notice that the member's
+   * disk was wiped or replaced.
+   */
   readonly diskId: string
   /**
    * The engine's minimum election timeout. A leader whose disk takes longer than this to sync transfers its leadership.
@@ -100,30 +103,31 @@ export interface MemberOptions {
    */
   readonly electionTimeout: Milliseconds
   /**
-   * A non-negative integer. Leadership moves to the healthy voter with the highest priority. It needs `watermarks`, and
-   * is not allowed with a Byzantine engine. Default: 0.
+   * A non-negative integer. Leadership moves to the healthy voter with the highest priority. This needs the option
+   * `watermarks`, and is not allowed with a Byzantine engine. Default: 0.
    */
   readonly leaderPriority?: number
   /**
-   * If true on every voter, a cluster whose majority has lost records continues from the best log that is left, which
-   * may lack acknowledged writes. It needs `watermarks`, and is not allowed with a Byzantine engine. Default: false.
+   * What to do after most voters have lost records, for example because their volumes were restored from old copies. If
+   * true on every voter, the cluster continues from the best log that is left, which may lack acknowledged writes. This
+   * needs the option `watermarks`, and is not allowed with a Byzantine engine. Default: false.
    */
   readonly acceptRevertedMajority?: boolean
   /**
-   * If true, an election starts as soon as the leader's connections close, or a starting cluster has connected.
-   * `defaultMemberOptions` sets it.
+   * If true, an election does not wait for the election timeout. It starts as soon as the leader's connections close,
+   * or as soon as the members of a starting cluster have connected. True in `defaultMemberOptions`.
    */
   readonly fastFailover?: boolean
   /**
-   * If true, the member records how far its journal reaches, on its own disk and at its peers. It then notices if its
-   * newest files are lost, or if it runs on an older copy of its directory. Health reports also need it.
-   * `defaultMemberOptions` sets it.
+   * If true, the member records how far it has written its journal, both on its own disk and at its peers. With these
+   * "watermarks", it notices if its newest files are lost, or if it runs on an older copy of its data directory.
+   * Members exchange health reports only if this is on. True in `defaultMemberOptions`.
    */
   readonly watermarks?: boolean
   /**
-   * If true, a follower without requests of its own stores and acknowledges new entries before it applies earlier ones.
-   * It then applies them while the leader does, instead of while the leader waits. `replicate()` sets it, and the
-   * server does not. Default: false.
+   * If true, a follower stores and acknowledges new entries before it applies earlier ones, unless its own clients are
+   * waiting. The leader thus gets its acknowledgement sooner, and both members apply entries at the same time.
+   * `replicate()` sets this, and the server does not. Default: false.
    */
   readonly acknowledgesFirst?: boolean
   /** The size of a journal segment file in bytes. Default: 16 MiB. */
@@ -139,7 +143,8 @@ export interface MemberOptions {
   /** How long to wait for the leader's response before resending a request. Default: 300 ms. */
   readonly retry: Milliseconds
   /**
-   * How long the journal must be idle after a sync before it writes a record that marks it as synced. Default: 20 ms.
+   * After its last sync, an idle journal writes one more record, as evidence that the sync completed. This is how long
+   * it must be idle first. Default: 20 ms.
    */
   readonly markAfter: Milliseconds
   /**

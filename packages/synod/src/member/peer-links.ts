@@ -10,48 +10,46 @@ import {
 } from './peer-messages.ts'
 
 /**
- * Turns peer messages into checksummed frames and back. Every message between members passes through here. It also
- * tracks which peers run an "earlier" release, one from before watermarks and health reports, and withholds the message
- * types that those do not know.
+ * Turns the messages between members into checksummed frames, and back.
+ *
+ * During an upgrade, a peer may run an `earlier` release: one from before watermarks and health reports were added.
+ * Such a peer would log each message of a newer type as a damaged frame, so those messages are not sent to it. A peer
+ * with a `current` release silently skips the types that it does not know.
  */
 export class PeerLinks<Message> {
   private readonly ports: Ports
   private readonly codec: Codec<Message, unknown>
+  /** The buffer in which each outgoing frame is built. */
   private readonly out = new Writer(4096)
-  /**
-   * For each connected peer, whether it skips messages of unknown types. An earlier release would log each one as a
-   * damaged frame.
-   */
-  private readonly skipsUnknown = new Map<NodeId, boolean>()
+  /** The release of each connected peer. */
+  private readonly releases = new Map<NodeId, 'current' | 'earlier'>()
 
   constructor(ports: Ports, codec: Codec<Message, unknown>) {
     this.ports = ports
     this.codec = codec
   }
 
-  /** Called with each acceptable handshake. An earlier release is recognized by its missing watermark (`lastSeen`). */
+  /** Called when a peer's handshake is accepted. Only a current release includes the field `lastSeen`. */
   greeted({ from, lastSeen }: Hello): void {
-    this.skipsUnknown.set(from, lastSeen !== undefined)
+    this.releases.set(from, lastSeen === undefined ? 'earlier' : 'current')
   }
 
-  /** The peer may come back as an earlier release. */
+  /** Forgets the peer's release, because the peer may come back with a different one. */
   disconnected(peer: NodeId): void {
-    this.skipsUnknown.delete(peer)
+    this.releases.delete(peer)
   }
 
   /** Returns undefined if the peer is not connected. */
   releaseOf(peer: NodeId): 'current' | 'earlier' | undefined {
-    const skipsUnknown = this.skipsUnknown.get(peer)
-    if (skipsUnknown === undefined) return undefined
-    return skipsUnknown ? 'current' : 'earlier'
+    return this.releases.get(peer)
   }
 
-  /** The round-trip time to the peer, or 0 if the links report none. See `LinkDelays`. */
+  /** The round-trip time to the peer, or 0 if the transport reports none. */
   roundTrip(to: NodeId): Milliseconds {
     return this.ports.links.roundTrip?.(to) ?? 0
   }
 
-  /** How long the oldest bulk message to the peer has been in transit, or 0 if none is. */
+  /** How long the oldest message with log entries has been in transit to the peer, or 0 if none is. */
   backlog(to: NodeId): Milliseconds {
     return this.ports.links.backlog?.(to) ?? 0
   }
@@ -61,11 +59,15 @@ export class PeerLinks<Message> {
     const { ports } = this
     if (!isSafeForEarlierReleases(message) && this.releaseOf(to) !== 'current') return false
 
+    // A link has separate channels, so that urgent messages such as votes never wait behind large ones. A `protocol`
+    // message belongs to the consensus engine, whose codec chooses the channel.
     const channel =
       message.type === 'protocol' ? this.codec.urgency(message.message) : messageTypes[message.type].channel
-    beginFrame(this.out, ports.links.version?.(to, channel))
+    const formatVersion = ports.links.version?.(to, channel)
+    beginFrame(this.out, formatVersion)
     writePeerMessage(message, this.codec, this.out)
-    // The links need not copy the payload: it consists of commands, which are never modified.
+
+    // The frame refers to the bytes of its commands. Those never change, so the transport need not copy them.
     const isPayloadConstant = true
     return ports.links.send(to, channel, sealFrame(this.out, ports.checksum), isPayloadConstant)
   }

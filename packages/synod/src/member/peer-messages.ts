@@ -1,6 +1,6 @@
 /**
- * The messages between members, and their encoding. A message is one byte for its type, followed by its fields in the
- * order of `messageTypes`. Type 0 wraps a message of the engine, which the engine's own codec encodes.
+ * The messages between members, and their encoding. A message is one byte for its type, followed by its fields. The
+ * table `messageTypes` lists both. Type 0 wraps a message of the consensus engine, which has its own codec.
  */
 import {
   assert,
@@ -29,12 +29,14 @@ import { changeRefusals, readChanges, writeChanges, type ChangeRefusal } from '.
 export type PeerMessage<Message> =
   | { readonly type: 'protocol'; readonly message: Message }
   /**
-   * A command for the leader of `term`, which proposes it in that term or never. The origin, the member that sends it,
-   * can thus tell when it is lost. It may be resent. The origin numbers its commands with a sequence, and already knows
-   * the outcomes of all those below `lowest`.
+   * A follower, called the origin, forwards a command to the leader of `term`. The leader proposes it in that term or
+   * never, so once a later term has committed an entry, the origin knows that an undecided command is lost.
+   *
+   * The origin may send this again. It gives each command a sequence number, and `lowest` is the smallest one whose
+   * outcome it is still waiting for. The leader may forget all commands below that.
    */
   | { readonly type: 'forward'; readonly term: Term; readonly lowest: number; readonly command: Command }
-  /** The command was not proposed, and never will be. */
+  /** The leader has not proposed the forwarded command with this sequence number, and never will. */
   | {
       readonly type: 'refused'
       readonly term: Term
@@ -47,10 +49,10 @@ export type PeerMessage<Message> =
   | { readonly type: 'read'; readonly term: Term; readonly id: ReadId }
   /** The leader has confirmed this read index. */
   | { readonly type: 'readable'; readonly id: ReadId; readonly index: Index }
-  /** The receiver of the request is not the leader, or could not confirm a read index. */
+  /** The receiver of a `read` is not the leader, or could not confirm a read index. */
   | { readonly type: 'unreadable'; readonly id: ReadId }
   /**
-   * Requests the next bytes of a snapshot file. The receiver of the snapshot controls the rate, and may resend this.
+   * Requests the next bytes of the snapshot at `index` and `term`. The fetching member sets the pace, and may resend.
    */
   | { readonly type: 'fetch'; readonly index: Index; readonly term: Term; readonly offset: number }
   /** The response to `fetch`. `total` is the size of the whole file. */
@@ -75,16 +77,16 @@ export type PeerMessage<Message> =
   | { readonly type: 'changing'; readonly id: number; readonly index: Index }
   /** The change was refused, and is not in the log. */
   | { readonly type: 'unchanged'; readonly id: number; readonly code: ChangeRefusal['code']; readonly message: string }
-  /**
-   * Asks the leader of `term` to renew a lease, or for its time. Only the store's members use this and the next
-   * message.
-   */
+  /** Asks the leader of `term` to renew a lease of the key-value store, or to say how much time the lease has left. */
   | { readonly type: 'leaseQuery'; readonly term: Term; readonly id: number; readonly query: LeaseQuery }
-  /** `seconds` is undefined if the query is declined. */
+  /** The response to `leaseQuery`. `seconds` is undefined if the leader declines the query. */
   | { readonly type: 'leaseTime'; readonly id: number; readonly seconds: number | undefined }
   /** How far the sender has synced its journal. */
   | { readonly type: 'watermark'; readonly watermark: Watermark }
-  /** Asks for a health report. Unless `survey` is 0, the receiver first syncs a journal record. */
+  /**
+   * Asks for a health report. `survey` is 0 for a routine query. Any other value is the ID of a stricter query, for
+   * which the receiver first proves that its disk works, by syncing a record.
+   */
   | { readonly type: 'healthQuery'; readonly survey: number }
   | { readonly type: 'healthReport'; readonly report: HealthReport }
   /** Like `read`. The sender also confirms that it has not voted in a later term, as a response to a heartbeat does. */
@@ -92,27 +94,28 @@ export type PeerMessage<Message> =
   /** The leader has proposed a forwarded command. */
   | { readonly type: 'taken'; readonly term: Term; readonly sequence: number }
   /**
-   * How long the sender's disk takes to sync, in whole milliseconds. It is sent on a change, and with each health
-   * report.
+   * How long the sender's disk takes to sync, in whole milliseconds: `current` for the sync in progress, and `usual`
+   * for the slowest recent one. It is sent when these change, and with each health report.
    */
   | { readonly type: 'syncTime'; readonly current: Milliseconds; readonly usual: Milliseconds }
-  /** A follower's response to this heartbeat is waiting for its disk. See `SlowSyncs.sendSignOfLife`. */
+  /** The follower is alive, but its response to the heartbeat with this round number is waiting for its disk. */
   | { readonly type: 'signOfLife'; readonly term: Term; readonly round: number }
-  /**
-   * The sender knows no leader. Its operator has allowed the cluster to continue from the best log that is left, after
-   * a majority has lost records (`acceptRevertedMajority`).
-   */
   | LogReport
-  /** A message between the programs that host the two members. See `MemberHooks.received`. */
+  /** A message between the programs that host the two members. The members only carry it. */
   | { readonly type: 'hosted'; readonly bytes: Uint8Array }
 
-/** What a member has left of the log. */
+/**
+ * What a member has left of the log. It is sent while there is no leader, and only with the option
+ * `acceptRevertedMajority`. The reports let a cluster whose majority has lost records find the best log that is left.
+ */
 export type LogReport = {
   readonly type: 'logReport'
+  /** Whether the sender knows that it has lost records. */
   readonly isRepairing: boolean
   readonly lastIndex: Index
+  /** The sender's commit index. */
   readonly decided: Index
-  /** The term of the entry at `decided`. */
+  /** The term of the entry at the commit index. */
   readonly decidedTerm: Term
   readonly voters: readonly NodeId[]
 }
@@ -121,6 +124,7 @@ type LeaseQuery = Readonly<{ lease: bigint; renews: boolean; followsRead: boolea
 
 type Codec<Message> = Pick<ProtocolCodec<Message, never>, 'message' | 'readMessage'>
 
+/** The messages that this file encodes itself: all but the engine's. */
 type MemberMessage = Exclude<PeerMessage<never>, { type: 'protocol' }>
 
 /** How one field of a message is encoded. */
@@ -140,7 +144,8 @@ interface MessageType<Fields> {
   readonly fields: { readonly [Name in keyof Fields]-?: Field<Fields[Name]> }
 }
 
-// The encodings of fields. The table below refers to some of them by shorthand, so they are named after their fields.
+// The encoding of each kind of field. `u53` is a non-negative integer of up to 53 bits. Most of the others have the
+// same name as the field that they encode, so that the table below can say `command` instead of `command: command`.
 const u53: Field<number> = { write: (value, out) => out.u53(value), read: (input) => input.u53() }
 const flag: Field<boolean> = { write: (value, out) => out.flag(value), read: (input) => input.flag() }
 const nodes: Field<readonly NodeId[]> = { write: (value, out) => out.nodes(value), read: (input) => input.nodes() }
@@ -224,17 +229,17 @@ export const messageTypes: { readonly [Type in MemberMessage['type']]: MessageTy
 
 const protocolCode = 0
 
-/** `messageTypes` by code, with the fields as a list. */
+/** The same table, indexed by each type's code, and with the fields as a list of [name, encoding] pairs. */
 const layouts = new Map(
-  Object.entries(messageTypes).map(([type, row]) => [
-    row.code,
-    { type, fields: Object.entries<Field<unknown>>(row.fields) },
+  Object.entries(messageTypes).map(([type, { code: typeCode, fields }]) => [
+    typeCode,
+    { type, fields: Object.entries<Field<unknown>>(fields) },
   ]),
 )
 
 /**
- * Whether every release knows this type of message. The types from `watermark` on were added later, and are sent only
- * to peers that skip a message of an unknown type.
+ * Whether every release of Synod knows this type of message. The types from `watermark` on were added later. They may
+ * be sent only to a peer whose release is new enough to skip types that it does not know.
  */
 export function isSafeForEarlierReleases({ type }: PeerMessage<unknown>): boolean {
   return type === 'protocol' || messageTypes[type].code < messageTypes.watermark.code

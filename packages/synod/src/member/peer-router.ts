@@ -14,7 +14,7 @@ import type { Snapshots } from './snapshots/snapshots.ts'
 
 type Core<Message> = Pick<MemberCore<unknown, Message>, 'engine' | 'status' | 'syncTimes' | 'hooks'>
 
-/** The parts that handle messages from peers. */
+/** The parts of the member that handle messages from peers. */
 interface Parts<Message> {
   readonly codec: Pick<Codec<Message, never>, 'urgency' | 'attachment'>
   readonly proposals: Pick<Proposals<never>, 'handleForward' | 'handleTaken' | 'handleRefusal'>
@@ -25,8 +25,9 @@ interface Parts<Message> {
   readonly snapshots: Snapshots<Message>
   readonly membership: MembershipManager
   readonly learnerCheck: LearnerCheck
+  /** Exists only if the cluster may recover after a majority has lost data. */
   readonly recovery: Recovery | undefined
-  /** Returns undefined until the directory has been read. */
+  /** Returns undefined until the data directory has been read. */
   watermarks(): Watermarks | undefined
 }
 
@@ -43,15 +44,17 @@ export class PeerRouter<Message> {
   dispatch(from: NodeId, message: PeerMessage<Message>): void {
     const { proposals, reads, health, leadership, snapshots, membership } = this.parts
     switch (message.type) {
+      // Messages for the consensus engine
       case 'protocol':
         if (membership.peerSet.acceptsMessagesFrom(from)) this.admit(from, message.message)
         return
       case 'signOfLife':
         return this.core.engine.receiveSignOfLife?.(from, message.term, message.round)
 
+      // Writes that a follower forwards to the leader, and the leader's responses
       case 'forward':
-        // A leader that is about to leave ignores forwarded commands. The origin repeats them, or proposes them again
-        // under the next leader.
+        // A leader that is about to step down ignores the command. The follower will send it again, to this leader or
+        // to the next.
         if (!leadership.isLeaving) proposals.handleForward(from, message, health.hasSpace)
         return
       case 'taken':
@@ -59,6 +62,7 @@ export class PeerRouter<Message> {
       case 'refused':
         return proposals.handleRefusal(from, message)
 
+      // Requests for the log index at which reads may be served, and the leader's responses
       case 'read':
       case 'confirmingRead':
         return reads.handleRequest(from, message)
@@ -67,7 +71,9 @@ export class PeerRouter<Message> {
       case 'unreadable':
         return reads.unreadable(message.id)
 
+      // Snapshot transfers
       case 'fetch':
+        // Commits may have to wait for this transfer, so the leader must not blame itself for the delay.
         leadership.snapshotRequested()
         return snapshots.server.serve(from, message)
       case 'chunk':
@@ -75,6 +81,7 @@ export class PeerRouter<Message> {
       case 'gone':
         return snapshots.fetcher.handleGone(from, message)
 
+      // Membership changes that a follower forwards to the leader, and the leader's responses
       case 'change':
         return membership.changes.handleRequest(from, message)
       case 'changing':
@@ -82,12 +89,14 @@ export class PeerRouter<Message> {
       case 'unchanged':
         return membership.changes.handleRefusal(from, message)
 
+      // Reports that help to detect lost data, and to recover from the loss
       case 'watermark':
         return this.parts.watermarks()?.received(from, message.watermark)
       case 'logReport':
         this.parts.learnerCheck.handleReport(from, message)
         return this.parts.recovery?.handleReport(from, message)
 
+      // Reports about the peers' disks and health
       case 'full':
         return health.peers.reportedFull(from)
       case 'healthQuery':
@@ -103,26 +112,27 @@ export class PeerRouter<Message> {
 
       case 'leaseQuery':
       case 'leaseTime':
-        // Only `MemberWithLeases` handles these.
+        // These belong to the key-value store. Its subclass of `Member` handles them before they get here.
         return
     }
   }
 
   /**
-   * Passes a protocol message to the engine. A message with entries (`bulk`) is dropped if they cannot be stored. One
-   * that offers a snapshot goes to `snapshots`, which delivers it once that snapshot is here.
+   * Passes a message to the consensus engine, with two exceptions. A message with log entries is dropped if the disk
+   * cannot take them. And a message that offers a snapshot is held back until that snapshot has been fetched.
    */
   admit(from: NodeId, message: Message): void {
     const { core } = this
     const { codec, disk, snapshots, learnerCheck } = this.parts
-    if (codec.urgency(message) === 'bulk' && !disk.admitsEntries(from)) return
+    const hasEntries = codec.urgency(message) === 'bulk'
+    if (hasEntries && !disk.admitsEntries(from)) return
 
-    const { term, decided } = core.status
-    const snapshot = codec.attachment(message)
-    if (snapshot === undefined) core.engine.receive(message, from)
-    else snapshots.handleOffer(from, message, snapshot)
+    const { term: termBefore, decided: decidedBefore } = core.status
+    const offeredSnapshot = codec.attachment(message)
+    if (offeredSnapshot === undefined) core.engine.receive(message, from)
+    else snapshots.handleOffer(from, message, offeredSnapshot)
 
-    // A new term may be that of a recovery election.
-    if (core.status.term !== term) learnerCheck.check(term, decided)
+    // A new term may reveal that the cluster has discarded entries in a recovery. A learner that has them must halt.
+    if (core.status.term !== termBefore) learnerCheck.check(termBefore, decidedBefore)
   }
 }

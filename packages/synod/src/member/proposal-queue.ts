@@ -1,13 +1,16 @@
 import { hasGivenUp, Rejected, Slab, type Milliseconds } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
-import { lengthBytes, OperationQueue, writeOperationAt, type Judge, type Run } from './operation-queue.ts'
+import { lengthBytes, OperationQueue, writeOperationAt, type Inspector, type Run } from './operation-queue.ts'
 import { Shedding, type Served } from './shedding.ts'
 
 type Core<Context> = Pick<MemberCore<Context>, 'options' | 'status' | 'hooks' | 'counters' | 'fail' | 'syncTimes'>
 
 /**
- * The content of one command: a preface, internal operations and client operations, in that order. Any of them may be
- * missing. The preface is one operation with data that the others share; see `MemberHooks.preface`.
+ * The content of one command, which is one log entry. It has three sections, any of which may be empty:
+ *
+ * 1. The preface: one operation that the host program adds, with data that the other operations share.
+ * 2. The host's internal operations, such as those that expire leases.
+ * 3. The operations of clients.
  */
 export interface Draft<Context> extends Run<Context> {
   /** Where the internal operations begin, after the preface. */
@@ -26,46 +29,60 @@ interface Position {
 
 /** Why an operation leaves the queue without being proposed. */
 type DropReason =
-  /** Its caller has given up. */
+  /** The caller has cancelled it. */
   | 'cancelled'
-  /** Its caller's deadline has passed. */
+  /** The caller's own deadline has passed. */
   | 'expired'
-  /** It has waited for longer than the request timeout. */
+  /** It has waited for longer than the member's request timeout. */
   | 'stale'
-  /** Under overload, its response would probably come too late. See `Shedding`. */
+  /** The cluster is overloaded, and the response would probably come after the caller has left. */
   | 'late'
+  /** The member is stopping. */
   | 'stopping'
 
-/** Internal operations up to this size share a command with client operations. It then still fits in a frame. */
+/**
+ * What the caller is told. A timeout is blamed on a missing leader, and not on overload, if nothing was being decided.
+ */
+type RejectionCause = DropReason | 'leaderless'
+
+/** Client operations join a command only if its internal ones take at most this much. It then still fits in a frame. */
 const sharedInternalBytes = 256 * 1024
-/** Checking a deadline reads the clock, which is not worth it for an operation that has waited less than this. */
-const freshFor: Milliseconds = 50
-/** Asking this many of a command's callers is enough to tell whether it was wasted. */
-const sampledCallers = 32
+/** Checking a caller's deadline reads the clock, which is not worth it until the operation has waited this long. */
+const deadlineCheckAfter: Milliseconds = 50
+/** To find out whether a command's callers have given up, it is enough to ask this many of them. */
+const sampleSizeMax = 32
 
 /**
- * Holds the operations that are not proposed yet or are known to be lost. `Proposals` pushes each submitted operation,
- * and takes the content of a command whenever it may propose one.
+ * Holds the write operations that wait to be proposed. The caller pushes each submitted operation, and takes the
+ * content of a command whenever it may propose one. If that command is lost, the caller puts the operations back.
  *
- * Internal operations, such as those that renew or expire leases, go first. Client operations keep their order, and are
- * dropped if nobody would receive the response. A dropped operation is in no log, so it is `Rejected`.
+ * There are two queues. The host program's internal operations, such as those that renew leases, go first. Client
+ * operations keep their order, and are dropped if nobody would receive the response. A dropped operation is in no log,
+ * so its caller gets `Rejected`, which means that it was certainly not applied.
  *
- * Each of the two queues groups its operations into _batches_ of about the size of a command. A _run_ is a series of
- * consecutive operations that was taken from a queue. _Shedding_ means dropping operations under overload, because
- * their responses would come too late.
+ * Each queue stores its operations in _batches_ of about the size of a command. What is taken from a batch at one time
+ * is called a _run_.
  */
 export class ProposalQueue<Context> {
+  /** Decides, under overload, which operations would get their responses too late. */
   readonly shedding: Shedding = new Shedding()
   private readonly core: Core<Context>
   private readonly internal: OperationQueue<Context>
   private readonly clients: OperationQueue<Context>
+  /** Allocates the bytes of commands from larger blocks. */
   private readonly slab = new Slab()
-  /** Dropped operations are rejected only once the queue is consistent, because a response may submit a new one. */
+  /**
+   * The operations that wait for `rejectDropped`. They are not rejected on the spot, because a rejection may submit a
+   * new operation while the queue is being changed.
+   */
   private dropped: { readonly context: Context; readonly reason: DropReason; readonly arrival: Milliseconds }[] = []
   /** When the last of this member's commands was decided. */
-  private decidedAt: Milliseconds = -Infinity
+  private lastDecidedAt: Milliseconds = -Infinity
 
-  /** `isTooLarge` may limit a batch of client operations further, given the number of batches. */
+  /**
+   * A batch ends when it reaches the configured size of a command. `isTooLarge` can end a batch of client operations
+   * sooner. It receives the batch's size, and the number of batches in the queue.
+   */
   constructor(core: Core<Context>, isTooLarge: (bytes: number, batches: number) => boolean) {
     const { commandBytes } = core.options.proposals
     this.core = core
@@ -77,12 +94,12 @@ export class ProposalQueue<Context> {
     return this.internal.count + this.clients.count
   }
 
-  /** The size of the operations, without the length that precedes each. */
+  /** The total size of the operations, without the length field that precedes each. */
   get bytes(): number {
     return this.internal.bytes + this.clients.bytes - lengthBytes * this.count
   }
 
-  /** The mean size of the operations in a command, including their lengths. */
+  /** The mean size of the queued operations, including their length fields. */
   get meanOperationBytes(): number {
     return (this.internal.bytes + this.clients.bytes) / Math.max(1, this.count)
   }
@@ -102,8 +119,9 @@ export class ProposalQueue<Context> {
   }
 
   /**
-   * Queues a copy of the operation, or returns false if a limit is reached. `inFlight` counts against the limits of
-   * client operations only, so that these cannot lock out the internal ones.
+   * Queues a copy of the operation, or returns false if too many operations or bytes are waiting. For a client
+   * operation, everything counts: both queues, and the operations `inFlight`. For an internal operation, only its own
+   * queue counts, so that clients cannot lock it out.
    */
   push(
     operation: Uint8Array,
@@ -112,6 +130,7 @@ export class ProposalQueue<Context> {
     inFlight: { readonly count: number; readonly bytes: number },
   ): boolean {
     const { hooks, options } = this.core
+    // An operation without a caller is internal. If the host does not name callers at all, none is internal.
     const isInternal = hooks.callerOf !== undefined && hooks.callerOf(context) === undefined
 
     const count = isInternal ? this.internal.count : this.count + inFlight.count
@@ -123,49 +142,57 @@ export class ProposalQueue<Context> {
     return true
   }
 
-  /** Takes the operations of the next command. Client operations exceed `bytesMax` only if there is just one. */
+  /** Takes the next command. Its client operations stay within `bytesMax`, unless a single one is larger than that. */
   take(now: Milliseconds, bytesMax: number): Draft<Context> {
     const { commandBytes } = this.core.options.proposals
-    const internal = this.takeFrom(this.internal, commandBytes, now)
-    const isShared = endOf(internal).offset <= sharedInternalBytes
-    const clients = isShared ? this.takeFrom(this.clients, bytesMax, now) : []
+    const internal = this.takeRuns(this.internal, commandBytes, now)
+    const hasRoomForClients = endOf(internal).offset <= sharedInternalBytes
+    const clients = hasRoomForClients ? this.takeRuns(this.clients, bytesMax, now) : []
     const preface = internal.length + clients.length > 0 ? this.preface(now) : []
 
     const runs = [...preface, ...internal, ...clients]
     const bytes = this.slab.join(runs.map((run) => run.bytes))
     // A command usually consists of one run, whose lists need no copy.
-    const only = runs.length === 1 ? runs[0] : undefined
+    const onlyRun = runs.length === 1 ? runs[0] : undefined
     return {
       bytes,
-      contexts: only?.contexts ?? concatenate(runs.map((run) => run.contexts)),
-      arrivals: only?.arrivals ?? concatenate(runs.map((run) => run.arrivals)),
+      contexts: onlyRun?.contexts ?? concatenate(runs.map((run) => run.contexts)),
+      arrivals: onlyRun?.arrivals ?? concatenate(runs.map((run) => run.arrivals)),
       internalStart: endOf(preface),
       clientStart: endOf([...preface, ...internal]),
     }
   }
 
-  /** Takes about one batch, up to `bytesMax`, and drops the operations on the way that should not be proposed. */
-  private takeFrom(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
-    // Giving up on a write whose caller still waits helps only if others can fill the command in its place.
+  /**
+   * Takes operations up to `bytesMax`, and drops those on the way that should not be proposed.
+   *
+   * A whole batch already has the size that suits the links, so the command ends after one. But a run may be only part
+   * of a batch, for example because an operation in the middle was dropped. Further runs then fill up the command.
+   */
+  private takeRuns(queue: OperationQueue<Context>, bytesMax: number, now: Milliseconds): Run<Context>[] {
+    // Dropping a write whose caller still waits helps only if the writes behind it can fill the command instead.
     const isShedding = this.shedding.isActive(now)
-    const findDropReason: Judge<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
+    const findDropReason: Inspector<Context, DropReason | undefined> = (context, arrival, bytesBehind) =>
       this.reasonToDrop(context, now - arrival, isShedding && bytesBehind >= bytesMax)
 
     const runs: Run<Context>[] = []
     let bytesLeft = bytesMax
 
     while (queue.count > 0) {
-      this.drop(queue, findDropReason)
-      if (queue.count === 0 || (runs.length > 0 && queue.firstOperationBytes > bytesLeft)) break
+      this.dropFromFront(queue, findDropReason)
+      if (queue.count === 0) break
 
-      // A batch is "cut" once a part of it has been taken.
-      const wasCut = queue.isFirstBatchCut
+      // The first operation is taken whatever its size.
+      const isCommandFull = runs.length > 0 && queue.firstOperationBytes > bytesLeft
+      if (isCommandFull) break
+
+      const startsAtBatchStart = !queue.isFirstBatchCut
       const run = queue.take(bytesLeft, findDropReason)
+      const endsAtBatchEnd = !queue.isFirstBatchCut
       runs.push(run)
       bytesLeft -= run.bytes.length
 
-      // A whole batch has the size that suits the links. Only the remainder of a batch is filled up from the next one.
-      if (!wasCut && !queue.isFirstBatchCut) break
+      if (startsAtBatchStart && endsAtBatchEnd) break
     }
     return runs
   }
@@ -180,38 +207,41 @@ export class ProposalQueue<Context> {
     return [{ bytes, contexts: [preface.context], arrivals: [now] }]
   }
 
-  /** Queues the operations of a command that will never be decided. Their next command gets a new preface. */
+  /**
+   * Queues the operations of a command that will never be decided. The preface is left out: each command gets its own.
+   */
   putBack({ bytes, contexts, arrivals, internalStart, clientStart }: Draft<Context>): void {
-    // A proposed command's bytes are shared and may still be waiting for the disk, so they must not be modified.
-    const part = (from: Position, to?: Position): Run<Context> => ({
+    // The queues overwrite their buffers, so they get copies. The command's bytes may still be waiting for the disk.
+    const copySection = (from: Position, to?: Position): Run<Context> => ({
       bytes: bytes.slice(from.offset, to?.offset),
       contexts: contexts.slice(from.index, to?.index),
       arrivals: arrivals.slice(from.index, to?.index),
     })
-    this.internal.putBack(part(internalStart, clientStart))
-    this.clients.putBack(part(clientStart))
+    this.internal.putBack(copySection(internalStart, clientStart))
+    this.clients.putBack(copySection(clientStart))
   }
 
-  /**
-   * Returns undefined if the operation should stay. `isReplaceable` says that shedding is active, and that later
-   * operations could fill the command instead.
-   */
-  private reasonToDrop(context: Context, waited: Milliseconds, isReplaceable: boolean): DropReason | undefined {
+  /** Returns undefined if the operation should stay. Only with `mayShed` is it dropped for being `late`. */
+  private reasonToDrop(context: Context, waited: Milliseconds, mayShed: boolean): DropReason | undefined {
     const { hooks, options, syncTimes } = this.core
-    // `patience` is the request timeout. It is extended by `extraPatience` while disks are slow.
+    // `patience` is the request timeout. While disks are slow, it is extended by `extraPatience`, which is costly to
+    // compute. That is therefore looked at only once the plain timeout has passed.
     const overdue = waited - options.proposals.patience
     if (overdue >= 0 && overdue >= syncTimes.extraPatience) return 'stale'
 
     // An internal operation has no caller, and so no other reason to be dropped.
     const caller = hooks.callerOf?.(context)
     if (caller === undefined) return undefined
-    if (waited >= freshFor && (caller.timeLeft ?? Infinity) <= 0) return 'expired'
+    if (waited >= deadlineCheckAfter && (caller.timeLeft ?? Infinity) <= 0) return 'expired'
     if (caller.cancelled) return 'cancelled'
-    return isReplaceable && this.shedding.isLate(caller, waited) ? 'late' : undefined
+    return mayShed && this.shedding.isLate(caller, waited) ? 'late' : undefined
   }
 
-  /** Moves operations from the front of the queue to `dropped`, until one has no reason to be dropped. */
-  private drop(queue: OperationQueue<Context>, findDropReason: Judge<Context, DropReason | undefined>): void {
+  /** Moves operations from the front of the queue to `dropped`, until it meets one that should stay. */
+  private dropFromFront(
+    queue: OperationQueue<Context>,
+    findDropReason: Inspector<Context, DropReason | undefined>,
+  ): void {
     queue.dropWhile((context, arrival, bytesBehind) => {
       const reason = findDropReason(context, arrival, bytesBehind)
       if (reason === undefined) return false
@@ -221,33 +251,32 @@ export class ProposalQueue<Context> {
     })
   }
 
-  /** Drops the oldest operations if they have timed out. It is needed while no command can be proposed. */
+  /** Drops the oldest operations if they have timed out. `take` does that too, but is not called without a leader. */
   dropOverdue(now: Milliseconds): void {
-    const isReplaceable = false
-    for (const queue of [this.internal, this.clients])
-      this.drop(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, isReplaceable))
+    const mayShed = false
+    for (const queue of [this.internal, this.clients]) {
+      this.dropFromFront(queue, (context, arrival) => this.reasonToDrop(context, now - arrival, mayShed))
+    }
   }
 
   dropAll(): void {
-    this.drop(this.internal, () => 'stopping')
-    this.drop(this.clients, () => 'stopping')
+    this.dropFromFront(this.internal, () => 'stopping')
+    this.dropFromFront(this.clients, () => 'stopping')
   }
 
-  /** Responds to the operations that were dropped. */
+  /** Tells the callers of the dropped operations that these were rejected. */
   rejectDropped(now: Milliseconds): void {
     if (this.dropped.length === 0) return
 
-    const { counters, status } = this.core
+    const { counters } = this.core
     const { dropped } = this
     this.dropped = []
 
-    // An error is expensive to create, so the operations share them.
-    const errors = new Map<Cause, Rejected>()
+    // An error is expensive to create, so all operations with the same cause share one.
+    const errors = new Map<RejectionCause, Rejected>()
     for (const { context, reason, arrival } of dropped) {
-      // If commands were decided for most of its wait, the operation waited for other writes and not for a leader.
-      const wasDeciding = status.leader !== undefined && this.decidedAt > (arrival + now) / 2
       const isTimeout = reason === 'stale' || reason === 'expired'
-      const cause = isTimeout && !wasDeciding ? 'leaderless' : reason
+      const cause = isTimeout && !this.waitedBehindOthers(arrival, now) ? 'leaderless' : reason
 
       if (cause === 'late') this.shedding.prolong(now)
       if (cause === 'late' || cause === 'stale') counters.proposalsShed++
@@ -261,33 +290,39 @@ export class ProposalQueue<Context> {
   }
 
   /**
+   * Whether an operation that arrived at this time was waiting for other writes, and not for a leader. That is assumed
+   * if commands were still being decided in the second half of its wait.
+   */
+  private waitedBehindOthers(arrival: Milliseconds, now: Milliseconds): boolean {
+    const middleOfWait = (arrival + now) / 2
+    return this.core.status.leader !== undefined && this.lastDecidedAt > middleOfWait
+  }
+
+  /**
    * Called when a command that was taken from this queue is decided, before its callers get their responses. Tells
    * `shedding` how many of them have already given up.
    */
   decided({ contexts, arrivals, clientStart }: Draft<Context>, proposedAt: Milliseconds, now: Milliseconds): void {
     const { hooks } = this.core
-    this.decidedAt = now
+    this.lastDecidedAt = now
 
     const longestWait = now - (arrivals[clientStart.index] ?? now)
-    if (longestWait < freshFor) return
+    if (longestWait < deadlineCheckAfter) return
 
-    // Ask a sample of the callers, evenly spread. `lost` collects those that have given up.
-    const step = Math.ceil((contexts.length - clientStart.index) / sampledCallers)
-    const lost: Served[] = []
-    let sampled = 0
+    // Ask a sample of the callers, evenly spread over the command.
+    const step = Math.ceil((contexts.length - clientStart.index) / sampleSizeMax)
+    const givenUp: Served[] = []
+    let sampleSize = 0
     for (let i = clientStart.index; i < contexts.length; i += step) {
-      sampled++
+      sampleSize++
       const caller = hooks.callerOf?.(contexts[i] as Context)
-      if (caller !== undefined && hasGivenUp(caller)) lost.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
+      if (caller !== undefined && hasGivenUp(caller)) givenUp.push({ caller, waited: proposedAt - (arrivals[i] ?? 0) })
     }
-    this.shedding.decided(proposedAt, sampled, lost, now)
+    this.shedding.decided(proposedAt, sampleSize, givenUp, now)
   }
 }
 
-/** What the caller is told. An operation that timed out while nothing was decided is `leaderless`. */
-type Cause = DropReason | 'leaderless'
-
-const rejections: Readonly<Record<Cause, () => Rejected>> = {
+const rejections: Readonly<Record<RejectionCause, () => Rejected>> = {
   cancelled: () => new Rejected('the caller gave up before the operation was proposed', { code: 'aborted' }),
   expired: () => overloaded('the operation timed out behind earlier ones', 'deadline'),
   late: () => overloaded('the operation would not have completed in time', 'deadline'),
@@ -300,7 +335,7 @@ function overloaded(what: string, limit: 'deadline' | 'queue'): Rejected {
   return new Rejected(`the cluster is overloaded, and ${what}: it was not applied`, { code: 'overloaded', limit })
 }
 
-/** Returns the position after these operations. */
+/** Returns the position that follows these runs, if a command begins with them. */
 function endOf(runs: readonly Run<unknown>[]): Position {
   let index = 0
   let offset = 0
@@ -311,7 +346,7 @@ function endOf(runs: readonly Run<unknown>[]): Position {
   return { index, offset }
 }
 
-/** `Array.flat` is many times slower. */
+/** Does the same as `lists.flat()`, which is many times slower. */
 function concatenate<Item>(lists: readonly Item[][]): Item[] {
   return ([] as Item[]).concat(...lists)
 }

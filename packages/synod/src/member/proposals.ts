@@ -11,6 +11,7 @@ import {
 } from '../core/index.ts'
 import { Admission } from './admission.ts'
 import { FlightWindow, type Flight } from './flight-window.ts'
+import { ForwardedCommands } from './forwarded-commands.ts'
 import type { MemberCore } from './member-core.ts'
 import type { CommandTimings } from './member-parts.ts'
 import { lengthBytes } from './operation-queue.ts'
@@ -42,35 +43,34 @@ type Core<Context> = Pick<
 /** Every release and every engine can replicate an operation of this size. */
 export const defaultOperationBytes: number = 14 * 1024 * 1024
 
-/** A large command takes long to arrive and to be stored. Its resend waits one retry interval per this many bytes. */
+/** A large command takes long to arrive and to be stored. It is resent after one retry interval per this many bytes. */
 const bytesPerRetry = 4 * 1024 * 1024
-
-/** The leader confirms a forwarded command of at least this size. A smaller one is confirmed only if it is resent. */
-const confirmedBytes = 32 * 1024
 
 /** A Byzantine engine decides a command in this many steps, each with a message delay and a sync. */
 const byzantinePhases = 3
 
-/** On a congested path, a member has this many times as many commands in flight. */
+/** During congestion, the bytes in flight are split into this many times as many commands as usual. */
 const congestedSplit = 3
 
 /** A command that was proposed or forwarded, and is not decided yet. */
 interface Pending<Context> {
-  /** The command's operations and their callers. Undefined once they were answered, requeued or have timed out. */
+  /** The command's operations and their callers. Undefined once those were answered, or put back in the queue. */
   draft: Draft<Context> | undefined
   readonly command: Command
   /** The term whose leader is to propose the command. */
   readonly term: Term
   readonly leader: NodeId
-  /** The measurements for `Pipeline`, from when the command was given to the engine or sent to the leader. */
+  /** Measurements from the moment of the proposal, which `Pipeline` gets back when the command is decided. */
   readonly departure: Departure
-  /** The measurements for `FlightWindow`, from the same moment. */
+  /** Measurements from the same moment, which `FlightWindow` gets back when the command is applied. */
   readonly flight: Flight
-  /** When the command was last sent to the leader, or Infinity once the leader has confirmed it. */
-  forwarded: Milliseconds
+  /** When the command was last sent to the leader. */
+  forwardedAt: Milliseconds
+  /** Whether the leader has confirmed that it proposed the command. */
+  isTaken: boolean
 }
 
-/** The undecided commands of the current term. */
+/** A summary of this member's commands that are on their way to a decision. */
 interface InFlight<Context> {
   commands: number
   bytes: number
@@ -78,55 +78,48 @@ interface InFlight<Context> {
   newest: Pending<Context> | undefined
 }
 
-type Refusal = Extract<PeerMessage<never>, { type: 'refused' }>['reason']
-type ForwardOutcome = 'taken' | Refusal
-
-/** What the leader has done with the commands that one member forwarded in the current term. */
-interface ForwardOutcomes {
-  /** The origin already knows the outcomes of all sequences below this one. */
-  lowest: number
-  readonly sequences: Map<number, ForwardOutcome>
-}
-
 /**
- * Tracks the writes of this member's clients until each is decided or known to be lost.
+ * Takes the writes of this member's clients through consensus, and tracks each until it is decided or known to be lost.
  *
- * `submit` queues an operation. At the end of the tick, `flush` batches the queued operations into a command, which is
- * one log entry. A leader gives the command to its engine, and a follower forwards it to the leader. When the command
- * is decided, the apply loop calls `decided` to learn which clients wait for it.
+ * 1. `submit` queues an operation, which is one write. Its `Context` identifies the client that waits for it.
+ * 2. At the end of the tick (one turn of the event loop), `flush` batches the queued operations into a command, which
+ *    becomes one log entry. A leader gives the command to its consensus engine. A follower forwards it to the leader.
+ * 3. When the command is decided, the apply loop calls `decided` to learn which clients wait for it.
  *
  * A command is bound to one term: the leader of that term proposes it in that term or never. Once an entry of a later
- * term is decided, an undecided command can therefore never be decided, and its operations can safely go into a new
- * command. No command is proposed twice, and no client waits for a lost one.
+ * term is decided, a command that is still undecided is lost for good, and its operations can safely go into a new
+ * command. So no write is applied twice, and no client waits for a lost one.
  *
- * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command and any later leader can
- * propose it. There, the engine retries a command until it is decided, and it is lost only if a later command of this
- * member is decided first.
+ * A Byzantine cluster has no such guarantee, because a faulty member can keep a signed command, and any later leader
+ * can propose it. There, the engine retries a command until it is decided. The command is lost only if a later command
+ * of this member is decided first.
  */
 export class Proposals<Context> implements RequestTracker {
   private readonly core: Core<Context>
   readonly limits: ProposalLimits
-  /** The timings of the last decided command. The object is reused. */
+  /** The timings of this member's last decided command. The object is reused. */
   readonly timings: CommandTimings = { opened: 0, proposed: 0, decided: 0, operations: 0, bytes: 0 }
+  /** The operations that are not in a command yet. */
   private readonly queue: ProposalQueue<Context>
-  /** Proposed commands by sequence, in the order in which they were proposed. */
+  /** The undecided commands by sequence number, in the order in which they were proposed. */
   private readonly pending = new Map<number, Pending<Context>>()
+  /** Decides when a command may leave while earlier ones are still undecided. */
   private readonly pipeline: Pipeline
+  /** Passes commands to the engine, and shares an overloaded engine fairly among the members. */
   private readonly admission: Admission
+  /** On the leader: handles the commands of other members. */
+  private readonly forwardedCommands: ForwardedCommands
+  /** Limits how many bytes may be undecided at once. */
   private readonly window = new FlightWindow()
   private readonly syncTime: () => Milliseconds
-  /** The operations in `pending` that wait for a response. */
-  private readonly proposed = { count: 0, bytes: 0 }
-  /** This member's command that the state machine is applying. */
+  /** The number and total size of the operations in `pending` that still wait for a response. */
+  private readonly pendingOperations = { count: 0, bytes: 0 }
+  /** The command that the state machine is applying, if it is this member's. */
   private applying: Pending<Context> | undefined
   /** Set by `proposeNothing`, until a command has been proposed. */
   private wantsEmptyCommand = false
-  /** On the leader: the final outcomes of the commands that each origin forwarded in `forwardTerm`. */
-  private readonly forwardOutcomes = new Map<NodeId, ForwardOutcomes>()
-  private forwardTerm: Term = 0
   /**
-   * Nothing is proposed before this time. After a refusal, the member that refused may need a moment to learn who
-   * leads.
+   * After a refusal, nothing is proposed before this time. The refusing member may need a moment to learn who leads.
    */
   private pausedUntil: Milliseconds = 0
 
@@ -137,12 +130,13 @@ export class Proposals<Context> implements RequestTracker {
     this.limits = core.options.proposals
     this.pipeline = new Pipeline(core, () => this.outstanding)
     this.admission = new Admission(core)
+    this.forwardedCommands = new ForwardedCommands(core, this.admission)
     this.queue = new ProposalQueue(core, (bytes, batches) => this.pipeline.isTooLarge(bytes, batches))
   }
 
   /** Number of operations that wait for a response. */
   get outstanding(): number {
-    return this.queue.count + this.proposed.count
+    return this.queue.count + this.pendingOperations.count
   }
 
   /** Whether this client operation is in no command yet. If its caller gives up now, it will never be applied. */
@@ -150,9 +144,7 @@ export class Proposals<Context> implements RequestTracker {
     return this.queue.includes(context)
   }
 
-  /**
-   * Queues a copy of the operation. It never responds inside the call; the caller must deliver a returned rejection.
-   */
+  /** Queues a copy of the operation. If it cannot, it returns a rejection, which the caller must deliver later. */
   submit(operation: Uint8Array, context: Context): Rejected | undefined {
     const operationBytesMax = this.limits.operationBytes ?? defaultOperationBytes
     if (operation.length > operationBytesMax) {
@@ -160,36 +152,42 @@ export class Proposals<Context> implements RequestTracker {
       return new Rejected(message, { code: 'too-large' })
     }
 
-    if (this.queue.push(operation, context, this.core.ports.clock.now(), this.proposed)) return undefined
+    const isQueued = this.queue.push(operation, context, this.core.ports.clock.now(), this.pendingOperations)
+    if (isQueued) return undefined
 
     this.core.counters.proposalsShed++
     return new Rejected('too many operations are in flight: try again later', { code: 'overloaded' })
   }
 
-  /** Called once per tick. Proposes the waiting commands, or forwards them to the leader. */
+  // Proposing
+
+  /** Called at the end of each tick. Proposes or forwards as many commands as the limits allow. */
   flush(): void {
     if (this.queue.count === 0 && !this.wantsEmptyCommand) return
 
     let mayContinue = true
     while (mayContinue) mayContinue = this.proposeNext()
+
+    // While it built the commands, the queue may have dropped operations whose responses would come too late.
     this.queue.rejectDropped(this.core.ports.clock.now())
   }
 
   /** Proposes or forwards one command, if the limits allow it. Returns true if another may follow at once. */
   private proposeNext(): boolean {
     const { options, status, faultModel, ports, applyTime } = this.core
-    // A Byzantine engine takes commands on every member, and passes them to its leader itself.
-    const forwards = !faultModel.isByzantine
     const { leading, term } = status
-    const leader = forwards ? status.leader : options.self
+    // In a Byzantine cluster, every member gives its commands to its own engine, as if it were the leader. The engine
+    // passes them on.
+    const leader = faultModel.isByzantine ? options.self : status.leader
+    const isProposedHere = leading || faultModel.isByzantine
     if (leader === undefined) return false
 
-    const inFlight = this.inFlight(term)
+    const inFlight = this.summarizeInFlight(term)
     const now = ports.clock.now()
     const windowBytes = this.window.size(now, this.unavoidableLatency(leader), this.queue.meanOperationBytes)
     const commandBytes = Math.min(this.limits.commandBytes, windowBytes / this.commandsPerWindow(now))
 
-    // Stop once both the number of commands and the bytes in flight have reached their limits.
+    // A few commands are always allowed. Beyond that number, the window limits the bytes in flight.
     if (inFlight.commands >= this.limits.undecided && inFlight.bytes >= windowBytes) return false
 
     if (!this.mayProposeAnother(inFlight, commandBytes, now)) return false
@@ -202,7 +200,6 @@ export class Proposals<Context> implements RequestTracker {
     if (draft.contexts.length === 0 && !this.wantsEmptyCommand) return false
 
     const command = this.createCommand(draft.bytes)
-    const isProposedHere = leading || !forwards
     if (isProposedHere && !this.admission.propose(command)) {
       this.queue.putBack(draft)
       this.pause()
@@ -213,19 +210,19 @@ export class Proposals<Context> implements RequestTracker {
     const bytes = inFlight.bytes + draft.bytes.length
     const departure = { at: now, commands: inFlight.commands + 1, bytes, decided: status.decided }
     const flight = this.window.depart(now, bytes, applyTime.total)
-    const pending = { draft, command, term, leader, departure, flight, forwarded: now }
+    const pending = { draft, command, term, leader, departure, flight, forwardedAt: now, isTaken: false }
     assert(!this.pending.has(command.sequence), 'no command is proposed twice')
     this.pending.set(command.sequence, pending)
-    this.proposed.count += draft.contexts.length
-    this.proposed.bytes += operationBytesOf(draft)
+    this.pendingOperations.count += draft.contexts.length
+    this.pendingOperations.bytes += operationBytesOf(draft)
 
     if (!isProposedHere) this.forward(pending)
     return this.queue.count > 0
   }
 
   /**
-   * A command occupies one link or disk at a time. A tight window keeps all of them busy only if it is split into more
-   * commands. A Byzantine engine takes large commands one by one.
+   * Returns into how many commands the window is split. A command occupies only one link or disk at a time, so a small
+   * window keeps all of them busy only if it holds more commands. A Byzantine engine takes large commands one by one.
    */
   private commandsPerWindow(now: Milliseconds): number {
     if (this.core.faultModel.isByzantine) return 1
@@ -238,7 +235,8 @@ export class Proposals<Context> implements RequestTracker {
     return phases * (this.syncTime() + roundTripsVia(this.core, leader))
   }
 
-  private inFlight(term: Term): InFlight<Context> {
+  /** Commands of earlier terms are left out, except in a Byzantine cluster, where a command is not bound to a term. */
+  private summarizeInFlight(term: Term): InFlight<Context> {
     const inFlight: InFlight<Context> = { commands: 0, bytes: 0, oldest: undefined, newest: undefined }
     for (const pending of this.pending.values()) {
       if (pending.term !== term && !this.core.faultModel.isByzantine) continue
@@ -250,11 +248,7 @@ export class Proposals<Context> implements RequestTracker {
     return inFlight
   }
 
-  /**
-   * Whether another command may be proposed before the last ones are decided. Each costs every member a sync and two
-   * messages, so a batch that can still grow waits until it is as large as the command before it. Between distant
-   * members, the pipeline lets it leave sooner.
-   */
+  /** Whether another command may be proposed now, given those that are still undecided. */
   private mayProposeAnother(
     { commands, bytes, oldest, newest }: InFlight<Context>,
     commandBytes: number,
@@ -262,31 +256,39 @@ export class Proposals<Context> implements RequestTracker {
   ): boolean {
     const { engine, faultModel, status, links } = this.core
     if (isByzantineEngine(engine)) {
+      // Pipelining means having several commands in flight. Without it, the engine takes one command at a time.
       if (engine.canPipeline?.(this.queue.nextBytes) !== true) return commands === 0
-      // A release from before pipelining cannot take part in it, so nothing is added to the commands in flight.
+      // A voter that runs a release from before pipelining cannot take part in it, so no further command is added.
       if (status.membership.voters.some((id) => links.releaseOf(id) === 'earlier')) return false
     }
 
+    // Nothing is in flight.
     if (oldest === undefined || newest === undefined) return true
 
-    const isFull = this.queue.exceeds(commandBytes)
-    const isGrowing = !isFull && this.queue.count < countSubmitted(newest)
-    const commandsMax = isFull ? this.commandsPerWindow(now) : this.limits.undecided
-    if (!faultModel.isByzantine && commands < commandsMax && !isGrowing) return true
+    // Each command costs every member a sync and two messages. So a batch that has room to grow waits until it has as
+    // many operations as the command before it.
+    const isBatchFull = this.queue.exceeds(commandBytes)
+    const shouldGrow = !isBatchFull && this.queue.count < countSubmitted(newest)
+    const commandsMax = isBatchFull ? this.commandsPerWindow(now) : this.limits.undecided
+    if (!faultModel.isByzantine && commands < commandsMax && !shouldGrow) return true
 
-    // Otherwise the command leaves early only if the distance or slow disks make that worthwhile.
-    const atForLinks = this.pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isFull)
-    const atForDisks = this.pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
-    const at = Math.min(atForLinks, atForDisks)
-    // Infinity means that the command must wait for a decision.
-    if (at === Infinity) return false
+    // The command would now wait for a decision. If distance or slow disks make that wait long, the pipeline names an
+    // earlier time to leave. Otherwise it returns Infinity.
+    const { pipeline } = this
+    const timeForLinks = pipeline.nextDeparture(newest.leader, oldest.departure, newest.departure, bytes, isBatchFull)
+    const timeForDisks = pipeline.nextDepartureForSlowDisks(oldest.departure, newest.departure, bytes)
+    const departureTime = Math.min(timeForLinks, timeForDisks)
+    if (departureTime === Infinity) return false
 
-    const wait = at - now
+    const wait = departureTime - now
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
   }
 
-  /** Proposes an empty command unless others are in flight. Its decision reveals where the log ends. */
+  /**
+   * Makes the next `flush` propose an empty command, unless real ones are queued or in flight. The decision of any new
+   * command shows this member where the cluster's log ends.
+   */
   proposeNothing(): void {
     if (this.queue.count === 0 && this.pending.size === 0) this.wantsEmptyCommand = true
   }
@@ -301,34 +303,37 @@ export class Proposals<Context> implements RequestTracker {
     return Object.freeze(command)
   }
 
+  // Forwarding
+
   private forward(pending: Pending<Context>): void {
     // The oldest command that is still pending. The leader may forget its outcomes for all earlier ones.
     const lowest = this.pending.keys().next().value ?? pending.command.sequence
     this.core.transmit(pending.leader, { type: 'forward', term: pending.term, lowest, command: pending.command })
   }
 
-  /** Resends a command if its decision is overdue, since the link may have lost it or the response. */
+  /** Resends a command if its decision is overdue, because the link may have lost the command or the response. */
   private resendIfOverdue(pending: Pending<Context>, now: Milliseconds): void {
     const { options, links, timers } = this.core
     const intervals = Math.max(1, Math.floor(pending.command.bytes.length / bytesPerRetry))
-    const untilDue = pending.forwarded + intervals * options.retry + roundTripsVia(this.core, pending.leader) - now
-    if (untilDue > 0) {
-      timers.ensureWithin('repeat', untilDue)
+    const dueAt = pending.forwardedAt + intervals * options.retry + roundTripsVia(this.core, pending.leader)
+    if (dueAt > now) {
+      timers.ensureWithin('repeat', dueAt - now)
       return
     }
 
-    // The link is still carrying what was sent at about the same time as this command, so the command is probably not
-    // lost. `backlog` is how long the link's oldest message has been in transit.
-    if (links.backlog(pending.leader) > now - pending.forwarded - options.retry / 2) return
+    // `backlog` is how long the link's oldest message has been in transit. If that message is about as old as this
+    // command, or older, the command is probably still queued on the link and not lost.
+    const sinceForwarded = now - pending.forwardedAt
+    if (links.backlog(pending.leader) > sinceForwarded - options.retry / 2) return
 
-    pending.forwarded = now
+    pending.forwardedAt = now
     this.forward(pending)
   }
 
   /** The leader has proposed this command, so it is never resent, however long its decision takes. */
   handleTaken(from: NodeId, { term, sequence }: Extract<PeerMessage<never>, { type: 'taken' }>): void {
     const pending = this.pending.get(sequence)
-    if (pending?.term === term && pending.leader === from) pending.forwarded = Infinity
+    if (pending?.term === term && pending.leader === from) pending.isTaken = true
   }
 
   /** On the leader: handles a command that another member has forwarded. */
@@ -337,47 +342,7 @@ export class Proposals<Context> implements RequestTracker {
     { term, lowest, command }: Extract<PeerMessage<never>, { type: 'forward' }>,
     hasSpace: boolean,
   ): void {
-    const status = this.core.status
-    // Only the current leader of that term may refuse. A former leader may already have proposed an earlier copy.
-    if (!status.leading || status.term !== term) return
-
-    const outcomes = this.forwardOutcomesOf(from, term, lowest)
-
-    // Ignore a late duplicate whose outcome the origin already knows, and a command that is not the sender's own.
-    if (command.sequence < outcomes.lowest || command.origin !== from) return
-
-    // The outcome stays the same for the rest of the term, however often the command is resent.
-    const outcome = outcomes.sequences.get(command.sequence) ?? this.proposeForwarded(command, hasSpace)
-    const isWorthConfirming = outcomes.sequences.has(command.sequence) || command.bytes.length >= confirmedBytes
-    outcomes.sequences.set(command.sequence, outcome)
-
-    // Refuse every duplicate too. The link may have dropped the last refusal, and until one arrives the command counts
-    // against the origin's limit of undecided commands.
-    if (outcome !== 'taken') {
-      this.core.transmit(from, { type: 'refused', term, sequence: command.sequence, reason: outcome })
-    } else if (isWorthConfirming) {
-      this.core.transmit(from, { type: 'taken', term, sequence: command.sequence })
-    }
-  }
-
-  /** Returns the outcomes for one origin, without those of earlier terms and those below `lowest`. */
-  private forwardOutcomesOf(origin: NodeId, term: Term, lowest: number): ForwardOutcomes {
-    if (term !== this.forwardTerm) this.forwardOutcomes.clear()
-    this.forwardTerm = term
-
-    const outcomes = this.forwardOutcomes.get(origin) ?? { lowest: 0, sequences: new Map<number, ForwardOutcome>() }
-    this.forwardOutcomes.set(origin, outcomes)
-
-    // A delayed duplicate may carry an older value.
-    outcomes.lowest = Math.max(outcomes.lowest, lowest)
-    for (const sequence of outcomes.sequences.keys())
-      if (sequence < outcomes.lowest) outcomes.sequences.delete(sequence)
-    return outcomes
-  }
-
-  private proposeForwarded(command: Command, hasSpace: boolean): ForwardOutcome {
-    if (!hasSpace) return 'no-space'
-    return this.admission.propose(command) ? 'taken' : 'overloaded'
+    this.forwardedCommands.handle(from, term, lowest, command, hasSpace)
   }
 
   /** Handles the leader's report that it did not propose this member's command, and never will. */
@@ -387,7 +352,8 @@ export class Proposals<Context> implements RequestTracker {
 
     this.pending.delete(sequence)
     if (reason === 'no-space') {
-      // Pause after an empty command. It comes from a repair, which would propose another at once and be refused again.
+      // An empty command comes from a member that is repairing its log. Without a pause, that member would propose the
+      // next one at once, and be refused again.
       if (countSubmitted(pending) === 0) this.pause()
       this.fail(pending, new Rejected('the leader has no space left on its disk', { code: 'no-space' }))
     } else {
@@ -396,7 +362,7 @@ export class Proposals<Context> implements RequestTracker {
     }
   }
 
-  /** A leader refuses commands while it hands over. Its successor need not wait for that backoff to end. */
+  /** A leader refuses commands while it hands over. The pause after such a refusal ends when its successor is known. */
   leaderChanged(): void {
     if (this.core.options.fastFailover === true) this.pausedUntil = 0
   }
@@ -406,7 +372,12 @@ export class Proposals<Context> implements RequestTracker {
     this.core.timers.ensureWithin('repeat', this.limits.pause)
   }
 
-  /** Called for this member's decided commands. Returns their contexts if this process's clients are still waiting. */
+  // Outcomes
+
+  /**
+   * Called when one of this member's commands is decided. Returns the contexts of the clients that wait for it, or
+   * undefined if none does: they may have timed out, or the command may date from before a restart.
+   */
   decided(command: Command): readonly Context[] | undefined {
     const pending = this.pending.get(command.sequence)
     if (pending === undefined) return undefined
@@ -414,10 +385,11 @@ export class Proposals<Context> implements RequestTracker {
     assert(pending.command.checksum === command.checksum, 'a sequence number is never reused for another command')
     this.pending.delete(command.sequence)
 
+    // In a Byzantine cluster, this member's earlier commands that are still undecided are now lost.
     if (this.core.faultModel.isByzantine) this.requeueLost((other) => other.command.sequence < command.sequence)
 
     const now = this.core.ports.clock.now()
-    const draft = this.release(pending)
+    const draft = this.detachDraft(pending)
     this.pipeline.decided(pending.leader, pending.departure, now)
     if (draft === undefined || draft.contexts.length === 0) return undefined
 
@@ -430,6 +402,7 @@ export class Proposals<Context> implements RequestTracker {
   private recordTimings(draft: Draft<Context>, departure: Departure, now: Milliseconds): void {
     const { timings } = this
     const { arrivals, internalStart, clientStart } = draft
+    // A command has a section of internal operations and one of client operations. Either may hold the oldest.
     timings.opened = Math.min(arrivals[internalStart.index] ?? now, arrivals[clientStart.index] ?? now)
     timings.proposed = departure.at
     timings.decided = now
@@ -437,13 +410,15 @@ export class Proposals<Context> implements RequestTracker {
     timings.bytes = operationBytesOf(draft)
   }
 
-  /** Called when the state machine has applied a command of any member, which took it `duration`. */
+  /** Called when the state machine has applied a command of any member. The flow control learns from the timings. */
   applied(commandBytes: number, duration: Milliseconds): void {
     const { ports, status, applyTime } = this.core
     const pending = this.applying
     this.applying = undefined
     this.window.applied(commandBytes)
-    // The time that an election took says nothing about the load.
+
+    // Only this member's own commands have a known latency. If the term has changed since the proposal, that latency
+    // includes an election, and says nothing about the load.
     if (pending === undefined || pending.term !== status.term) return
 
     const now = ports.clock.now()
@@ -454,14 +429,13 @@ export class Proposals<Context> implements RequestTracker {
     this.window.landed(pending.flight, now, applyTime.total, unavoidable, shedding.isActive(now))
   }
 
-  /**
-   * Called when an entry of `term` is decided. Undecided commands of earlier terms are now lost, so they are requeued.
-   */
+  /** Called when an entry of `term` is decided. The undecided commands of earlier terms are now lost. */
   termDecided(term: Term): void {
     if (this.core.faultModel.isByzantine) return
     this.requeueLost((pending) => pending.term < term)
   }
 
+  /** Puts the operations of lost commands back in the queue, so that they go into new commands. */
   private requeueLost(isLost: (pending: Pending<Context>) => boolean): void {
     for (const pending of this.pending.values()) {
       if (!isLost(pending)) continue
@@ -471,7 +445,7 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private requeue(lost: Pending<Context>): void {
-    const draft = this.release(lost)
+    const draft = this.detachDraft(lost)
     if (draft !== undefined) this.queue.putBack(draft)
   }
 
@@ -489,12 +463,13 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   /**
-   * Called periodically. Resends commands that the links may have dropped, and fails the operations whose deadline is
-   * `expired` or earlier. Returns true if any are left.
+   * Called by the retry timer. Resends commands that the links may have dropped, and fails the operations whose
+   * deadline is at or before the time `expired`. Returns true if any operations or commands are left.
    */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     const { term, leading } = this.core.status
     for (const pending of this.pending.values()) {
+      // `patience` is the request timeout. A command that times out stays pending, because it may still be decided.
       const hasTimedOut = pending.departure.at + this.limits.patience <= expired
       if (hasTimedOut && pending.draft !== undefined) {
         this.fail(
@@ -504,7 +479,7 @@ export class Proposals<Context> implements RequestTracker {
       }
 
       const isForwarded = !leading && pending.term === term && pending.leader !== this.core.options.self
-      if (isForwarded && pending.forwarded < Infinity) this.resendIfOverdue(pending, now)
+      if (isForwarded && !pending.isTaken) this.resendIfOverdue(pending, now)
     }
 
     this.queue.dropOverdue(now)
@@ -523,31 +498,34 @@ export class Proposals<Context> implements RequestTracker {
   }
 
   private fail(pending: Pending<Context>, error: Failure): void {
-    const contexts = this.release(pending)?.contexts ?? []
+    const contexts = this.detachDraft(pending)?.contexts ?? []
     for (const context of contexts) {
       this.core.counters.proposalsFailed++
       this.core.fail(context, error)
     }
   }
 
-  /** Takes the operations out of a command, so that none gets a second response. */
-  private release(pending: Pending<Context>): Draft<Context> | undefined {
+  /** Detaches the operations from their command and returns them. It does so only once, so none is answered twice. */
+  private detachDraft(pending: Pending<Context>): Draft<Context> | undefined {
     const { draft } = pending
     if (draft === undefined) return undefined
 
     pending.draft = undefined
-    this.proposed.count -= draft.contexts.length
-    this.proposed.bytes -= operationBytesOf(draft)
-    assert(this.proposed.count >= 0, 'no operation is answered twice')
+    this.pendingOperations.count -= draft.contexts.length
+    this.pendingOperations.bytes -= operationBytesOf(draft)
+    assert(this.pendingOperations.count >= 0, 'no operation is answered twice')
     return draft
   }
 }
 
+/** The total size of a draft's operations, without the length field that precedes each. */
 function operationBytesOf({ bytes, contexts }: Draft<unknown>): number {
   return bytes.length - lengthBytes * contexts.length
 }
 
-/** The number of operations that wait for a command, without the preface that the host adds to each command. */
+/**
+ * The number of submitted operations in a command. The host may add one of its own at the start, which is not counted.
+ */
 function countSubmitted({ draft }: Pending<unknown>): number {
   return draft === undefined ? 0 : draft.contexts.length - draft.internalStart.index
 }

@@ -33,74 +33,80 @@ type Core<Context> = Pick<
   | 'hooks'
 >
 
+/** A client's read that has not been served yet. */
 interface Waiting<Context> {
   /** Reads are numbered in the order of their arrival. */
   readonly number: number
+  /** Identifies the client. The state machine gets it in order to respond. */
   readonly context: Context
   readonly deadline: Milliseconds
 }
 
-/** A read index request. Its response serves every read that arrived before it was sent. */
+/** One request for a read index. Its response serves every read that arrived before the request was sent. */
 interface Round {
-  /** The number of the last read that arrived before the request. */
-  readonly through: number
+  /** The number of the last read that this round covers. */
+  readonly lastRead: number
+  /** The member that was asked. */
   readonly leader: NodeId
   readonly term: number
-  /** When the request was sent. */
-  readonly asked: Milliseconds
-  /** After this time, the request is repeated with a new ID. */
-  readonly until: Milliseconds
+  readonly sentAt: Milliseconds
+  /** If there is no response by this time, the round is overdue. */
+  readonly dueAt: Milliseconds
 }
 
-/** Maximum number of requests in flight to distant members. */
-const roundsMax = 64
-/** The requests are spread over this many round trips, so that they stay a little below `roundsMax`. */
-const spreadOverRoundTrips = 1.1
-
-/** Reads whose index is confirmed, but perhaps not applied here yet. */
+/** The reads of one round, whose read index is confirmed but may not be applied yet. */
 interface Confirmed<Context> extends ReadTimings {
   readonly index: Index
   readonly waiting: readonly Waiting<Context>[]
 }
 
+/** The most rounds that may be in flight at once. */
+const roundsMax = 64
+/** `roundsMax` rounds are spread over a little more than one round trip, so that the limit is not quite reached. */
+const spreadOverRoundTrips = 1.1
+
 /**
- * Linearizable reads. All waiting reads share one read index request, which is sent to the leader after they arrived.
- * They are served once the state machine has applied the index that the leader confirmed (Ongaro §6.4).
+ * Serves linearizable reads without writing to the log (Ongaro's thesis, §6.4).
  *
- * A read thus moves from `waiting` to `confirmed`, and is then passed to the state machine. Each request for a read
- * index is called a round. On the leader, this class also responds to the requests of other members.
+ * A read must see every write that was committed before it arrived. The member therefore asks the leader for a _read
+ * index_: the leader's commit index, once a quorum has confirmed that it still leads. Each such request is called a
+ * round, and is shared by all reads that are waiting. When the response arrives, the reads move from `waiting` to
+ * `confirmed`. They are served as soon as the state machine has applied the log up to the read index.
+ *
+ * The leader asks its own consensus engine, and also does so for the rounds of its followers. In a Byzantine cluster,
+ * no leader is trusted, so every member asks its own engine.
  */
 export class Reads<Context> implements RequestTracker {
   private readonly core: Core<Context>
   private readonly proposals: Pick<Proposals<Context>, 'proposeNothing'>
   /** The request timeout. */
   readonly patience: Milliseconds
-  /** How long to wait for the leader's response before resending the request. */
+  /** How long to wait for the leader's response before asking again. */
   readonly retry: Milliseconds
   /** Maximum number of reads in flight. */
   readonly limit: number
-  /** How often the leader has confirmed a read index, and the highest such index. */
+  /** How many read indexes have been confirmed, and the highest of them. The health check watches these. */
   readonly confirmations = { count: 0, index: 0 }
 
-  /** The reads without a read index, in the order of their arrival. */
+  /** The reads that have no read index yet, in the order of their arrival. */
   private waiting: Waiting<Context>[] = []
-  /** The number of reads so far. */
-  private arrived = 0
-  /** The requests in flight, oldest first. */
-  private readonly rounds = new Map<ReadId, Round>()
-  /** Requests that have been repeated under a new ID. On a slow link, their responses may still come first. */
-  private readonly overdue = new Map<ReadId, Round>()
-  /** In the order of their indexes. */
+  /** The reads that have a read index, in the order of their indexes. */
   private confirmed: Confirmed<Context>[] = []
-  /** On the leader: other members' requests, by the ID that was passed to the engine. */
-  private readonly forwarded = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
-  /** The number of request IDs that were used so far. */
-  private requests = 0
-  /** The last request that was counted as slow. */
+  /** The number of reads in `waiting` and `confirmed` together. */
+  private unansweredCount = 0
+  /** The number of the latest read. */
+  private lastReadNumber = 0
+
+  /** The rounds in flight, oldest first. */
+  private readonly rounds = new Map<ReadId, Round>()
+  /** Rounds that new ones have replaced. On a slow link, their responses may still come first, and are then used. */
+  private readonly overdueRounds = new Map<ReadId, Round>()
+  /** On the leader: the followers' rounds, by the ID under which they were passed to the engine. */
+  private readonly followerRounds = new Map<ReadId, { readonly from: NodeId; readonly id: ReadId }>()
+  private usedIdCount = 0
+  /** The latest round that was counted as slow, so that none is counted twice. */
   private lastSlowId: ReadId = 0
-  /** The number of reads in `waiting` and `confirmed`. */
-  private count = 0
-  /** Set by `probe`, until a request has been sent. */
+  /** Set by `probe`, until a round has begun. */
   private wantsProbe = false
 
   constructor(core: Core<Context>, proposals: Pick<Proposals<Context>, 'proposeNothing'>) {
@@ -112,41 +118,39 @@ export class Reads<Context> implements RequestTracker {
     this.limit = limits.operations
   }
 
-  /** No ID was used before a restart, because responses from that time may still arrive. */
-  private nextId(): ReadId {
-    return this.core.sequences.requestId(++this.requests)
-  }
-
   get outstanding(): number {
-    return this.count
+    return this.unansweredCount
   }
 
   /** Queues a read. Returns a rejection if too many are in flight. */
   read(context: Context): Rejected | undefined {
-    if (this.count >= this.limit)
+    if (this.unansweredCount >= this.limit) {
       return new Rejected('too many reads are in flight: try again later', { code: 'overloaded' })
+    }
 
-    this.count++
-    this.waiting.push({ number: ++this.arrived, context, deadline: this.core.ports.clock.now() + this.patience })
+    this.unansweredCount++
+    const number = ++this.lastReadNumber
+    this.waiting.push({ number, context, deadline: this.core.ports.clock.now() + this.patience })
     return undefined
   }
 
-  /** Asks for a read index even if no read waits. The response shows in `confirmations`. */
+  /** For the health check: asks for a read index even if no read is waiting. The response shows in `confirmations`. */
   probe(): void {
     this.wantsProbe = true
+    // A round whose message was lost would hold up the probe, so make sure that it gets retried.
     if (this.rounds.size > 0) this.scheduleRepeat()
   }
 
-  /** Called once per tick. Sends one request for all reads that arrived since the last one. */
+  // Asking for a read index
+
+  /** Called at the end of each turn of the event loop. Begins one round for all reads that arrived since the last. */
   flush(): void {
     if (this.waiting.length === 0 && !this.wantsProbe) return
-    if (this.rounds.size > 0 && !this.maySendAnother()) return
+    if (this.rounds.size > 0 && !this.mayBeginAnotherRound()) return
 
-    const { options, status, links } = this.core
-    // A Byzantine engine confirms reads on every member.
-    const asksLeader = !this.core.faultModel.isByzantine
+    const { options, status, faultModel } = this.core
     const { leading, term } = status
-    const leader = asksLeader ? status.leader : options.self
+    const leader = faultModel.isByzantine ? options.self : status.leader
     if (leader === undefined) {
       this.scheduleRepeat()
       return
@@ -154,102 +158,142 @@ export class Reads<Context> implements RequestTracker {
 
     this.wantsProbe = false
     const id = this.nextId()
-    const asked = this.core.ports.clock.now()
-    const until = asked + this.retry + roundTripsVia(this.core, leader)
-    this.rounds.set(id, { through: this.arrived, leader, term, asked, until })
+    const sentAt = this.core.ports.clock.now()
+    const dueAt = sentAt + this.retry + roundTripsVia(this.core, leader)
+    this.rounds.set(id, { lastRead: this.lastReadNumber, leader, term, sentAt, dueAt })
 
-    if (!leading && asksLeader) {
-      // A `confirmingRead` also counts as this member's confirmation of the leader's term. A member that has lost part
-      // of its journal must not send one, because it may have forgotten a vote in a later term.
-      const confirms = !status.repairing && links.releaseOf(leader) === 'current'
-      this.core.transmit(leader, { type: confirms ? 'confirmingRead' : 'read', term, id })
-      this.scheduleRepeat()
-    } else if (!this.core.engine.read(id)) {
-      // The engine cannot confirm a read index now, so the request is tried again later.
-      this.rounds.delete(id)
-      this.scheduleRepeat()
-    }
+    if (leading || faultModel.isByzantine) this.askOwnEngine(id)
+    else this.askLeader(leader, term, id)
   }
 
-  /** Whether to send a request while others are in flight. Only between distant members does that save time. */
-  private maySendAnother(): boolean {
+  /**
+   * Whether to begin a round while others are in flight. Between nearby members, whose round trip counts as 0, new
+   * reads simply wait for the current round to end. Between distant members, rounds overlap, at regular intervals.
+   */
+  private mayBeginAnotherRound(): boolean {
     let newest: Round | undefined
     for (const round of this.rounds.values()) newest = round
-    if (newest === undefined || newest.through === this.arrived || this.rounds.size >= roundsMax) return false
+    if (newest === undefined) return false
+
+    const coversAllReads = newest.lastRead === this.lastReadNumber
+    if (coversAllReads || this.rounds.size >= roundsMax) return false
 
     const roundTrips = roundTripsVia(this.core, newest.leader)
     if (roundTrips === 0) return false
 
     const spacing = Math.max(spacingMin, (spreadOverRoundTrips * roundTrips) / roundsMax)
-    const wait = newest.asked + spacing - this.core.ports.clock.now()
+    const wait = newest.sentAt + spacing - this.core.ports.clock.now()
+    // The timer `departure` causes another `flush`.
     if (wait > 0) this.core.timers.ensureWithin('departure', wait)
     return wait <= 0
   }
 
-  /** On the leader: handles another member's request for a read index. */
+  /** IDs are unique even across restarts, because a response to an earlier process may still arrive. */
+  private nextId(): ReadId {
+    return this.core.sequences.requestId(++this.usedIdCount)
+  }
+
+  private askOwnEngine(id: ReadId): void {
+    if (this.core.engine.read(id)) return
+
+    // The engine cannot confirm a read index now. The reads keep waiting, and get a new round later.
+    this.rounds.delete(id)
+    this.scheduleRepeat()
+  }
+
+  private askLeader(leader: NodeId, term: number, id: ReadId): void {
+    const { status, links } = this.core
+    // With a `confirmingRead`, this member also confirms that it has not voted in a later term, which can save the
+    // leader a round trip. A member that has lost part of its journal cannot confirm that, and an earlier release of
+    // Synod does not know the message.
+    const confirms = !status.repairing && links.releaseOf(leader) === 'current'
+    this.core.transmit(leader, { type: confirms ? 'confirmingRead' : 'read', term, id })
+    this.scheduleRepeat()
+  }
+
+  // Responding to followers
+
+  /** On the leader: handles a follower's request for a read index. */
   handleRequest(
     from: NodeId,
     { type, term, id }: Extract<PeerMessage<never>, { type: 'read' | 'confirmingRead' }>,
   ): void {
     const { status, engine } = this.core
-    // The request was sent after its reads arrived. If the two members are a quorum, no later leader existed then.
-    if (type === 'confirmingRead' && status.term === term && engine.isConfirmedBy?.(from) === true)
-      return this.respond(from, id, status.decided)
-
-    const localId = this.nextId()
-    this.forwarded.set(localId, { from, id })
-    const mayAskEngine = status.leading && status.term === term && this.forwarded.size <= this.limit
-    if (mayAskEngine && this.core.engine.read(localId)) return
-
-    this.forwarded.delete(localId)
-    this.core.transmit(from, { type: 'unreadable', id })
-  }
-
-  /** The engine, or the leader that was asked, confirmed `index`. */
-  readable(id: ReadId, index: Index): void {
-    const request = this.forwarded.get(id)
-    if (request !== undefined) {
-      this.forwarded.delete(id)
-      this.respond(request.from, request.id, index)
+    // A `confirmingRead` shows that the follower was still in this term after its reads arrived. If the follower and
+    // this leader are a quorum, no later leader existed at that time, so nobody else needs to be asked.
+    if (type === 'confirmingRead' && status.term === term && engine.isConfirmedBy?.(from) === true) {
+      this.sendReadIndex(from, id, status.decided)
       return
     }
 
-    const round = this.rounds.get(id) ?? this.overdue.get(id)
-    if (round === undefined) return
+    // Different members may use the same ID, so the engine gets a new one.
+    const localId = this.nextId()
+    this.followerRounds.set(localId, { from, id })
+    const mayAskEngine = status.leading && status.term === term && this.followerRounds.size <= this.limit
+    if (mayAskEngine && this.core.engine.read(localId)) return
 
-    this.rounds.delete(id)
-    this.overdue.delete(id)
-    this.countConfirmation(index)
-
-    // Reads that arrived after the request was sent need a later one.
-    const later = this.waiting.findIndex(({ number }) => number > round.through)
-    const waiting = this.waiting.splice(0, later < 0 ? Infinity : later)
-    const oldest = waiting[0]
-    if (oldest === undefined) return
-
-    // For the timings: when the oldest of these reads arrived.
-    const opened = oldest.deadline - this.patience
-    const confirmed = this.core.ports.clock.now()
-    this.confirmed.push({ opened, asked: round.asked, confirmed, reads: waiting.length, index, waiting })
-    this.confirmed.sort((a, b) => a.index - b.index)
-    this.applied()
+    this.followerRounds.delete(localId)
+    this.core.transmit(from, { type: 'unreadable', id })
   }
 
-  private respond(to: NodeId, id: ReadId, index: Index): void {
-    // The follower cannot serve the reads before it knows that the index is committed.
+  private sendReadIndex(to: NodeId, id: ReadId, index: Index): void {
+    // The follower cannot apply the entry at `index` until it knows that the entry is committed. The notice of that may
+    // have been held back, so send it now.
     this.core.deferredMessages.sendNow(to)
     this.core.transmit(to, { type: 'readable', id, index })
   }
 
-  /** A response counts only if it comes from the leader to which this request was sent. */
+  // Receiving a read index
+
+  /** Handles a peer's response. It serves reads only if it comes from the member that was asked in this round. */
   handleAnswer(from: NodeId, id: ReadId, index: Index): void {
-    const round = this.rounds.get(id) ?? this.overdue.get(id)
+    const round = this.rounds.get(id) ?? this.overdueRounds.get(id)
     if (round?.leader === from) {
       this.readable(id, index)
     } else if (from === this.core.status.leader) {
-      // This response serves no read, but shows that the leader can hear this member.
+      // The round is unknown, but the response still shows the health check that the leader can hear this member.
       this.countConfirmation(index)
     }
+  }
+
+  /** The engine, or the leader that was asked, has confirmed `index` for this round. */
+  readable(id: ReadId, index: Index): void {
+    const followerRound = this.followerRounds.get(id)
+    if (followerRound === undefined) {
+      this.confirmOwnRound(id, index)
+    } else {
+      this.followerRounds.delete(id)
+      this.sendReadIndex(followerRound.from, followerRound.id, index)
+    }
+  }
+
+  private confirmOwnRound(id: ReadId, index: Index): void {
+    const round = this.rounds.get(id) ?? this.overdueRounds.get(id)
+    if (round === undefined) return
+
+    this.rounds.delete(id)
+    this.overdueRounds.delete(id)
+    this.countConfirmation(index)
+
+    // Reads that arrived after the request was sent must wait for a later round.
+    const firstUncovered = this.waiting.findIndex(({ number }) => number > round.lastRead)
+    const covered = this.waiting.splice(0, firstUncovered < 0 ? this.waiting.length : firstUncovered)
+    const oldest = covered[0]
+    if (oldest === undefined) return
+
+    const oldestArrival = oldest.deadline - this.patience
+    this.confirmed.push({
+      opened: oldestArrival,
+      asked: round.sentAt,
+      confirmed: this.core.ports.clock.now(),
+      reads: covered.length,
+      index,
+      waiting: covered,
+    })
+    this.confirmed.sort((a, b) => a.index - b.index)
+
+    // The state machine may have reached the index already.
+    this.applied()
   }
 
   private countConfirmation(index: Index): void {
@@ -259,81 +303,95 @@ export class Reads<Context> implements RequestTracker {
 
   /** The engine, or the leader that was asked, could not confirm a read index. The reads wait for the next round. */
   unreadable(id: ReadId): void {
-    const request = this.forwarded.get(id)
-    if (request !== undefined) {
-      this.forwarded.delete(id)
-      this.core.transmit(request.from, { type: 'unreadable', id: request.id })
-      return
+    const followerRound = this.followerRounds.get(id)
+    if (followerRound === undefined) {
+      this.rounds.delete(id)
+      this.scheduleRepeat()
+    } else {
+      this.followerRounds.delete(id)
+      this.core.transmit(followerRound.from, { type: 'unreadable', id: followerRound.id })
     }
-
-    this.rounds.delete(id)
-    this.scheduleRepeat()
   }
 
   /** Called when the state machine has applied more entries. Serves the reads whose index it has reached. */
   applied(): void {
-    while (this.confirmed[0] !== undefined && this.isApplied(this.confirmed[0].index)) {
+    while (this.confirmed[0] !== undefined && this.canServe(this.confirmed[0].index)) {
       const ready = this.confirmed[0]
       this.confirmed.shift()
       for (const { context } of ready.waiting) {
-        this.count--
+        this.unansweredCount--
         this.core.machine.read(context)
       }
+      // The group is empty if all of its reads have timed out.
       if (ready.waiting.length > 0) this.core.hooks.served?.(ready)
     }
   }
 
-  private isApplied(index: Index): boolean {
+  /** The state machine must have reached the read index, and must not be in the middle of an entry. */
+  private canServe(index: Index): boolean {
     return index <= this.core.state.applied && this.core.state.allows.reads
   }
 
-  /** Called when the leader or the term has changed, so the old leader will not respond. */
+  // Retries and failures
+
+  /** Called when the leader or the term has changed. Abandons the rounds to which the old leader will not respond. */
   leaderChanged(): void {
+    // In a Byzantine cluster, the rounds do not go to the leader.
     if (this.core.faultModel.isByzantine) return
     const { leader, term } = this.core.status
 
     for (const [id, round] of this.rounds) {
       if (round.leader !== leader || round.term !== term) this.rounds.delete(id)
     }
-    this.overdue.clear()
+    this.overdueRounds.clear()
   }
 
-  /** Called periodically. Retries requests and fails reads that have timed out. Returns true if any are left. */
+  /**
+   * Called by the retry timer. Handles overdue rounds, and fails the reads whose deadline is at or before the time
+   * `expired`. Returns true if it needs to be called again.
+   */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
-    const { self } = this.core.options
-    const asksLeader = !this.core.faultModel.isByzantine
-
     for (const [id, round] of this.rounds) {
-      if (round.until > now) continue
-
-      if (id > this.lastSlowId) this.core.counters.slowReadIndexes++
-      this.lastSlowId = Math.max(this.lastSlowId, id)
-      if (asksLeader && round.leader !== self) {
-        this.rounds.delete(id)
-        this.overdue.set(id, round)
-      }
-
-      // A new decision shows the engine where the log ends. A health probe alone must not write.
-      if (!asksLeader && this.count > 0) this.proposals.proposeNothing()
+      if (round.dueAt <= now) this.handleOverdueRound(id, round)
     }
 
     this.waiting = this.expire(this.waiting, expired)
     this.confirmed = this.confirmed.map((group) => ({ ...group, waiting: this.expire(group.waiting, expired) }))
-    for (const [id, { asked }] of this.overdue) if (asked + this.patience <= now) this.overdue.delete(id)
+    for (const [id, { sentAt }] of this.overdueRounds) {
+      if (sentAt + this.patience <= now) this.overdueRounds.delete(id)
+    }
 
-    return this.count > 0 || (asksLeader && this.rounds.size > 0)
+    // A round without reads, as for a probe, needs the timer only if it may have to be sent to the leader again.
+    return this.unansweredCount > 0 || (!this.core.faultModel.isByzantine && this.rounds.size > 0)
   }
 
-  /** Fails the reads whose deadline is `expired` or earlier, and returns the others. */
+  private handleOverdueRound(id: ReadId, round: Round): void {
+    const { counters, faultModel, options } = this.core
+    if (id > this.lastSlowId) counters.slowReadIndexes++
+    this.lastSlowId = Math.max(this.lastSlowId, id)
+
+    if (faultModel.isByzantine) {
+      // The engine may not know where the log ends, and a new decision shows it. That is worth a write only if a client
+      // is waiting, and not for a health probe.
+      if (this.unansweredCount > 0) this.proposals.proposeNothing()
+    } else if (round.leader !== options.self) {
+      // The request or its response may be lost. With this round out of the way, the next `flush` begins a new one.
+      this.rounds.delete(id)
+      this.overdueRounds.set(id, round)
+    }
+  }
+
+  /** Fails the reads whose deadline is at or before the time `expired`, and returns the others. */
   private expire(reads: readonly Waiting<Context>[], expired: Milliseconds): Waiting<Context>[] {
     return reads.filter(({ context, deadline }) => {
       if (deadline > expired) return true
-      this.count--
+      this.unansweredCount--
       this.fail(context, new Unknown('the read timed out', { code: 'timeout' }))
       return false
     })
   }
 
+  /** Fails all reads, because the member is stopping. */
   stop(): void {
     const confirmed = this.confirmed.flatMap(({ waiting }) => waiting)
     for (const { context } of [...this.waiting, ...confirmed]) {
@@ -343,7 +401,7 @@ export class Reads<Context> implements RequestTracker {
     this.waiting = []
     this.rounds.clear()
     this.confirmed = []
-    this.count = 0
+    this.unansweredCount = 0
   }
 
   private fail(context: Context, error: Failure): void {
@@ -351,6 +409,7 @@ export class Reads<Context> implements RequestTracker {
     this.core.fail(context, error)
   }
 
+  /** Starts the retry timer, which calls `repeat`, unless it is already running. */
   private scheduleRepeat(): void {
     this.core.timers.ensure('repeat', this.retry)
   }

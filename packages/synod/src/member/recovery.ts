@@ -1,11 +1,11 @@
 import { generationOf, membersOf, voteResult } from '../core/index.ts'
-import type { Milliseconds, NodeId, RecoveryStage } from '../core/index.ts'
+import type { Index, Milliseconds, NodeId, RecoveryStage, Term } from '../core/index.ts'
 import type { MemberCore } from './member-core.ts'
 import type { LogReport } from './peer-messages.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'status' | 'timers' | 'transmit'>
 
-/** What the voters' reports show. */
+/** What a check concludes from the voters' reports about their logs. */
 type Finding =
   /** Some voters have not reported. */
   | { readonly type: 'incomplete'; readonly missing: readonly NodeId[] }
@@ -18,34 +18,40 @@ type Finding =
 
 const checksPerElectionTimeout = 4
 /**
- * A report is valid for this many checks. A finding that lasts longer is confirmed, because it was then made twice,
- * from different reports.
+ * A report expires after this many checks. A finding that lasts longer is confirmed: newer reports have repeated it.
  */
-const reportChecks = 4
-/** After a start or a sign of a revert, ordinary elections wait for missing reports for this many election timeouts. */
-const waitTimeouts = 10
+const reportLifetimeChecks = 4
+/** For this many election timeouts after a start or a sign of lost records, elections wait for missing reports. */
+const reportWaitTimeouts = 10
 
 /**
- * Decides when a cluster continues from a reverted majority: most voters have lost records, for example because their
- * volumes were restored from older copies. It exists only with `acceptRevertedMajority`.
+ * Decides when a cluster should recover from a _reverted majority_: most voters have lost records, for example because
+ * their volumes were restored from older copies. This class is used only with the option `acceptRevertedMajority`.
  *
  * While there is no leader, members tell each other what they have left of the log. Several times per election timeout,
- * `check` examines these reports, and sets the engine's `RecoveryStage`. The engine starts a recovery election if an
- * ordinary one would be impossible or wrong. Such an election begins a new generation, which is a range of terms above
- * all earlier ones. "A reverted majority" in Raft's README has the argument.
+ * `check` draws a `Finding` from these reports, and sets the consensus engine's `RecoveryStage` accordingly:
+ *
+ * - `waiting` holds back all elections.
+ * - `allowed` permits an ordinary election.
+ * - `due` starts a recovery election, which picks the best log that is left.
+ * - With undefined, the engine takes no part in a recovery.
+ *
+ * A recovery election begins a new _generation_: a range of terms above all earlier ones. "A reverted majority" in
+ * Raft's README explains why this is safe.
  */
 export class Recovery {
   private readonly core: Core
-  /** Each member's last report, with the value of `checks` when it arrived. */
-  private readonly reports = new Map<NodeId, { readonly report: LogReport; readonly check: number }>()
+  /** Each member's last report, with the value that `checkCount` had when it arrived. */
+  private readonly reports = new Map<NodeId, { readonly report: LogReport; readonly receivedAtCheck: number }>()
+  /** The stage that the engine was last given. */
   private stage: RecoveryStage | undefined
   /** The number of checks that were made without a leader. */
-  private checks = 0
-  /** For how many checks in a row the finding has been of this type. */
+  private checkCount = 0
+  /** The type of the latest finding, and how many checks in a row have made it. */
   private streak: { readonly type: Finding['type']; checks: number } | undefined
   /** Until this time, ordinary elections wait for missing reports. */
-  private waitEnds: Milliseconds = 0
-  /** The generation of this member's last committed entry. It is a cache for `isInUnfinishedRecovery`. */
+  private waitForReportsUntil: Milliseconds = 0
+  /** The generation of this member's last committed entry, as last computed by `isInUnfinishedRecovery`. */
   private decidedGeneration = 0
 
   constructor(core: Core) {
@@ -58,39 +64,41 @@ export class Recovery {
 
   /** Called when the engine has started. */
   begin(): void {
-    this.waitForAllVoters()
+    this.restartWaitForReports()
     this.check()
   }
 
-  private waitForAllVoters(): void {
+  private restartWaitForReports(): void {
     const { ports, options } = this.core
-    this.waitEnds = ports.clock.now() + waitTimeouts * options.electionTimeout
+    this.waitForReportsUntil = ports.clock.now() + reportWaitTimeouts * options.electionTimeout
   }
 
-  /** Called once per tick. Nothing that was reported before a leader appeared holds afterwards. */
+  /** Called after each turn of the event loop. Once there is a leader, all earlier reports are out of date. */
   flush(): void {
     if (this.core.status.leader === undefined) return
 
     if (this.reports.size > 0) this.reports.clear()
     this.streak = undefined
-    this.waitEnds = 0
-    this.enter(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
+    this.waitForReportsUntil = 0
+    this.setStage(this.isInUnfinishedRecovery() ? 'waiting' : undefined)
   }
 
   /**
-   * Whether this member has entered a recovery's term, but has committed nothing since. It may then lack entries that
-   * only the winner has, and an ordinary election without the winner would discard them.
+   * Whether this member is in a generation in which it has not committed anything yet. It may then lack entries that
+   * only the winner of the recovery election has, and an ordinary election without that winner would discard them.
    */
   private isInUnfinishedRecovery(): boolean {
-    const { engine, status } = this.core
+    const { status } = this.core
     const generation = generationOf(status.term)
-    if (this.decidedGeneration < generation)
-      this.decidedGeneration = generationOf(engine.snapshotAt(status.decided).term)
+    // A generation never decreases, so the log is consulted only while the remembered value is behind.
+    if (this.decidedGeneration < generation) {
+      this.decidedGeneration = generationOf(this.termAt(status.decided))
+    }
     return this.decidedGeneration < generation
   }
 
   handleReport(from: NodeId, report: LogReport): void {
-    this.reports.set(from, { report, check: this.checks })
+    this.reports.set(from, { report, receivedAtCheck: this.checkCount })
   }
 
   private check(): void {
@@ -98,92 +106,105 @@ export class Recovery {
     timers.set('recovery', options.electionTimeout / checksPerElectionTimeout)
     if (status.leader !== undefined) return
 
-    this.checks++
-    for (const [id, { check }] of this.reports) {
-      if (check + reportChecks < this.checks) this.reports.delete(id)
+    this.checkCount++
+    for (const [id, { receivedAtCheck }] of this.reports) {
+      if (receivedAtCheck + reportLifetimeChecks < this.checkCount) this.reports.delete(id)
     }
     this.sendReport()
 
-    const finding = this.examine()
-    if (finding.type === 'reverted') this.waitForAllVoters()
+    const finding = this.examineReports()
+    if (finding.type === 'reverted') this.restartWaitForReports()
     if (this.streak?.type !== finding.type) this.streak = { type: finding.type, checks: 0 }
     this.streak.checks++
 
-    const isConfirmed = this.streak.checks > reportChecks
-    this.enter(this.stageFor(finding, isConfirmed))
+    const isConfirmed = this.streak.checks > reportLifetimeChecks
+    this.setStage(this.stageFor(finding, isConfirmed))
 
-    const isNewlyConfirmed = this.streak.checks === reportChecks + 1
+    const isNewlyConfirmed = this.streak.checks === reportLifetimeChecks + 1
     if (isNewlyConfirmed) this.log(finding)
   }
 
+  /** Records this member's own report, and sends it to the others. */
   private sendReport(): void {
-    const { engine, status, options } = this.core
+    const { status, options } = this.core
     const report: LogReport = {
       type: 'logReport',
       isRepairing: status.repairing,
       lastIndex: status.lastIndex,
       decided: status.decided,
-      decidedTerm: engine.snapshotAt(status.decided).term,
+      decidedTerm: this.termAt(status.decided),
       voters: status.membership.voters,
     }
     this.handleReport(options.self, report)
 
-    // A peer with a newer copy may be a voter that this member does not know yet.
+    // Anyone who has reported gets a report too. It may be a voter that this member's older copy does not know yet.
     const peers = new Set([...membersOf(status.membership), ...this.reports.keys()])
     peers.delete(options.self)
     for (const peer of peers) this.core.transmit(peer, report)
   }
 
-  private examine(): Finding {
+  private examineReports(): Finding {
+    // During a membership change, `outgoing` has the voters of the old membership.
     const { voters, outgoing } = this.core.status.membership
     const logs = new Map<NodeId, LogReport>()
     const missing: NodeId[] = []
     for (const id of new Set([...voters, ...outgoing])) {
       const report = this.reports.get(id)?.report
       if (report === undefined) missing.push(id)
-      else if (this.contradicts(report)) return { type: 'forked', peer: id }
+      else if (this.contradictsOwnLog(report)) return { type: 'forked', peer: id }
       else logs.set(id, report)
     }
     if (missing.length > 0) return { type: 'incomplete', missing }
 
     const canElect = this.hasIntactQuorum(logs) && this.hasQuorumInGeneration(logs)
-    return canElect && !this.lacksCommittedEntry(logs) ? { type: 'intact' } : { type: 'reverted', logs }
+    return canElect && !this.doMostLackCommittedEntry(logs) ? { type: 'intact' } : { type: 'reverted', logs }
   }
 
-  /**
-   * Whether a peer has committed other entries than this member. Committed entries are the same on all members, and
-   * their terms never decrease.
-   */
-  private contradicts({ decided, decidedTerm }: LogReport): boolean {
-    const { engine, status } = this.core
-    if (decided > status.decided) return decidedTerm < engine.snapshotAt(status.decided).term
+  /** Whether the reporting peer has committed entries that differ from this member's. */
+  private contradictsOwnLog({ decided, decidedTerm }: LogReport): boolean {
+    const { status } = this.core
+    // The peer is ahead. Terms never decrease along a log, so its last term must be at least this member's.
+    if (decided > status.decided) return decidedTerm < this.termAt(status.decided)
 
+    // This member has committed the same index, so the terms must match, unless a snapshot has replaced that entry.
     const isStillInLog = decided >= (status.snapshot?.index ?? 0)
-    return isStillInLog && engine.snapshotAt(decided).term !== decidedTerm
+    return isStillInLog && this.termAt(decided) !== decidedTerm
+  }
+
+  /** Returns the term of a committed entry. `snapshotAt` only describes that position, and takes no snapshot. */
+  private termAt(index: Index): Term {
+    return this.core.engine.snapshotAt(index).term
   }
 
   /**
-   * A quorum once had every committed entry. If most logs lack one now, their members may have been reverted by too
-   * little for the watermarks to show it. That proves nothing while the members disagree about who votes.
+   * Every committed entry was once on a quorum. If most voters lack one now, they must have lost records, even if they
+   * lost too few to have noticed it themselves.
    */
-  private lacksCommittedEntry(logs: ReadonlyMap<NodeId, LogReport>): boolean {
+  private doMostLackCommittedEntry(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const { voters, outgoing } = this.core.status.membership
-    const withLearners = [...this.reports.values()].map(({ report }) => report)
-    const hasSameVoters = withLearners.every((report) => report.voters.join() === voters.join())
+    // Unlike `logs`, these include the reports of learners.
+    const allReports = [...this.reports.values()].map(({ report }) => report)
+
+    // Counting voters proves nothing while the membership is changing, or the members disagree about it.
+    const hasSameVoters = allReports.every((report) => report.voters.join() === voters.join())
     if (outgoing.length > 0 || !hasSameVoters) return false
 
-    const committed = Math.max(...withLearners.map(({ decided }) => decided))
+    const committed = Math.max(...allReports.map(({ decided }) => decided))
     const holders = [...logs.values()].filter(({ lastIndex }) => lastIndex >= committed)
-    // A voter that was removed since may have helped to commit the entry, so a half is enough.
+    // Exactly half is no proof, because a voter that has since been removed may have helped to commit the entry.
     return holders.length < voters.length / 2
   }
 
+  /** Whether the voters that are not aware of any lost records form a quorum. */
   private hasIntactQuorum(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const votes = Object.fromEntries([...logs].map(([id, { isRepairing }]) => [id, !isRepairing]))
     return voteResult(this.core.status.membership, votes) === 'won'
   }
 
-  /** A recovery election is repeated until a quorum has its winner's log, as shown by a commit in its generation. */
+  /**
+   * Whether a quorum has committed an entry in the current generation. If not, the last recovery election did not get
+   * its winner's log onto a quorum, and has to be repeated.
+   */
   private hasQuorumInGeneration(logs: ReadonlyMap<NodeId, LogReport>): boolean {
     const { term, membership } = this.core.status
     const isInGeneration = ({ decidedTerm }: LogReport): boolean => generationOf(decidedTerm) >= generationOf(term)
@@ -191,27 +212,25 @@ export class Recovery {
     return voteResult(membership, votes) === 'won'
   }
 
-  /**
-   * Returns the engine's stage for a finding. `waiting` holds back elections, `allowed` permits ordinary ones, and
-   * `due` starts a recovery election. With undefined, the engine takes no part in a recovery.
-   */
   private stageFor({ type }: Finding, isConfirmed: boolean): RecoveryStage | undefined {
     switch (type) {
       case 'incomplete':
-        // The missing voter may have the newest copy, which a hasty election would contradict.
+        // The missing voter may have the newest copy, which a hasty election would contradict. So wait for it: without
+        // limit during an unfinished recovery, and otherwise for a while.
         if (this.isInUnfinishedRecovery()) return 'waiting'
-        return this.core.ports.clock.now() < this.waitEnds ? 'waiting' : 'allowed'
+        return this.core.ports.clock.now() < this.waitForReportsUntil ? 'waiting' : 'allowed'
       case 'intact':
-        // A peer that has a later membership may know better.
+        // The engine stays ready for a recovery, because a peer with a later membership may find that one is needed.
         return 'allowed'
       case 'reverted':
         return isConfirmed ? 'due' : 'waiting'
       case 'forked':
+        // No election can reconcile two histories. The operator has to choose one.
         return undefined
     }
   }
 
-  private enter(stage: RecoveryStage | undefined): void {
+  private setStage(stage: RecoveryStage | undefined): void {
     if (stage === this.stage) return
     this.stage = stage
     this.core.engine.setRecovery?.(stage)

@@ -12,25 +12,33 @@ interface Parts {
   readonly health: Pick<Health, 'conditionOf' | 'spare'>
 }
 
-/** A repair that waits for the same thing for this many election timeouts says so in the log. */
-const quietTimeouts = 2
+/** A repair that has waited for the same thing for this many election timeouts logs a warning. */
+const timeoutsBeforeWarning = 2
+
+/** A period in which the repair waits for the same thing. */
+interface Wait {
+  /** What the repair is waiting for, as text for an operator. Undefined if there is nothing to report. */
+  readonly cause: string | undefined
+  readonly since: Milliseconds
+  isLogged: boolean
+}
 
 /**
- * Keeps the engine's repair moving, and tells the operator what it is waiting for. A member is under repair after it
- * has lost journal records, until it has received them again from its peers.
+ * A member that has lost journal records is "under repair" until it has received them again from its peers. The
+ * consensus engine does the repair. This class keeps it moving, and tells the operator if it is stuck.
  */
 export class RepairProgress {
   private readonly core: Core
   private readonly parts: Parts
-  /** What the repair is waiting for, and since when. Undefined unless a repair is in progress. */
-  private wait: { readonly cause: string | undefined; readonly since: Milliseconds; isLogged: boolean } | undefined
+  /** Undefined unless a repair is in progress. */
+  private wait: Wait | undefined
 
   constructor(core: Core, parts: Parts) {
     this.core = core
     this.parts = parts
   }
 
-  /** Called once per tick. */
+  /** Called at the end of each turn of the event loop. */
   flush(): void {
     const { status, ports } = this.core
     if (!status.repairing) {
@@ -39,8 +47,9 @@ export class RepairProgress {
       return
     }
 
-    // The repair ends once the log is as long as the lost one. That may have been longer than what was ever committed,
-    // so an idle cluster would never get that far without these empty proposals.
+    // The repair ends once the new log is as long as the lost one. But the lost log may have ended with entries that
+    // were never committed, so the cluster's log can be shorter. To make it grow even in an idle cluster, propose an
+    // empty command, and set the retry timer so that this method runs again.
     this.parts.proposals.proposeNothing()
     this.parts.requests.scheduleRepeat()
 
@@ -50,35 +59,39 @@ export class RepairProgress {
   /** What the repair is waiting for, as text for an operator. */
   get waitsFor(): string | undefined {
     const { status } = this.core
-    return status.repairing ? (this.stalemate() ?? status.repairWaitsFor) : undefined
+    return status.repairing ? (this.describeStalemate() ?? status.repairWaitsFor) : undefined
   }
 
+  /** Logs one warning for each long wait. */
   private logLongWait(): void {
     const { ports, options } = this.core
     const cause = this.waitsFor
     const now = ports.clock.now()
     if (this.wait === undefined || this.wait.cause !== cause) this.wait = { cause, since: now, isLogged: false }
 
-    const isLong = now - this.wait.since >= quietTimeouts * options.electionTimeout
+    const isLong = now - this.wait.since >= timeoutsBeforeWarning * options.electionTimeout
     if (cause === undefined || !isLong || this.wait.isLogged) return
 
     this.wait.isLogged = true
     ports.log.warn(`the repair is waiting for ${cause}`)
   }
 
-  /** Returns a request for the operator's help if so many voters are under repair that none can be repaired. */
-  private stalemate(): string | undefined {
+  /**
+   * A repair needs a quorum of intact voters. If too many voters are under repair, only the operator can help, and this
+   * returns the advice for them. With `acceptRevertedMajority`, the cluster resolves that situation by itself.
+   */
+  private describeStalemate(): string | undefined {
     const { status, options, engine } = this.core
     const { health } = this.parts
     if (status.leader !== undefined || options.acceptRevertedMajority === true) return undefined
 
-    // The result is negative if the voters that are not under repair are too few for a quorum.
-    const spareVoters = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
-    if (spareVoters >= 0) return undefined
+    const intactBeyondQuorum = health.spare(status.membership, (id) => health.conditionOf(id) !== 'repairing')
+    if (intactBeyondQuorum >= 0) return undefined
 
     const cause = 'the operator, because too many voters have lost records to repair each other'
     const disasterRecovery = 'docs/operate/disaster-recovery.md'
-    if (engine.setRecovery === undefined) return `${cause}: recover from one of them (${disasterRecovery})`
+    const engineCanRecover = engine.setRecovery !== undefined
+    if (!engineCanRecover) return `${cause}: recover from one of them (${disasterRecovery})`
     return (
       `${cause}. If their volumes were restored, start every voter with --accept-reverted-majority ` +
       '(acceptRevertedMajority in replicate()). The cluster then continues from the best log that is left, and ' +

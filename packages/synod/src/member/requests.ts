@@ -3,13 +3,13 @@ import type { MemberCore } from './member-core.ts'
 
 type Core = Pick<MemberCore, 'state' | 'status' | 'timers' | 'options' | 'counters' | 'syncTimes'>
 
-/** A part that tracks one kind of request from its arrival to its response. */
+/** Tracks one kind of client request, such as reads, from its arrival to its response. */
 export interface RequestTracker {
   /** Number of requests that wait for a response. */
   readonly outstanding: number
   /**
-   * Resends what the links may have dropped, and fails the requests whose deadline is `expired` or earlier. Returns
-   * true to be called again.
+   * Called by the retry timer. Resends what the network may have dropped, and fails each request whose deadline is at
+   * or before the time `expired`. Returns true if the tracker needs to be called again.
    */
   repeat(now: Milliseconds, expired: Milliseconds): boolean
   leaderChanged?(): void
@@ -18,26 +18,29 @@ export interface RequestTracker {
 }
 
 /**
- * The handling that writes, reads and membership changes share: whether the member accepts new requests, the timer for
- * retries and timeouts, and failing them all when the member ends. Each kind has its own `RequestTracker`.
+ * What writes, reads and membership changes have in common. This class decides whether the member accepts new requests,
+ * runs the timer for retries and timeouts, and fails all requests when the member ends. The details of each kind of
+ * request are left to its `RequestTracker`.
  */
 export class Requests {
   private readonly core: Core
   private readonly trackers: RequestTracker[] = []
-  /** The callbacks of `rejectLater`. */
+  /** The callbacks that were passed to `rejectLater`, and have not run yet. */
   private readonly rejections: (() => void)[] = []
 
   constructor(core: Core) {
     this.core = core
-    // Every alarm ends in a flush, which sends the requests that were waiting for this time.
+    // A tracker sets the timer `departure` when it wants to send requests at a later time. The timer needs no action of
+    // its own: it wakes the member, and after any timer the member sends all requests that are due.
     core.timers.on('departure', () => undefined)
+    core.timers.on('repeat', (now) => this.retryAndExpire(now))
+  }
 
-    core.timers.on('repeat', (now) => {
-      // Requests get more time while the disks are slow.
-      const expired = now - core.syncTimes.extraPatience
-      const haveRequestsLeft = this.trackers.map((tracker) => tracker.repeat(now, expired))
-      if (haveRequestsLeft.includes(true)) this.scheduleRepeat()
-    })
+  private retryAndExpire(now: Milliseconds): void {
+    // While the disks are slow, a request fails only some time after its deadline.
+    const expired = now - this.core.syncTimes.extraPatience
+    const haveRequestsLeft = this.trackers.map((tracker) => tracker.repeat(now, expired))
+    if (haveRequestsLeft.includes(true)) this.scheduleRepeat()
   }
 
   /** Registers a tracker, and returns it. */
@@ -50,6 +53,7 @@ export class Requests {
     return this.trackers.some(({ outstanding }) => outstanding > 0)
   }
 
+  /** Starts the retry timer, unless it is already running. */
   scheduleRepeat(): void {
     this.core.timers.ensure('repeat', this.core.options.retry)
   }
@@ -58,6 +62,7 @@ export class Requests {
   unavailable(): Rejected | undefined {
     const { lifecycle } = this.core.state
     const { type } = lifecycle
+    // A member that is still starting accepts requests too. They wait until its engine runs.
     if (type === 'running' || type === 'joining' || type === 'opening') return undefined
 
     const isRemoved = type === 'removed' || (type === 'halted' && lifecycle.reason.code === 'removed')
@@ -65,7 +70,10 @@ export class Requests {
     return new Rejected(message, { code: 'stopping' })
   }
 
-  /** A rejection is delivered at the end of the tick, never inside the call that made the request. */
+  /**
+   * Queues a rejection for `deliverRejections`, which runs at the end of the current turn of the event loop. A client
+   * must never get its response inside the call that made the request.
+   */
   rejectLater(reject: () => void): void {
     this.rejections.push(reject)
   }

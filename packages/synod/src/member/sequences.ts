@@ -1,77 +1,88 @@
 import { assert } from '../core/index.ts'
 
-const perEpoch = 2 ** 32
-/** A run begins within this distance from the start of its epoch, and reserves the next one this far from its end. */
-const margin = 2 ** 30
+/** Sequence numbers are divided into blocks of this size, called epochs. */
+const numbersPerEpoch = 2 ** 32
+/** A run's first number lies at most this far into its epoch. */
+const startOffsetMax = 2 ** 30
+/** The next epoch is reserved when this many numbers are left in the current one. */
+const reserveMargin = 2 ** 30
 /**
- * The simulator's faulty PBFT members number their forged commands from here on, so such a number is no sign of a
- * forgotten run. A real member would get there only after 262,144 startups.
+ * The simulator's Byzantine members forge commands with numbers from here on. A real member would get this far only
+ * after 262,144 starts.
  */
-const forgedFrom = 2 ** 50
+const firstForgedNumber = 2 ** 50
 
 export function epochOf(sequence: number): number {
-  return Math.floor(sequence / perEpoch)
+  return Math.floor(sequence / numbersPerEpoch)
 }
 
 /**
- * Numbers a member's commands and requests. The numbers are divided into epochs of 2³². Each run of the process has its
- * own epoch, which is recorded on disk, so no number is ever used twice.
+ * Hands out the numbers of a member's commands and requests. No number may be used twice, even after a restart. Each
+ * run of the process therefore takes its numbers from a new epoch, which is first recorded on disk.
  *
- * An older copy of the data directory repeats an epoch. A run therefore begins at a random number within its epoch,
- * which lets it recognize the commands of the run that it has forgotten.
+ * If the data directory is replaced by an older copy, it forgets the latest runs, and an epoch is used again. For that
+ * case, each run begins at a random point in its epoch. When the member later meets a command from a forgotten run, it
+ * can tell that the number is not one of its own (`isForeign`).
  */
 export class Sequences {
   /** The first number of this run. */
   first = 0
   private next = 0
-  /** The numbers below this one belong to epochs that are recorded on disk. */
-  private limit = perEpoch
-  /** Using this number reserves the next epoch. */
-  private reserveAt = perEpoch - margin
-  private readonly reserve: (epoch: number, done: () => void) => void
+  /** The end of the last epoch that is recorded on disk. Only numbers below it may be used. */
+  private limit = numbersPerEpoch
+  /** When this number is used, it is time to reserve the next epoch. */
+  private reserveAt = numbersPerEpoch - reserveMargin
+  private readonly reserveEpoch: (epoch: number, done: () => void) => void
 
-  /** `reserve` durably records that an epoch is in use. It is called when a long run is about to exhaust its own. */
+  /** `reserve` must record on disk that an epoch is in use. It is called when a long run needs a further epoch. */
   constructor(reserve: (epoch: number, done: () => void) => void) {
-    this.reserve = reserve
+    this.reserveEpoch = reserve
   }
 
-  /** `random` is in [0, 1). */
+  /** Starts a run in an epoch that is already recorded. `random`, in [0, 1), picks the starting point. */
   begin(epoch: number, random: number): void {
-    this.first = epoch * perEpoch + Math.floor(random * margin)
+    this.first = epoch * numbersPerEpoch + Math.floor(random * startOffsetMax)
     this.next = this.first
-    this.limit = (epoch + 1) * perEpoch
-    this.reserveAt = this.limit - margin
+    this.limit = (epoch + 1) * numbersPerEpoch
+    this.reserveAt = this.limit - reserveMargin
   }
 
   /** Returns the next sequence number. */
   take(): number {
-    return this.use(this.next++)
+    const sequence = this.next++
+    this.ensureReserved(sequence)
+    return sequence
   }
 
-  /** Returns the ID of this run's nth request of a kind that is counted separately. No other run has used it. */
+  /**
+   * Returns an ID for the nth request of a caller that keeps its own count, as reads do. The ID differs from those of
+   * all other runs. It may equal a number from `take`, so the two must not be used for the same purpose.
+   */
   requestId(n: number): number {
-    return this.use(this.first + n)
+    const id = this.first + n
+    this.ensureReserved(id)
+    return id
   }
 
-  /** Returns the number unchanged. Near the end of an epoch, it first begins to reserve the next one. */
-  private use(number: number): number {
+  /** Asserts that the number may be used. Well before the epoch ends, it begins to reserve the next one. */
+  private ensureReserved(number: number): void {
     if (number === this.reserveAt) {
-      this.reserveAt += perEpoch
-      this.reserve(epochOf(this.limit), () => {
-        this.limit += perEpoch
+      this.reserveAt += numbersPerEpoch
+      this.reserveEpoch(epochOf(this.limit), () => {
+        this.limit += numbersPerEpoch
       })
     }
 
     assert(number < this.limit, 'a sequence number belongs to an epoch that is recorded on disk')
-    return number
   }
 
   /**
-   * Whether neither this run nor one with an earlier epoch has used the number. A command of this member with such a
-   * number comes from a run that the directory has forgotten.
+   * Whether the number was used neither by this run nor in an earlier epoch. If one of this member's own commands has
+   * such a number, it comes from a run that the data directory has forgotten.
    */
   isForeign(sequence: number): boolean {
-    if (sequence >= forgedFrom && this.next < forgedFrom) return false
+    const isForged = sequence >= firstForgedNumber && this.next < firstForgedNumber
+    if (isForged) return false
 
     const isNotUsedYet = sequence >= this.next
     const isBeforeThisRun = sequence < this.first && epochOf(sequence) === epochOf(this.first)

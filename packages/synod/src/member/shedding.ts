@@ -1,36 +1,37 @@
 import type { Caller, Milliseconds } from '../core/index.ts'
 
-/** A client's operation in a decided command. */
+/** A client's write whose command has been decided. */
 export interface Served {
   readonly caller: Caller
-  /** How long it was queued before it was proposed. */
+  /** How long the write was queued before it was proposed. */
   readonly waited: Milliseconds
 }
 
-/** A command is wasted if at least this share of its callers had given up when it was decided. */
+/** A command, which is a batch of writes, is "wasted" if this share of its callers gave up before it was decided. */
 const wastedShare = 0.2
-/** A write is worth proposing if its caller has at least this many times the recent latency left. */
+/** A write is worth proposing only if its caller will wait for at least this many times the recent latency. */
 const safetyFactor = 1.5
-/** Shedding ends after this time, plus two latencies, without a wasted command or a late write. */
-const memory: Milliseconds = 2000
+/** How long a sign of overload is remembered, in addition to twice the recent latency. */
+const overloadMemory: Milliseconds = 2000
 
 /**
- * Decides which queued writes would get their responses too late. `ProposalQueue` rejects those instead of proposing
- * them, which is called shedding.
+ * Load shedding: decides which queued writes would get their responses too late, so that the member can reject them
+ * instead of proposing them.
  *
- * It is not enough to drop the writes whose callers have given up. Under lasting overload, the oldest remaining write
- * is always about to time out, and does so in flight. The queue must be shorter than the callers' timeouts.
+ * It is not enough to drop the writes whose callers have already given up. Under lasting overload, the oldest remaining
+ * write is always about to time out, and then does so while it is being replicated. All work would be wasted. The wait
+ * in the queue must stay well below the callers' timeouts.
  *
- * A long queue alone proves nothing, because an import, an election or a slow disk also causes one. Shedding therefore
- * begins only once commands keep being decided after their callers have left.
+ * A long queue alone does not prove overload, because an import, an election or a slow disk also causes one. Shedding
+ * therefore begins only once commands keep being decided after their callers have left.
  */
 export class Shedding {
   /** When the last wasted command was decided. */
-  private wastedAt: Milliseconds = -Infinity
+  private lastWastedAt: Milliseconds = -Infinity
   private activeUntil: Milliseconds = -Infinity
-  /** The longest useful wait in the queue, learned from callers that gave up without announcing a deadline. */
+  /** The longest useful wait in the queue. It is learned from callers that gave up without announcing a deadline. */
   private waitMax: Milliseconds = Infinity
-  /** The recent time from proposal to decision. It follows an increase at once. */
+  /** How long this member's recent commands took from their proposal to their last response. */
   private latency: Milliseconds = 0
 
   isActive(now: Milliseconds): boolean {
@@ -42,35 +43,45 @@ export class Shedding {
     return waited > this.waitMax || (caller.timeLeft ?? Infinity) < safetyFactor * this.latency
   }
 
-  /** Keeps shedding active, because it was needed just now. */
+  /** Turns shedding on, or keeps it on. It turns itself off once this has not been called for a while. */
   prolong(now: Milliseconds): void {
-    this.activeUntil = now + memory + 2 * this.latency
+    this.activeUntil = now + overloadMemory + 2 * this.latency
   }
 
-  /** Called with the time from the proposal of each of this member's commands to its last response. */
+  /** Records the latency of one command. An increase takes effect at once, but a decrease only by a quarter. */
   measured(latency: Milliseconds): void {
-    // An increase counts in full. A decrease counts by a quarter, as in a moving average.
     this.latency = Math.max(latency, (3 * this.latency + latency) / 4)
   }
 
-  /** Called for a decided command. `callers` is the size of a sample of its callers, of which `lost` have given up. */
+  /**
+   * Called when a command is decided, with a sample of its callers. `callers` is the size of the sample, and `lost`
+   * lists those in it that have given up. Shedding begins with the second wasted command within a short time.
+   */
   decided(proposedAt: Milliseconds, callers: number, lost: readonly Served[], now: Milliseconds): void {
-    if (lost.length === 0 || lost.length < wastedShare * callers) return
+    const isWasted = lost.length > 0 && lost.length >= wastedShare * callers
+    if (!isWasted) return
 
-    // One stall, or one client that exits, wastes all commands in flight. They count as one.
-    if (proposedAt < this.wastedAt) return
+    // A single stall, or a single client that exits, wastes all commands that are in flight. Count them only once.
+    const overlapsLastWasted = proposedAt < this.lastWastedAt
+    if (overlapsLastWasted) return
 
-    // Shedding begins only with the second wasted command within a short time.
-    const isRepeated = proposedAt - this.wastedAt < memory + 2 * this.latency
-    this.wastedAt = now
+    const isRepeated = proposedAt - this.lastWastedAt < overloadMemory + 2 * this.latency
+    this.lastWastedAt = now
     if (!isRepeated) return
 
+    // Each period of shedding learns its own limit for the wait.
     if (!this.isActive(now)) this.waitMax = Infinity
     this.prolong(now)
+    this.learnWaitMax(callers, lost)
+  }
 
-    // A caller that announces no deadline shows its timeout only by leaving. Stay well below what such callers waited.
+  /**
+   * A caller that announces no deadline reveals its timeout only by leaving. If many such callers have left, the wait
+   * in the queue is limited to half of what they waited.
+   */
+  private learnWaitMax(sampleSize: number, lost: readonly Served[]): void {
     const unannounced = lost.filter(leftBeforeDeadline)
-    if (unannounced.length < wastedShare * callers) return
+    if (unannounced.length < wastedShare * sampleSize) return
 
     const meanWait = unannounced.reduce((sum, { waited }) => sum + waited, 0) / unannounced.length
     this.waitMax = Math.min(this.waitMax, meanWait / 2)
@@ -78,9 +89,10 @@ export class Shedding {
 }
 
 /**
- * Whether a caller that has given up did so well before any deadline that it announced. The margin is needed because a
- * client's clock starts before the member's, so it cancels a little before the deadline that the member knows.
+ * Whether a caller that has given up had no deadline, or left well before it. A client's clock starts before the
+ * member's, so even a client that keeps to its deadline seems to leave a little early. The margin allows for that.
  */
 function leftBeforeDeadline({ caller, waited }: Served): boolean {
-  return (caller.timeLeft ?? Infinity) > waited / 10
+  const margin = waited / 10
+  return (caller.timeLeft ?? Infinity) > margin
 }

@@ -1,7 +1,8 @@
 /**
- * The states of a member. It is always in one state of its life cycle, and its apply loop is in one stage. The tables
- * list every legal transition with its cause, and `MemberState` asserts them. A graceful stop ends in `stopping` or
- * `cancelled`, and anything else in `halted`.
+ * The two state machines that control a cluster member. `Lifecycle` takes the member from its start to its end.
+ * `ApplyStage` says what its apply loop is doing, which is the part that applies committed log entries.
+ *
+ * For each, a table lists every legal transition with its cause, and `MemberState` asserts that no other is made.
  */
 import { assert } from '../core/index.ts'
 import type { Blocker, Halt, Index, Milliseconds, SnapshotId, Term } from '../core/index.ts'
@@ -11,21 +12,31 @@ type Transitions<State extends { readonly type: string }> = {
   readonly [From in State['type']]: { readonly [To in State['type']]?: string }
 }
 
+/** A graceful stop ends in `stopping` or `cancelled`. Any other end is `halted`. */
 export type Lifecycle =
-  /** It is reading its data directory. Requests wait, and peers are refused. */
+  /** The member is reading its data directory. Client requests wait, and peers are refused. */
   | { readonly type: 'opening' }
-  /** Its links are open, and requests still wait. A new disk stays here until all other initial members accept it. */
+  /**
+   * The member talks to its peers, but its consensus engine has not started, so client requests still wait. With a new
+   * data directory, the member stays in this state until all other initial members have accepted that directory.
+   */
   | { readonly type: 'joining' }
   | { readonly type: 'running' }
-  /** It rejects new requests. The engine runs for a grace period, because peers may learn of the removal from it. */
+  /**
+   * The member was removed from the cluster, and rejects new requests. Its engine runs on for a grace period, because
+   * some peers may have yet to learn of the removal from this member.
+   */
   | { readonly type: 'removed' }
-  /** It rejects new requests, completes the others and transfers leadership. The engine runs until the process ends. */
+  /** The member rejects new requests, completes the others and transfers leadership. Its engine keeps running. */
   | { readonly type: 'stopping' }
-  /** It was stopped or removed before its engine started, and fails all requests. It may still be opening. */
+  /**
+   * The member was stopped or removed before its engine started, and fails all requests. `isOpen` is false if it is
+   * still reading its data directory.
+   */
   | { readonly type: 'cancelled'; readonly isOpen: boolean }
-  /** Its directory is an older copy. It sends, handles and applies nothing while it records that. */
+  /** The data directory has turned out to be an older copy. The member does nothing but record that on disk. */
   | { readonly type: 'reverted' }
-  /** All requests have failed, and it does nothing more. */
+  /** All requests have failed, and the member does nothing more. */
   | { readonly type: 'halted'; readonly reason: Halt }
 
 // Causes that several transitions share.
@@ -44,23 +55,24 @@ const lifecycleTransitions: Transitions<Lifecycle> = {
   running: { removed: 'it learns of its removal', stopping: stop, reverted: revert, halted: failure },
   removed: { stopping: stop, reverted: revert, halted: failure },
   stopping: { reverted: revert, halted: failure },
+  // The transition from `cancelled` to itself sets `isOpen`.
   cancelled: { cancelled: 'the directory is open', reverted: revert, halted: failure },
   reverted: { halted: 'the revert is recorded, or the disk fails' },
   halted: {},
 }
 
 /**
- * In every stage but `idle`, decided entries and snapshots wait in the apply loop's backlog. The stage stays as it is
- * once the engine no longer runs.
+ * What the apply loop is doing. In every stage but `idle`, newly committed entries and snapshots have to wait. Once the
+ * engine has stopped running, the stage no longer changes.
  */
 export type ApplyStage =
   /** Everything that the engine has decided is applied. */
   | { readonly type: 'idle' }
-  /** Between two entries, to let the event loop run. */
+  /** The loop pauses between two entries, to let the event loop run. */
   | { readonly type: 'yielding' }
-  /** Between two entries, until the first `records` of the journal are durable. */
+  /** The loop pauses between two entries, until the journal has synced this many records. */
   | { readonly type: 'awaitingSync'; readonly records: number }
-  /** The state machine has applied only a part of this entry. It takes one step in each tick. */
+  /** The state machine has applied only a part of this entry. It takes one more step in each turn of the event loop. */
   | { readonly type: 'inEntry'; readonly index: Index; readonly term: Term }
   /** In the middle of an entry, the state machine waits for something else. */
   | { readonly type: 'blocked'; readonly on: Blocker; readonly since: Milliseconds }
@@ -85,13 +97,39 @@ const stageTransitions: Transitions<ApplyStage> = {
   ended: {},
 }
 
+/** What the rest of the member may do while the apply loop is in a given stage. */
+interface StageRules {
+  /** Whether reads may be served. A read must never see a partly applied command. */
+  readonly reads: boolean
+  /** Whether the state may be saved as a snapshot. It must be between two entries, and not about to be replaced. */
+  readonly saving: boolean
+  /**
+   * Whether a graceful stop may finish. A stop waits until all committed entries are applied. It does not wait for a
+   * snapshot to be installed, because the next start installs that snapshot anyway.
+   */
+  readonly stopping: boolean
+}
+
+const stageRules: Readonly<Record<ApplyStage['type'], StageRules>> = {
+  idle: { reads: true, saving: true, stopping: true },
+  yielding: { reads: true, saving: true, stopping: false },
+  awaitingSync: { reads: true, saving: true, stopping: false },
+  inEntry: { reads: false, saving: false, stopping: false },
+  blocked: { reads: false, saving: false, stopping: false },
+  installing: { reads: true, saving: false, stopping: true },
+  ended: { reads: true, saving: true, stopping: true },
+}
+
 /**
  * A summary of a member's life cycle. While `opening`, it is reading its disk. While `joining`, its disk is new and it
  * waits for all other initial members to accept it.
  */
 export type Phase = 'opening' | 'joining' | 'running' | 'stopping' | 'halted'
 
-/** All parts of a member read its state. `Member` changes `lifecycle` and `diskId`, and `ApplyLoop` the others. */
+/**
+ * A member's current state, which all of its parts read. Only `Member` changes `lifecycle` and `diskId`, and only
+ * `ApplyLoop` changes `stage` and `applied`.
+ */
 export class MemberState {
   lifecycle: Lifecycle = { type: 'opening' }
   /** The ID of this member's disk, once its directory has been read. */
@@ -108,11 +146,13 @@ export class MemberState {
 
   enterStage(next: ApplyStage): void {
     const { type } = this.stage
+    // This runs for every entry, so the message is built only if the check fails.
     if (!(next.type in stageTransitions[type])) assert(false, `the apply loop never goes from ${type} to ${next.type}`)
     assert(this.runsEngine, 'the apply loop moves only while the engine runs')
     this.stage = next
   }
 
+  /** The life cycle in less detail. Each rare state is reported as the common one that is closest to it. */
   get phase(): Phase {
     const { lifecycle } = this
     switch (lifecycle.type) {
@@ -137,7 +177,7 @@ export class MemberState {
     return type === 'running' || type === 'removed' || type === 'stopping'
   }
 
-  /** Whether the engine has not started. It is only restored from the journal, and must neither write nor send. */
+  /** Whether the engine has yet to start. Until then, it may be restored from the journal, but not write or send. */
   get isStarting(): boolean {
     const { type } = this.lifecycle
     return type === 'opening' || type === 'joining' || type === 'cancelled'
@@ -156,23 +196,4 @@ export class MemberState {
   get allows(): StageRules {
     return stageRules[this.stage.type]
   }
-}
-
-interface StageRules {
-  /** Whether reads may be served. A read must never see a partly applied command. */
-  readonly reads: boolean
-  /** Whether the state may be saved: it is the result of `applied`, and is not being replaced. */
-  readonly saving: boolean
-  /** Whether a graceful stop may end. It waits for the backlog, but not for an installation, which a start repeats. */
-  readonly stopping: boolean
-}
-
-const stageRules: Readonly<Record<ApplyStage['type'], StageRules>> = {
-  idle: { reads: true, saving: true, stopping: true },
-  yielding: { reads: true, saving: true, stopping: false },
-  awaitingSync: { reads: true, saving: true, stopping: false },
-  inEntry: { reads: false, saving: false, stopping: false },
-  blocked: { reads: false, saving: false, stopping: false },
-  installing: { reads: true, saving: false, stopping: true },
-  ended: { reads: true, saving: true, stopping: true },
 }

@@ -1,19 +1,21 @@
 import { assert, type Clock, type Milliseconds, type TimerName } from '../core/index.ts'
 
 /**
- * Multiplexes named timers onto a clock's single alarm. Resetting a timer only writes to an array, because protocols do
- * it on every message.
+ * Runs any number of named timers on a clock that has only one alarm. When the alarm goes off, the owner calls `due`
+ * until no timer is left, runs each with `fire`, and then calls `rearm`.
+ *
+ * A consensus engine restarts its timers on nearly every message, so that must be cheap. There are only a few timers,
+ * and searching an array is faster than a map. Timer `names[i]` is therefore kept with its deadline in `deadlines[i]`.
  */
 export class Timers {
   private readonly clock: Clock
-  /** The armed timers, in the order in which they were armed. There are few, so searching is cheaper than a map. */
+  /** The armed timers, in the order in which they were armed. */
   private readonly names: string[] = []
-  /** The deadline of the timer at the same position in `names`. */
   private readonly deadlines: Milliseconds[] = []
   private readonly handlers = new Map<string, (now: Milliseconds) => void>()
-  /** When the clock's alarm goes off. */
+  /** When the clock's alarm goes off, or Infinity if it is not set. */
   private alarmAt: Milliseconds = Infinity
-  /** The names under which the engine's timers are kept here. */
+  /** Gives the engine's timers names that cannot clash with those of the member's own timers. */
   readonly engine: EngineTimers = new EngineTimers()
 
   constructor(clock: Clock) {
@@ -43,7 +45,8 @@ export class Timers {
       this.deadlines[i] = at
     }
 
-    if (at < this.alarmAt) this.arm(at)
+    // The alarm is only ever brought forward here. If a timer is postponed, the alarm goes off once with nothing due.
+    if (at < this.alarmAt) this.setAlarm(at)
   }
 
   /** When the timer is due, or undefined if it is not armed. */
@@ -68,7 +71,7 @@ export class Timers {
     if (i >= 0) this.remove(i)
   }
 
-  /** Closes the gap by hand, because `splice` would allocate an array. */
+  /** Removes a timer by shifting the later ones down. `splice` would do the same, but would allocate an array. */
   private remove(index: number): void {
     const { names, deadlines } = this
     for (let i = index + 1; i < names.length; i++) {
@@ -86,64 +89,62 @@ export class Timers {
     this.clock.alarm(undefined)
   }
 
-  /** Disarms the earliest timer that is due, and returns its name. */
+  /** Takes the earliest timer that is due: disarms it, and returns its name. Returns undefined if none is due. */
   due(now: Milliseconds): string | undefined {
     const { deadlines } = this
-    let earliest = -1
-    let at = Infinity
+    let earliestIndex: number | undefined
+    let earliestDeadline = Infinity
     for (let i = 0; i < deadlines.length; i++) {
       const deadline = deadlines[i] ?? Infinity
-      if (deadline <= now && deadline < at) {
-        earliest = i
-        at = deadline
+      if (deadline <= now && deadline < earliestDeadline) {
+        earliestIndex = i
+        earliestDeadline = deadline
       }
     }
-    if (earliest < 0) return undefined
+    if (earliestIndex === undefined) return undefined
 
-    const name = this.names[earliest]
-    this.remove(earliest)
+    const name = this.names[earliestIndex]
+    this.remove(earliestIndex)
     return name
   }
 
-  /**
-   * Sets the alarm for the next timer, after the due ones were handled. Postponing a timer does not move the alarm, so
-   * the alarm may then go off once with nothing due.
-   */
+  /** Sets the clock's alarm for the next timer. Call it after the timers that were due have been handled. */
   rearm(): void {
-    let at = Infinity
-    for (const deadline of this.deadlines) at = Math.min(at, deadline)
+    let nextDeadline = Infinity
+    for (const deadline of this.deadlines) nextDeadline = Math.min(nextDeadline, deadline)
 
     this.alarmAt = Infinity
-    if (at !== Infinity) this.arm(at)
+    if (nextDeadline !== Infinity) this.setAlarm(nextDeadline)
   }
 
-  private arm(at: Milliseconds): void {
+  private setAlarm(at: Milliseconds): void {
     this.alarmAt = at
     this.clock.alarm(at)
   }
 }
 
 /**
- * Maps the engine's timer names to the member's. Each name is built once, because looking up a freshly concatenated
- * string is slow.
+ * Translates between the engine's name for a timer, such as "election", and the prefixed name under which `Timers`
+ * keeps it, such as "engine:election". Each prefixed name is built only once, because a newly built string is slow to
+ * look up.
  */
 export class EngineTimers {
-  private readonly names = new Map<TimerName, string>()
-  private readonly timers = new Map<string, TimerName>()
+  private readonly prefixedNames = new Map<TimerName, string>()
+  private readonly originalNames = new Map<string, TimerName>()
 
-  /** Returns the member's name for one of the engine's timers. */
+  /** Returns the prefixed name of one of the engine's timers. */
   name(timer: TimerName): string {
-    let name = this.names.get(timer)
+    let name = this.prefixedNames.get(timer)
     if (name === undefined) {
       name = `engine:${timer}`
-      this.names.set(timer, name)
-      this.timers.set(name, timer)
+      this.prefixedNames.set(timer, name)
+      this.originalNames.set(name, timer)
     }
     return name
   }
 
-  /** The reverse of `name`. Returns undefined if the timer belongs to the member itself. */
+  /** Returns the engine's own name for a timer, or undefined if the timer does not belong to the engine. */
   timer(name: string): TimerName | undefined {
-    return this.timers.get(name)
+    return this.originalNames.get(name)
   }
 }

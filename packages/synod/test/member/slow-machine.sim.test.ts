@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest'
-import { StartupSlices } from '../../src/member/disk/opening.ts'
+import { StartupSlices } from '../../src/member/disk/startup-slices.ts'
 import { defaultMemberOptions } from '../../src/member/index.ts'
 import { TallyCluster } from '../fixtures/member/tally-cluster.ts'
 

@@ -1,21 +1,21 @@
 /**
  * Reads and writes the metadata files in a member's data directory:
  *
- * - `identity` is written once, when the directory is formatted.
- * - `peers` has what this member knows about the others beyond the membership.
- * - `openings` counts the member's startups.
- * - `watermarks` has how far this member's journal and those of its peers have reached.
- * - `removed` is written when the member is removed.
+ * - `identity` says whose directory this is. It is written once, when the directory is formatted.
+ * - `peers` has what this member knows about the others, beyond the membership.
+ * - `openings` counts how often the member has started.
+ * - `watermarks` has how far this member and each of its peers have written their journals.
+ * - `removed` is written when the member is removed from its cluster.
  *
  * Each file is replaced atomically: it is written under a temporary name, synced and renamed, and then the directory is
- * synced.
+ * synced. All files have the same layout:
  *
  * | bytes | content |
  * |---|---|
- * | 8 | magic, "SYNODDIR", "SYNODPRS", "SYNODOPN", "SYNODWMK" or "SYNODRMV" |
+ * | 8 | a magic string that names the kind of file, such as "SYNODDIR" |
  * | 4 | format version |
  * | 4 | CRC-32 of what follows |
- * | | the fields, as `Writer` writes them |
+ * | rest | the fields, as `Writer` encodes them |
  */
 import {
   DiskError,
@@ -45,23 +45,23 @@ export interface Identity {
 /** What this member knows about the others, beyond the membership. */
 export interface Peers {
   /**
-   * Whether all other initial members have confirmed that they know no other disk for this member. Only then may it
-   * vote.
+   * Whether all other initial members have confirmed that they know no other disk for this member. Until then, it must
+   * not vote: it could be a member whose disk was wiped, and which has forgotten its votes.
    */
   readonly confirmed: boolean
   /** The disk ID of each known peer. */
   readonly disks: Readonly<Record<NodeId, string>>
   /** Removed members, oldest first. Their IDs are never reused. */
   readonly removed: readonly NodeId[]
-  /** For a member that was added later: the contacts of its seed peers. */
+  /** For a member that was added later: the addresses of the peers through which it joined, by their IDs. */
   readonly introducers: Readonly<Record<NodeId, string>>
 }
 
 export const noPeers: Peers = { confirmed: false, disks: {}, removed: [], introducers: {} }
 
 /**
- * The number of startups. It is stored outside the journal, because command sequence numbers must stay unique even if
- * journal records are lost.
+ * The number of the latest start, called its epoch. Commands are numbered within the epoch, and their numbers must stay
+ * unique even if journal records are lost. That is why the epoch has a file of its own.
  */
 export interface Openings {
   readonly epoch: number
@@ -72,18 +72,28 @@ export interface Removed {
   readonly reason: string
 }
 
+/** The oldest format version that can be read. All files but `openings` are also written with it. */
 export const directoryVersion = 3
 /**
- * The version of the file `openings`. Its layout is that of version 3. The number was raised only so that older
- * releases refuse the directory: to 4 for incremental snapshots, and to 5 for Raft's commit records. Do not raise it
- * for a new format: `formatVersions` in core/codec.ts does that job.
+ * The file `openings` has a higher version, although its layout is the same. That only serves to make older releases
+ * refuse a directory with contents that they do not know: incremental snapshots (4) and Raft's commit records (5). Do
+ * not raise it for a new format: `formatVersions` in core/codec.ts now does that job.
  */
 const openingsVersion = 5
-const identityFile = 'identity'
-const peersFile = 'peers'
-const openingsFile = 'openings'
-const watermarksFile = 'watermarks'
-const removedFile = 'removed'
+
+/** One kind of metadata file. */
+interface MetadataFile {
+  readonly name: string
+  readonly magic: string
+  /** The format version that this release writes, and the newest that it reads. */
+  readonly version: number
+}
+
+const identityFile: MetadataFile = { name: 'identity', magic: 'SYNODDIR', version: directoryVersion }
+const peersFile: MetadataFile = { name: 'peers', magic: 'SYNODPRS', version: directoryVersion }
+const openingsFile: MetadataFile = { name: 'openings', magic: 'SYNODOPN', version: openingsVersion }
+const watermarksFile: MetadataFile = { name: 'watermarks', magic: 'SYNODWMK', version: directoryVersion }
+const removedFile: MetadataFile = { name: 'removed', magic: 'SYNODRMV', version: directoryVersion }
 
 const magicBytes = 8
 const versionOffset = 8
@@ -102,7 +112,7 @@ export class Directory {
   readonly checksum: Checksum
   private readonly mayWait: (error: DiskError) => boolean
   /** The writes that wait for `retry`. */
-  private waiting: (() => void)[] = []
+  private delayedWrites: (() => void)[] = []
 
   /**
    * `mayWait` is called when a write fails for lack of space or file descriptors. If it returns true, the caller must
@@ -116,33 +126,33 @@ export class Directory {
 
   /** Retries the writes that had to wait. */
   retry(): void {
-    for (const write of this.waiting.splice(0)) write()
+    for (const write of this.delayedWrites.splice(0)) write()
   }
 
   readIdentity(done: (outcome: Identity | undefined | DirectoryUnusable | DiskError) => void): void {
-    this.read(identityFile, 'SYNODDIR', parseIdentity, done)
+    this.read(identityFile, parseIdentity, done)
   }
 
   readPeers(done: (outcome: Peers | undefined | DirectoryUnusable | DiskError) => void): void {
-    this.read(peersFile, 'SYNODPRS', parsePeers, done)
+    this.read(peersFile, parsePeers, done)
   }
 
   readOpenings(done: (outcome: Openings | undefined | DirectoryUnusable | DiskError) => void): void {
-    this.read(openingsFile, 'SYNODOPN', (input) => ({ epoch: input.u32() }), done)
+    this.read(openingsFile, (input) => ({ epoch: input.u32() }), done)
   }
 
   writeOpenings({ epoch }: Openings, done: (error: DiskError | undefined) => void): void {
     const out = new Writer()
     out.u32(epoch)
-    this.replace(openingsFile, 'SYNODOPN', out, done)
+    this.replace(openingsFile, out, done)
   }
 
-  /** A file that was written for another disk ID counts as missing. */
+  /** A file with another disk ID is left over from before the directory was reformatted, and counts as missing. */
   readWatermarks(
     diskId: string,
     done: (outcome: StoredWatermarks | undefined | DirectoryUnusable | DiskError) => void,
   ): void {
-    this.read(watermarksFile, 'SYNODWMK', readStoredWatermarks, (stored) => {
+    this.read(watermarksFile, readStoredWatermarks, (stored) => {
       if (isError(stored) || stored?.diskId === diskId) done(stored)
       else done(undefined)
     })
@@ -151,17 +161,17 @@ export class Directory {
   writeWatermarks(stored: StoredWatermarks, done: (error: DiskError | undefined) => void): void {
     const out = new Writer()
     writeStoredWatermarks(stored, out)
-    this.replace(watermarksFile, 'SYNODWMK', out, done)
+    this.replace(watermarksFile, out, done)
   }
 
   readRemoved(done: (outcome: Removed | undefined | DirectoryUnusable | DiskError) => void): void {
-    this.read(removedFile, 'SYNODRMV', (input) => ({ reason: input.text() }), done)
+    this.read(removedFile, (input) => ({ reason: input.text() }), done)
   }
 
   writeRemoved({ reason }: Removed, done: (error: DiskError | undefined) => void): void {
     const out = new Writer()
     out.text(reason)
-    this.replace(removedFile, 'SYNODRMV', out, done)
+    this.replace(removedFile, out, done)
   }
 
   writeIdentity(identity: Identity, done: (error: DiskError | undefined) => void): void {
@@ -170,7 +180,7 @@ export class Directory {
     out.text(identity.self)
     out.text(identity.diskId)
     out.text(identity.protocol)
-    this.replace(identityFile, 'SYNODDIR', out, done)
+    this.replace(identityFile, out, done)
   }
 
   writePeers(peers: Peers, done: (error: DiskError | undefined) => void): void {
@@ -179,29 +189,25 @@ export class Directory {
     writeTexts(out, peers.disks)
     out.nodes(peers.removed)
     writeTexts(out, peers.introducers)
-    this.replace(peersFile, 'SYNODPRS', out, done)
+    this.replace(peersFile, out, done)
   }
 
   private read<T>(
-    name: string,
-    magic: string,
+    file: MetadataFile,
     parse: (input: Reader) => T,
     done: (outcome: T | undefined | DirectoryUnusable | DiskError) => void,
   ): void {
-    this.disk.read(name, 0, fileBytesMax, (bytes) => {
-      if (!(bytes instanceof DiskError)) done(this.decode(name, magic, parse, bytes))
-      else if (bytes.code === 'not-found') done(undefined)
-      else if (bytes.code === 'unreadable') done(damaged(name, bytes))
-      else done(bytes)
+    this.disk.read(file.name, 0, fileBytesMax, (outcome) => {
+      if (!(outcome instanceof DiskError)) done(this.decode(file, parse, outcome))
+      else if (outcome.code === 'not-found') done(undefined)
+      else if (outcome.code === 'unreadable') done(damaged(file.name, outcome))
+      else done(outcome)
     })
   }
 
-  private decode<T>(
-    name: string,
-    magic: string,
-    parse: (input: Reader) => T,
-    bytes: Uint8Array,
-  ): T | DirectoryUnusable {
+  /** Checks the header of a file, and parses its fields. */
+  private decode<T>(file: MetadataFile, parse: (input: Reader) => T, bytes: Uint8Array): T | DirectoryUnusable {
+    const { name, magic } = file
     try {
       const input = new Reader(bytes)
       for (const letter of magic) {
@@ -209,15 +215,16 @@ export class Directory {
       }
 
       const version = input.u32()
-      if (version < directoryVersion || version > versionOf(name)) {
+      if (version < directoryVersion || version > file.version) {
         return new DirectoryUnusable(
-          `the file ${name} has format version ${version}, but this release supports version ${versionOf(name)}: start the version of Synod that wrote it`,
+          `the file ${name} has format version ${version}, but this release supports version ${file.version}: start the version of Synod that wrote it`,
         )
       }
 
       if (input.u32() !== this.checksum(bytes.subarray(headerBytes))) throw new Malformed('checksum mismatch')
 
       const value = parse(input)
+      // Throws if any bytes are left over.
       input.done()
       return value
     } catch (error) {
@@ -226,25 +233,34 @@ export class Directory {
     }
   }
 
-  private replace(name: string, magic: string, fields: Writer, done: (error: DiskError | undefined) => void): void {
-    // `control` is the writer's main buffer.
-    const body = fields.control.subarray(0, fields.length)
-    const bytes = new Uint8Array(headerBytes + body.length)
-    const view = new DataView(bytes.buffer)
-    for (let i = 0; i < magicBytes; i++) bytes[i] = magic.charCodeAt(i)
-    view.setUint32(versionOffset, versionOf(name), true)
-    view.setUint32(checksumOffset, this.checksum(body), true)
-    bytes.set(body, headerBytes)
-
+  /** Replaces a file with one that holds these fields. */
+  private replace(file: MetadataFile, fields: Writer, done: (error: DiskError | undefined) => void): void {
+    const bytes = this.encode(file, fields)
     const write = (): void =>
-      runTask(this.writeAtomically(name, bytes), (error) => {
-        // `lacks` is set if the disk is short of space or file descriptors, which may pass.
-        if (error?.lacks !== undefined && this.mayWait(error)) this.waiting.push(write)
+      runTask(this.writeAtomically(file.name, bytes), (error) => {
+        // `lacks` is set if the disk is short of space or file descriptors. Such a shortage may be temporary.
+        if (error?.lacks !== undefined && this.mayWait(error)) this.delayedWrites.push(write)
         else done(error)
       })
     write()
   }
 
+  /** Returns the contents of a file: the header, followed by the fields. */
+  private encode({ magic, version }: MetadataFile, fields: Writer): Uint8Array {
+    // `control` is the buffer into which a `Writer` puts ordinary fields.
+    const body = fields.control.subarray(0, fields.length)
+    const bytes = new Uint8Array(headerBytes + body.length)
+    const view = new DataView(bytes.buffer)
+    const littleEndian = true
+
+    for (let i = 0; i < magicBytes; i++) bytes[i] = magic.charCodeAt(i)
+    view.setUint32(versionOffset, version, littleEndian)
+    view.setUint32(checksumOffset, this.checksum(body), littleEndian)
+    bytes.set(body, headerBytes)
+    return bytes
+  }
+
+  /** A `Task` is a generator that works like an async function: `yield*` waits for the disk. */
   private *writeAtomically(name: string, bytes: Uint8Array): Task<DiskError | undefined> {
     const temporary = `${name}-aside`
     // A longer file from an interrupted attempt would leave stale bytes after the new contents.
@@ -252,22 +268,24 @@ export class Directory {
 
     const error = this.disk.write(temporary, 0, bytes)
     if (error !== undefined) return error
+
+    // Sync the file, rename it, and sync the directory.
     return yield* publishFile(this.disk, temporary, name)
   }
 }
 
-/** The identity is written last, so that a directory with one is complete. */
+/** Writes the metadata of a new directory. The identity comes last, so that a directory that has one is complete. */
 export function* writeIdentityFiles(directory: Directory, identity: Identity, introducers = {}): Task<undefined> {
   yield* resultOf((done) => directory.writePeers({ ...noPeers, introducers }, done))
   return yield* resultOf((done) => directory.writeIdentity(identity, done))
 }
 
-/** Runs a task that opens a directory. An unusable disk or metadata file becomes a reason to halt. */
+/** Runs a task that opens a directory. If the disk or a metadata file is unusable, `done` receives a reason to halt. */
 export function runOpening<Result>(task: Task<Result | Halt>, done: (outcome: Result | Halt) => void): void {
-  runTask(orHalt(task), (outcome) => done(outcome instanceof DiskError ? diskHalt(outcome) : outcome))
+  runTask(haltIfUnusable(task), (outcome) => done(outcome instanceof DiskError ? diskHalt(outcome) : outcome))
 }
 
-function* orHalt<Result>(task: Task<Result>): Task<Result | Halt> {
+function* haltIfUnusable<Result>(task: Task<Result>): Task<Result | Halt> {
   try {
     return yield* task
   } catch (error) {
@@ -295,6 +313,7 @@ function parsePeers(input: Reader): Peers {
   return { confirmed: input.flag(), disks: readTexts(input), removed: input.nodes(), introducers: readTexts(input) }
 }
 
+/** Writes a map from member IDs to strings: the number of entries, and then each ID with its string. */
 function writeTexts(out: Writer, texts: Readonly<Record<NodeId, string>>): void {
   const entries = Object.entries(texts)
   out.u32(entries.length)
@@ -306,15 +325,12 @@ function writeTexts(out: Writer, texts: Readonly<Record<NodeId, string>>): void 
 
 function readTexts(input: Reader): Record<NodeId, string> {
   const texts: Record<NodeId, string> = {}
-  // Each entry takes at least eight bytes, for the lengths of its two texts.
-  const count = input.count(8)
+  // An entry takes at least the space for the lengths of its two texts. `count` rejects a number that cannot fit.
+  const entryBytesMin = 8
+  const count = input.count(entryBytesMin)
   for (let i = 0; i < count; i++) {
     const id = input.text()
     texts[id] = input.text()
   }
   return texts
-}
-
-function versionOf(name: string): number {
-  return name === openingsFile ? openingsVersion : directoryVersion
 }

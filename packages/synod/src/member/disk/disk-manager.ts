@@ -13,22 +13,26 @@ type Core<Durable> = Pick<
 
 interface Parts<Durable> {
   readonly codec: Codec<unknown, Durable>
+  /** Tracks whether the disk is full. */
   readonly space: DiskSpace
+  /** Measures how long each sync takes. */
   readonly syncWatch: SyncWatch
   readonly leadership: Pick<Leadership, 'update'>
   /** Called after each sync of the journal, with the number of records that are durable. */
   durable(count: number): void
 }
 
-/** How long after the last decision an idle member records its commit index. */
+/** How long after the last commit an idle member records its commit index. */
 const idleMs = 100
-/** How often a member without space tries again. */
+/** How often a member with a full disk checks whether there is space again. */
 const spaceRetryMs = 1000
 
 /**
- * Owns a member's journal and metadata files, and handles a full or slow disk. The engine's records are appended during
- * a tick, and `Member` calls `flush` at its end. While the disk is full, the member accepts no entries, tells its
- * peers, and keeps checking for space.
+ * Owns a member's journal and its metadata files, and handles a full disk.
+ *
+ * The consensus engine appends records during a tick, which is one turn of the event loop. At the end of the tick,
+ * `flush` writes them all with one sync. While the disk is full, the member accepts no log entries, tells its peers so,
+ * and keeps checking for space.
  */
 export class DiskManager<Durable> {
   readonly journal: Journal<Durable>
@@ -48,12 +52,13 @@ export class DiskManager<Durable> {
     this.syncWatch = parts.syncWatch
     this.leadership = parts.leadership
 
-    this.directory = new Directory(disk, checksum, (error) => this.waitsForSpace(error))
+    this.directory = new Directory(disk, checksum, (error) => this.scheduleMetadataRetry(error))
     const journalOptions = { segmentBytes: options.segmentBytes, checksum, random: () => ports.random() }
     this.journal = new Journal(disk, parts.codec, journalOptions, {
-      // A checkpoint restores the engine's state apart from its log, and begins each segment of the journal.
+      // The journal consists of segment files. Each begins with a checkpoint: the engine's state, apart from its log.
       checkpoint: () => ({ record: core.engine.checkpoint(), index: core.status.lastIndex }),
-      // A mark changes nothing. An idle journal writes one, `markAfter` ms after a sync, as evidence of that sync.
+      // A mark is a record that changes nothing. An idle journal writes one after its last sync, as evidence that the
+      // sync completed. If the engine has no such record, a checkpoint serves as well.
       mark: () => core.engine.mark?.() ?? core.engine.checkpoint(),
       durable: (count) => {
         this.syncWatch.done()
@@ -66,12 +71,9 @@ export class DiskManager<Durable> {
     })
 
     timers.on('mark', () => this.journal.mark())
-    timers.on('decided', () => this.persistDecided())
+    timers.on('decided', () => this.recordCommitIndexIfSpace())
     timers.on('directory', () => this.directory.retry())
-    timers.on('disk-space', () => {
-      this.journal.segments.maintain()
-      if (!this.space.hasSpaceHere) this.reportFullDisk()
-    })
+    timers.on('disk-space', () => this.checkForSpace())
   }
 
   /** Whether the journal is waiting for the disk, either for a sync or for the change to its next segment. */
@@ -92,8 +94,8 @@ export class DiskManager<Durable> {
   }
 
   /**
-   * Called in each tick. Records the commit index (`decided`) if other records are being written anyway, and otherwise
-   * once the member has been idle for `idleMs`.
+   * Called in each tick. Records the commit index (`decided`) without paying for a sync of its own: it goes along with
+   * other records if there are any, and is otherwise written once nothing has been committed for `idleMs`.
    */
   followDecided(): void {
     const { engine, status, timers } = this.core
@@ -104,12 +106,12 @@ export class DiskManager<Durable> {
     timers.set('decided', idleMs)
   }
 
-  private persistDecided(): void {
-    // Without space the record could not be written, and the engine's later messages would wait for it.
+  private recordCommitIndexIfSpace(): void {
+    // On a full disk, the record would get stuck, and all of the engine's later messages would wait for its sync.
     if (this.space.hasSpaceHere) this.core.engine.persistDecided?.()
   }
 
-  /** Records that the running member has begun a new epoch of sequence numbers, so that no later start reuses it. */
+  /** Records that the member has begun to use a further block of sequence numbers, so that no later start reuses it. */
   reserveEpoch(epoch: number, done: () => void): void {
     this.directory.writeOpenings({ epoch }, (error) => {
       if (error === undefined) done()
@@ -117,22 +119,31 @@ export class DiskManager<Durable> {
     })
   }
 
-  /** Whether the journal can accept entries from this peer. If the disk is full, the peer is notified. */
+  /** Whether the journal can take more entries from this peer. It cannot if the disk is full, or too far behind. */
   admitsEntries(from: NodeId): boolean {
     const { core } = this
     if (this.space.hasSpaceHere) return this.journal.waiting <= core.options.waitingBytes
 
+    // Tell the peer why its entries are ignored, but not for every message.
     if (this.space.shouldReport(core.ports.clock.now())) core.transmit(from, { type: 'full' })
     return false
   }
 
+  /** Called when the journal has run out of space (`low`), or can grow again (`ready`). */
   private spaceChanged(state: 'ready' | 'low', cause: DiskError | undefined): void {
     const { core } = this
 
     const isFull = this.space.journalChanged(state, cause, core.ports.log)
     if (isFull) this.reportFullDisk()
+    // A member with a full disk should not lead.
     if (core.state.phase === 'running') this.leadership.update()
     core.scheduleFlush()
+  }
+
+  /** Lets the journal try again to create its next file. If that succeeds, the journal calls `spaceChanged`. */
+  private checkForSpace(): void {
+    this.journal.segments.maintain()
+    if (!this.space.hasSpaceHere) this.reportFullDisk()
   }
 
   /** Tells the peers that the disk is full, and checks again later. */
@@ -145,8 +156,11 @@ export class DiskManager<Durable> {
       if (id !== core.options.self) core.transmit(id, { type: 'full' })
   }
 
-  /** Whether to retry a failed write of a metadata file. During startup, the error halts the member instead. */
-  private waitsForSpace(error: DiskError): boolean {
+  /**
+   * Called when a metadata file cannot be written for lack of space or file descriptors. Schedules a retry and returns
+   * true, except during startup, where the error halts the member instead.
+   */
+  private scheduleMetadataRetry(error: DiskError): boolean {
     const { state, ports, timers } = this.core
     if (state.phase === 'opening') return false
 

@@ -1,16 +1,17 @@
 import { Rejected, type DiskError, type Logger, type Milliseconds } from '../../core/index.ts'
 
+/** While the disk is full, the leader is reminded of that at most this often. */
 const reportInterval: Milliseconds = 500
 
-/** Tracks whether this member has disk space for new entries. `DiskManager` reports each change. */
+/** Tracks whether this member's journal has room for new entries. Running out of file descriptors counts as no room. */
 export class DiskSpace {
-  /** Whether the local journal has space. */
+  /** Whether this member's own journal has room. It says nothing about the other members. */
   hasSpaceHere = true
-  private reportedAt: Milliseconds = -Infinity
+  private lastReportAt: Milliseconds = -Infinity
 
   /**
-   * Called when the journal runs out of space or file descriptors (`low`), or regains them (`ready`). Returns true if
-   * the journal cannot grow now, so that the caller must check again later.
+   * Called when the journal runs out of room (`low`), or regains it (`ready`). Logs the change, and returns true if the
+   * journal is now full.
    */
   journalChanged(state: 'ready' | 'low', cause: DiskError | undefined, log: Logger): boolean {
     this.hasSpaceHere = state === 'ready'
@@ -25,11 +26,11 @@ export class DiskSpace {
     return !this.hasSpaceHere
   }
 
-  /** Whether to report the full disk to the leader again. A result of true counts as a report. */
+  /** Limits how often the full disk is reported. If this returns true, the caller is expected to send a report now. */
   shouldReport(now: Milliseconds): boolean {
-    if (now - this.reportedAt < reportInterval) return false
+    if (now - this.lastReportAt < reportInterval) return false
 
-    this.reportedAt = now
+    this.lastReportAt = now
     return true
   }
 }

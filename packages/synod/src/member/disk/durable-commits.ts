@@ -8,21 +8,25 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'engine' | 'effects'>
 /** Receives undefined once the commit index is durable, or the reason why it may not be. */
 export type CommitRecorded = (failure: Unknown | undefined) => void
 
-interface Waiting {
+/** A caller that waits for the commit index to reach the disk. */
+interface Request {
   readonly done: CommitRecorded
   readonly deadline: Milliseconds
-  /** Whether the journal has the record, which may not be synced yet. */
+  /** Whether the commit index has been appended to the journal for this request. It may not be synced yet. */
   isAppended: boolean
 }
 
 /**
- * Makes the commit index durable on request. It is otherwise recorded lazily, so a member that restarts without a quorum
- * may lack its last commits. That is acceptable for data, but not for a change such as a revoked permission.
+ * Writes the commit index to disk on request.
+ *
+ * Normally a member records its commit index only lazily. If it restarts and cannot reach a quorum, it may therefore
+ * not know that its last entries were committed, and serve a slightly older state. That is acceptable for ordinary
+ * data, but not for a change such as a revoked permission. The response to such a change waits here.
  */
 export class DurableCommits implements RequestTracker {
   private readonly core: Core
   private readonly space: Pick<DiskSpace, 'hasSpaceHere'>
-  private readonly waiting = new Set<Waiting>()
+  private readonly waiting = new Set<Request>()
 
   constructor(core: Core, space: Pick<DiskSpace, 'hasSpaceHere'>) {
     this.core = core
@@ -39,9 +43,9 @@ export class DurableCommits implements RequestTracker {
     this.waiting.add({ done, deadline, isAppended: false })
   }
 
-  /** Called once per tick, before the journal is written. */
+  /** Appends the commit index for the new requests. Called just before the journal writes and syncs its records. */
   flush(): void {
-    // Without space the record could not be written, and the engine's later messages would wait for it.
+    // On a full disk, the record would get stuck, and all of the engine's later messages would wait for its sync.
     if (this.waiting.size === 0 || !this.space.hasSpaceHere) return
 
     for (const request of this.waiting) {
@@ -52,7 +56,7 @@ export class DurableCommits implements RequestTracker {
     }
   }
 
-  /** Fails the requests whose deadline is `expired` or earlier. Returns true if any are still waiting. */
+  /** Called by a timer. Fails the requests whose deadline is at or before `expired`. Returns true if any are left. */
   repeat(now: Milliseconds, expired: Milliseconds = now): boolean {
     for (const request of this.waiting) {
       if (request.deadline > expired) continue
@@ -63,13 +67,14 @@ export class DurableCommits implements RequestTracker {
     return this.waiting.size > 0
   }
 
+  /** Fails all requests, because the member has stopped. */
   stop(): void {
     const message = 'the operation was applied, but this member stopped before it had recorded that on its disk'
     for (const request of this.waiting) this.finish(request, new Unknown(message, { code: 'stopping' }))
   }
 
-  /** A request that has timed out is not answered again when its sync completes. */
-  private finish(request: Waiting, failure: Unknown | undefined): void {
+  /** Responds only once. A request that has timed out is not answered again when its sync completes. */
+  private finish(request: Request, failure: Unknown | undefined): void {
     if (this.waiting.delete(request)) request.done(failure)
   }
 }

@@ -1,19 +1,21 @@
 /**
- * The first step of a member's startup, which `Member.open` runs. `open` below lists the steps. Each is a `Task`: a
- * generator in which `yield*` waits for the disk. A step that finds the directory unusable returns a `Halt`, which is
- * recognized by its `code`.
+ * Opens a member's data directory at startup: checks who owns it, restores the consensus engine from the journal, and
+ * loads the snapshot. The function `open` lists the steps.
+ *
+ * Each step is a `Task`, which is a generator that works like an async function: `yield*` waits for the disk. Two
+ * helpers wrap a call that takes a callback. `resultOf` throws if the callback receives an error, and `outcomeOf`
+ * returns that error as a value. A step that finds the directory unusable returns a `Halt`, the only result that has a
+ * `code`.
  */
 import { DiskError, isError, Malformed, membersOf } from '../../core/index.ts'
-import type { Clock, Codec, Halt, Milliseconds, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
+import type { Codec, Halt, RunSteps, SnapshotId, Steps } from '../../core/index.ts'
 import { isSegmentFileName, JournalUnreadable, UnknownFormat, type Journal, type Scan } from '../../journal/index.ts'
-import { sliceMs } from '../apply-time.ts'
 import type { MemberCore } from '../member-core.ts'
 import { removedHalt } from '../membership/removal.ts'
 import type { MemberOptions } from '../options.ts'
 import { fetchingFile } from '../snapshots/snapshot-fetcher.ts'
 import { isSnapshot } from '../snapshots/snapshot-files.ts'
 import type { SnapshotStore } from '../snapshots/snapshot-store.ts'
-import type { Timers } from '../timers.ts'
 import { runOpening, writeIdentityFiles } from './directory.ts'
 import type { Directory, Identity, Openings, Peers, Removed } from './directory.ts'
 import { outcomeOf, removeIfPresent, resultOf, type Task } from './task.ts'
@@ -32,6 +34,7 @@ interface StartupParts {
   readonly journal: Journal<unknown>
   readonly snapshots: SnapshotStore
   readonly codec: Pick<Codec<never, never>, 'protocol'>
+  /** Runs long work in time slices, so that it does not block the event loop. */
   readonly run: RunSteps
 }
 
@@ -45,7 +48,7 @@ export interface Opened {
   readonly epoch: number
 }
 
-/** An open directory, with the member's earlier runs. */
+/** An open directory. `history` says how far the member's earlier runs wrote the journal. */
 export type Recovered = Opened & { readonly history: StoredWatermarks }
 
 /**
@@ -61,13 +64,14 @@ export function openMember(parts: StartupParts, done: (outcome: Recovered | Halt
     return
   }
 
+  // The host program gets to look at the directory first.
   hooks.prepare((outcome) => {
     if ('code' in outcome) done(outcome)
     else start(outcome.isSetAside)
   })
 }
 
-/** `isSetAside` says that the host has moved the state away on purpose, so that the peers replace it. */
+/** `isSetAside` says that the host has moved the saved state away on purpose, to get a new copy from the peers. */
 function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt> {
   const { core, directory, snapshots } = parts
 
@@ -85,12 +89,14 @@ function* open(parts: StartupParts, isSetAside: boolean): Task<Recovered | Halt>
   if ('code' in loaded) return loaded
   const { snapshot, damage } = loaded
 
-  // The description of the damage is used only if the engine has in fact lost data.
+  // If the journal or the snapshot is damaged, the engine is now `repairing`: it will fetch the lost data from its
+  // peers. That is not always possible. The description of the damage is used only for the message in that case.
   const unrepairable = whyUnrepairable(parts, peers, damage ?? lostRecords(scan))
   if (unrepairable !== undefined) return corrupt(unrepairable)
 
   if (core.engine.status.repairing) {
-    // The member may be offered a snapshot whose file is here, but is damaged or was never verified.
+    // Ignore the snapshot files that were not loaded. A peer may offer the same snapshot, and the local file must then
+    // not be used in its place, because it may be damaged.
     if (snapshot === undefined) snapshots.forget()
     logRepair(parts, isSetAside, watermarks)
   }
@@ -138,7 +144,7 @@ function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
 
   const mismatch = identityMismatch(identity, core.options)
   if (mismatch !== undefined) {
-    const reformatted = yield* formatAgain(parts, names)
+    const reformatted = yield* reformatIfNeverUsed(parts, names)
     return reformatted ?? mismatch
   }
 
@@ -146,7 +152,7 @@ function* claimDirectory(parts: StartupParts): Task<Claimed | Halt> {
   const removed = yield* resultOf<Removed | undefined>((done) => directory.readRemoved(done))
   if (removed !== undefined) return removedHalt(removed.reason)
 
-  // Nothing refers to the files that were being written, and they may take as much space as all others together.
+  // Delete the temporary files of interrupted writes and downloads. They may take as much space as all others together.
   for (const name of names) if (name.endsWith('-aside') || name === fetchingFile) yield* removeIfPresent(disk, name)
 
   return { identity, names }
@@ -178,15 +184,16 @@ function identityMismatch(identity: Identity, { cluster, self }: MemberOptions):
 }
 
 /**
- * Reformats the directory of an initial member whose settings were corrected before it voted or acknowledged anything.
- * Returns undefined if the directory was already in use.
+ * An operator may start a new member with wrong settings, and then correct them. If the member has not voted or
+ * acknowledged anything yet, its directory is simply formatted again. Otherwise, this returns undefined.
  */
-function* formatAgain(parts: StartupParts, names: readonly string[]): Task<Claimed | undefined> {
+function* reformatIfNeverUsed(parts: StartupParts, names: readonly string[]): Task<Claimed | undefined> {
   const { disk, log } = parts.core.ports
   const peers = yield* outcomeOf<Peers | Error | undefined>((done) => parts.directory.readPeers(done))
   if (peers instanceof DiskError) throw peers
 
-  // A member takes part only once the others have confirmed its disk. A damaged `peers` file proves nothing.
+  // A member takes part only once the others have confirmed its disk. So an intact `peers` file without that
+  // confirmation proves that it never did. A missing or damaged file proves nothing.
   const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
   if (!isUnused || names.some(isSnapshot)) return undefined
 
@@ -196,16 +203,19 @@ function* formatAgain(parts: StartupParts, names: readonly string[]): Task<Claim
   return yield* format(parts, names)
 }
 
+/** The journal consists of numbered segment files. This is true for all but the first. */
 function isLaterSegment(name: string): boolean {
   return isSegmentFileName(name) && name !== firstSegment
 }
 
 /**
- * Returns a `Halt` if a directory without an identity was in use, or undefined if it may be formatted. The identity is
- * written last, so the directory is unused unless it contains more than an interrupted format leaves behind.
+ * Checks a directory that has no identity file. Formatting writes that file last, so the directory may hold the remains
+ * of an interrupted format. If it holds anything more, it was in use and must not be formatted, and this returns a
+ * `Halt`.
  */
 function* checkUnused({ snapshots, journal }: StartupParts, names: readonly string[]): Task<Halt | undefined> {
   if (names.some(isSnapshot) || names.some(isLaterSegment)) return lacksIdentity('data')
+  // A state machine that keeps its own files, such as a SQLite database, has applied entries.
   if (snapshots.storedIndex > 0) return lacksIdentity('the state machine’s files', 'the other files')
   if (!names.some(isSegmentFileName)) return undefined
 
@@ -217,8 +227,12 @@ function* checkUnused({ snapshots, journal }: StartupParts, names: readonly stri
 
 /** Whether a journal, or the error from reading it, shows more than an interrupted format. */
 function showsUse(found: Scan<unknown> | Error): boolean {
+  // Formatting writes only a checkpoint.
   if ('items' in found) return found.items.some((item) => item.type !== 'checkpoint')
-  return !(found instanceof JournalUnreadable) || found.cause !== undefined
+
+  // If even the checkpoint is incomplete, the journal is unreadable without any further cause.
+  const isIncompleteFormat = found instanceof JournalUnreadable && found.cause === undefined
+  return !isIncompleteFormat
 }
 
 function lacksIdentity(contents: string, missing = 'that file'): Halt {
@@ -240,7 +254,10 @@ function* format({ core, directory, journal, codec }: StartupParts, names: reado
 
 // Reading the directory's contents
 
-/** Returns undefined if watermarks are turned off, or if their file is missing or damaged. */
+/**
+ * The watermarks say how far the journal had been written, so they reveal a journal that has lost its end. Returns
+ * undefined if they are turned off, or if their file is missing or damaged.
+ */
 function* readWatermarks({ core, directory }: StartupParts, { diskId }: Identity): Task<StoredWatermarks | undefined> {
   if (core.options.watermarks !== true) return undefined
   const found = yield* outcomeOf<StoredWatermarks | Error | undefined>((done) => directory.readWatermarks(diskId, done))
@@ -261,12 +278,13 @@ function* readJournal(
   const { journal, run } = parts
   const expected = expectedPosition(watermarks)
   const scan = yield* outcomeOf<Scan<unknown> | Error>((done) => journal.open(names, done, run, expected))
+  // A journal that could be read may still contain a file from another directory, which is an error too.
   const found = isError(scan) ? scan : (checkJournalOwner(watermarks, scan) ?? scan)
 
   if (found instanceof DiskError) throw found
   if (found instanceof UnknownFormat) return { code: 'incompatible', message: found.message, cause: found }
   if (isError(found)) {
-    // Unreadable hard state is as bad as a wiped disk: the member may have voted, and does not know for whom.
+    // An unreadable journal is as bad as a wiped disk: the member may have voted, and does not know for whom.
     const message = `${found.message}: the member has lost its record of votes. If the other members have a quorum, remove it and add it again with an empty directory. Otherwise ${rescueAdvice}`
     return { code: 'corrupt', message, cause: found }
   }
@@ -275,7 +293,7 @@ function* readJournal(
   return found
 }
 
-/** Gives the journal's records to the engine, and logs any damage. It may pause before each item. */
+/** Gives the journal's records to the engine, and logs any damage. At each `yield`, other work may run. */
 function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unknown>): Steps<void> {
   for (const range of found.unreadable) ports.log.error('part of the journal is unreadable: replace the disk', range)
   if (found.lostEnd !== undefined) ports.log.error(`the end of the journal is lost: ${found.lostEnd}`)
@@ -285,8 +303,8 @@ function* replayJournal({ engine, ports }: StartupParts['core'], found: Scan<unk
     restoreItem(engine, item)
   }
 
-  // A gap stays in the journal after its repair, until its segment is compacted. It does not show its cause: damage,
-  // or the writes that a reverted directory has forgotten.
+  // A hole is a stretch of missing records. It stays in the journal even after a repair has replaced them, until its
+  // segment is deleted. It does not show whether damage or an older copy of the directory was the cause.
   for (const item of found.items) {
     if (item.type !== 'hole') continue
     const range = { from: item.from, to: item.to }
@@ -308,9 +326,11 @@ export function restoreItem(engine: MemberCore['engine'], item: Scan<unknown>['i
   }
 }
 
-/** The snapshot that the state machine now holds, or why the one that the journal needs cannot be used. */
+/** The result of `loadSnapshot`. Both fields are missing if the journal needs no snapshot. */
 interface Loaded {
+  /** The snapshot that the state machine now holds. */
   readonly snapshot?: SnapshotId
+  /** Why the snapshot that the journal needs cannot be used. */
   readonly damage?: string
 }
 
@@ -325,15 +345,20 @@ function* loadSnapshot({ core, snapshots }: StartupParts, isSetAside: boolean): 
   }
 
   if (isSetAside) return reportLost('the state was set aside for a repair')
+  // The entries up to `compacted` were deleted from the log, so the snapshot must cover at least those.
   if (compacted > (snapshot?.index ?? 0)) return reportLost(`the log begins after ${compacted}`)
   if (snapshot === undefined || snapshot.index === 0) return {}
 
   const outcome = yield* outcomeOf<SnapshotId | Malformed | DiskError>((done) => snapshots.load(snapshot, done))
   if (outcome instanceof Malformed) return reportLost(outcome.message)
   if (!(outcome instanceof DiskError)) return { snapshot: outcome }
+
+  // `isStored` means that the state machine keeps its state in its own files, instead of in snapshot files.
   if (outcome.code === 'not-found' && snapshots.isStored) return filesMissing(snapshots.storedIndex, snapshot)
-  if (outcome.code === 'not-found' || outcome.code === 'unreadable')
+  if (outcome.code === 'not-found' || outcome.code === 'unreadable') {
+    // A snapshot may consist of several files. If one of them is missing, say so.
     return reportLost(snapshots.files.describeGap(snapshot) ?? outcome.message)
+  }
   throw outcome
 }
 
@@ -349,6 +374,7 @@ function filesMissing(storedIndex: number, { index }: SnapshotId): Halt {
   return { code: 'corrupt', message }
 }
 
+/** Describes the loss of journal records for an operator. */
 export function lostRecords({ lostEnd }: Scan<unknown>): string {
   const detail = lostEnd === undefined ? '' : ` (${lostEnd})`
   return `the journal has lost records that were synced${detail}`
@@ -365,9 +391,10 @@ function whyUnrepairable({ core }: StartupParts, peers: Peers | undefined, damag
 }
 
 /**
- * Whether this is the cluster's only member: no surviving record names another member, and no peer was ever seen. A
- * member records each peer before it acts on that peer's messages, so a membership that was lost with part of the log
- * cannot have named another member either.
+ * Whether this is the cluster's only member: the journal names no other member, and no peer was ever seen.
+ *
+ * The lost part of the journal cannot have named another member either. This member would have had to talk to that one,
+ * and it records each peer in the `peers` file before it acts on the peer's messages.
  */
 function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undefined): boolean {
   const members = membersOf(engine.status.membership)
@@ -376,52 +403,15 @@ function isAlone({ engine, options }: StartupParts['core'], peers: Peers | undef
 }
 
 /**
- * Counts this startup in a separate file, because the journal's count is lost with its last records. Writing the file
- * also syncs the directory. After that, every file name that startup has found is durable, and peers may rely on it.
+ * Returns the epoch, which is the number of this start, and records it. The journal counts starts too, but that count
+ * is lost with its last records, so the highest of three sources is used. `usedEpoch` comes from the watermarks.
+ *
+ * Writing the file also syncs the directory. After that, every file name that startup has found is durable, and peers
+ * may rely on it.
  */
 function* countStartup({ directory, journal }: StartupParts, usedEpoch: number): Task<number> {
   const openings = yield* resultOf<Openings | undefined>((done) => directory.readOpenings(done))
   const epoch = Math.max(journal.epoch, (openings?.epoch ?? 0) + 1, usedEpoch + 1)
   yield* resultOf((done) => directory.writeOpenings({ epoch }, done))
   return epoch
-}
-
-/** Reads the journal in time slices, because the member may share its event loop with an application. */
-export class StartupSlices {
-  private readonly clock: Pick<Clock, 'now'>
-  private readonly timers: Timers
-  private paused: (() => void) | undefined
-
-  constructor(clock: Pick<Clock, 'now'>, timers: Timers) {
-    this.clock = clock
-    this.timers = timers
-  }
-
-  /** Runs the steps until they end or the slice is over. In that case, the member's next alarm calls `resume`. */
-  readonly run: RunSteps = (steps, done) => {
-    const began = this.clock.now()
-    do {
-      const step = steps.next()
-      if (step.done === true) return done(step.value)
-    } while (!this.isOver(began))
-
-    this.paused = () => this.run(steps, done)
-    this.timers.set('startup', 0)
-  }
-
-  /** Runs the next slice. Returns false if no work is paused. */
-  resume(): boolean {
-    const { paused } = this
-    if (paused === undefined) return false
-
-    this.paused = undefined
-    this.timers.clear('startup')
-    paused()
-    this.timers.rearm()
-    return true
-  }
-
-  isOver(began: Milliseconds): boolean {
-    return this.clock.now() - began >= sliceMs
-  }
 }

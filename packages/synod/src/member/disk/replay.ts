@@ -1,78 +1,75 @@
 import type { EngineStatus, Index } from '../../core/index.ts'
 
 /**
- * Tracks the log replay after a start. Until the replay is complete, the state machine is older than it was when the
- * member stopped, and must not serve local reads.
+ * Tracks the replay of the log after a start. The state machine begins with a snapshot, and applies the later entries
+ * again. Until it has caught up, its state is older than when the member stopped, so it must not serve local reads.
  *
- * `Member` reports its progress by calling `opened`, `started` and then `advance`. The host program asks for the
- * result.
+ * The member reports its progress by calling `opened`, then `started`, and then `advance` repeatedly. The host program
+ * can ask two things: whether the replay `isComplete`, and when it has got as far as it can alone (`whenSettled`).
  */
 export class Replay {
-  /**
-   * The index that the state machine must reach. It is Infinity until the journal has been read, and 0 if the member
-   * started with an empty log.
-   */
-  private target: Index = Infinity
-  /** The member knows from its own disk that entries up to here are committed. */
-  private committed: Index = 0
+  /** The replay is complete when this index is applied. It is unknown, and so Infinity, until the journal is read. */
+  private completeAt: Index = Infinity
+  /** The member can apply the log up to here without its peers, because its own disk says that it is committed. */
+  private settledAt: Index = 0
   private applied: Index = 0
-  /** Whether the member is still fetching lost records from its peers. */
+  /** Whether the member has lost records, and is still fetching them from its peers. */
   private isRepairing = false
-  /** The callbacks of `whenSettled`. */
+  /** The callbacks of `whenSettled` that have not run yet. */
   private waiting: (() => void)[] = []
 
   /** Whether the state machine is back where it was. Commits from just before a crash may be missing. */
   get isComplete(): boolean {
-    return this.applied >= this.target && !this.isRepairing
+    return this.applied >= this.completeAt && !this.isRepairing
   }
 
-  /** Whether the replay is complete, and the member had data before this start. */
+  /** Whether the replay is complete, and there was something to replay. */
   get hasRestoredData(): boolean {
-    return this.isComplete && this.target > 0
+    return this.isComplete && this.completeAt > 0
   }
 
-  /** Called when the journal has been read. As far as is known yet, any of its entries may have been applied before. */
+  /** Called when the journal has been read. Until more is known, assume that all of its entries were applied before. */
   opened(status: EngineStatus, applied: Index): void {
-    this.target = status.lastIndex
+    this.completeAt = status.lastIndex
     this.applied = applied
     this.isRepairing = status.repairing
   }
 
-  /** Called when the engine has started, and has reported the entries that it knows to be committed. */
+  /** Called when the consensus engine has started. `decided` is the commit index that it has restored. */
   started({ decided, remembersDecided, membership }: EngineStatus): void {
-    this.committed = decided
-    // An engine that stores its commit index (`remembersDecided`) need only replay up to it. A sole voter is the
-    // exception: it commits its whole log right away, so it waits for that instead of serving a stale read.
-    if (remembersDecided === true && membership.voters.length > 1) this.target = decided
+    this.settledAt = decided
+    // If the engine stores its commit index, the replay need only reach that. The exception is a cluster with one
+    // voter. It is about to commit its whole log, so it waits for that instead of serving a stale read.
+    if (remembersDecided === true && membership.voters.length > 1) this.completeAt = decided
   }
 
-  /** Called at the end of each tick. */
+  /** Called after each turn of the event loop, with the index of the last applied entry. */
   advance(status: EngineStatus, applied: Index): void {
     this.applied = applied
 
-    // A repair still extends the log.
+    // A repair keeps adding entries that the member had before, so the goal moves with the end of the log.
     if (this.isRepairing) {
       this.isRepairing = status.repairing
-      this.target = status.lastIndex
+      this.completeAt = status.lastIndex
     }
 
-    if (applied >= this.committed && this.waiting.length > 0) this.release()
+    if (applied >= this.settledAt && this.waiting.length > 0) this.notifySettled()
   }
 
   /** Calls `done` once the member has applied all that it can without its peers, or has halted. */
   whenSettled(done: () => void): void {
-    if (this.applied >= this.committed) done()
+    if (this.applied >= this.settledAt) done()
     else this.waiting.push(done)
   }
 
   /** Called when the member has halted. */
   stop(): void {
     // Nothing more will be applied, so later calls of `whenSettled` must not wait either.
-    this.committed = 0
-    this.release()
+    this.settledAt = 0
+    this.notifySettled()
   }
 
-  private release(): void {
+  private notifySettled(): void {
     for (const done of this.waiting.splice(0)) done()
   }
 }

@@ -1,6 +1,8 @@
 /**
- * Reads the data of a member that is not running, for disaster recovery. The state can be rebuilt from the journal and
- * the snapshot that it names, or from any snapshot alone. The source that reaches the highest index is tried first.
+ * Reads the data of a member that is not running, for disaster recovery.
+ *
+ * The state can be rebuilt from several sources: from the journal together with the snapshot that it names, or from any
+ * snapshot alone. The source that reaches the highest log index is tried first, and the others serve as fallbacks.
  */
 import {
   DiskError,
@@ -31,15 +33,18 @@ export interface StoppedMember<Message, Durable> {
   readonly disk: Disk
   readonly checksum: Checksum
   readonly codec: Codec<Message, Durable>
-  /** The engine is never started. */
+  /** Creates the consensus engine. It only interprets the journal's records, and is never started. */
   readonly engine: MemberParts<Message, Durable, never>['engine']
-  /** Returns a sink that replaces the contents of the state machine. */
+  /** Returns a sink that loads the snapshot at this index into the state machine, replacing its contents. */
   readonly install: (index: Index) => SnapshotSink
-  /** Set if the state machine has opened its own files. It then ignores the entries up to this index. */
+  /**
+   * Set if the state machine keeps its state in its own files, such as a SQLite database, and has opened them. They
+   * hold the result of all entries up to this index, and the state machine ignores those entries.
+   */
   readonly stored?: { readonly index: Index } | undefined
 }
 
-/** A state machine with a snapshot, and the log that follows it. */
+/** The result of a salvage. The state machine holds a snapshot, and this has the log that follows that snapshot. */
 export interface Salvaged extends SalvagedLog {
   /** The index of the snapshot that the state machine holds, or 0 if it is still empty. */
   readonly snapshotIndex: Index
@@ -57,9 +62,9 @@ export class NothingToSalvage extends Malformed {
   }
 }
 
-/** One way to rebuild the state. */
+/** One way to rebuild the state: a snapshot, and the log after it. */
 interface Source {
-  /** Only the journal has the membership. */
+  /** The membership is known only if the snapshot was named by the journal. */
   readonly snapshot: Position & { readonly membership?: Membership }
   readonly log: SalvagedLog
 }
@@ -81,26 +86,22 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
   const scan = yield* outcomeOf<Scan<Durable> | Error>((done) => scanJournal(member, names, done))
   if (scan instanceof UnknownFormat || scan instanceof DiskError) return scan
 
+  // Any other problem with the journal is damage, and leaves the snapshots to try.
   const damage: string[] = isError(scan) ? [scan.message] : []
-  const fromJournal = isError(scan) ? [] : [readLog(member, scan, damage)]
+  const journalSources = isError(scan) ? [] : [readLog(member, scan, damage)]
 
   const files = new SnapshotFiles()
   files.add(names)
-  // The index that the state machine's own files have reached, or 0 if it has none.
-  const stored = member.stored?.index ?? 0
-  const storedState = stored === 0 ? [] : [{ index: stored, term: 0 }]
-  const snapshotsAlone = [...storedState, ...files.positions].map((snapshot): Source => ({
-    snapshot,
-    log: { commands: [], decided: snapshot.index, omitted: 0 },
-  }))
+  const storedIndex = member.stored?.index ?? 0
+  const sources = [...journalSources, ...snapshotOnlySources(files, storedIndex)]
 
-  const newestFirst = [...fromJournal, ...snapshotsAlone].toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))
-  for (const source of newestFirst) {
+  for (const source of sources.toSorted((a, b) => lastIndexOf(b) - lastIndexOf(a))) {
     const { snapshot, log } = source
     const salvaged = { ...log, snapshotIndex: snapshot.index, damage }
-    // The state machine's own files already include this snapshot.
-    if (snapshot.index <= stored) return salvaged
+    // Nothing needs to be loaded if the state machine's own files are at least as new as the snapshot.
+    if (snapshot.index <= storedIndex) return salvaged
 
+    // A snapshot may consist of several files. If they are not all there, try its main file to get an error.
     const parts = { names: files.of(snapshot) ?? [snapshotName(snapshot)], membership: snapshot.membership }
     const outcome = yield* outcomeOf((done) => loadFiles(disk, checksum, parts, member.install(snapshot.index), done))
     if (!isError(outcome)) return salvaged
@@ -109,12 +110,22 @@ function* salvage<Message, Durable>(member: StoppedMember<Message, Durable>): Ta
     if (outcome instanceof Incompatible) return outcome
     if (outcome instanceof DiskError && outcome.code !== 'not-found' && outcome.code !== 'unreadable') return outcome
 
+    // Report the damage only if the journal names this snapshot. The member did not rely on any other.
     const why = files.describeGap(snapshot) ?? outcome.message
-    // The member never relied on a snapshot that its journal does not name.
-    if (fromJournal.includes(source)) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
+    if (journalSources.includes(source)) damage.push(`the snapshot at index ${snapshot.index} is unusable (${why})`)
   }
 
   return new NothingToSalvage(damage)
+}
+
+/** Returns a source without a log for the state machine's own files, if it has any, and for each snapshot. */
+function snapshotOnlySources(files: SnapshotFiles, storedIndex: Index): Source[] {
+  // The state machine's files are never loaded, so their term does not matter.
+  const storedState = storedIndex === 0 ? [] : [{ index: storedIndex, term: 0 }]
+  return [...storedState, ...files.positions].map((snapshot) => ({
+    snapshot,
+    log: { commands: [], decided: snapshot.index, omitted: 0 },
+  }))
 }
 
 /** Reads a stopped member's journal as its next start would. `names` lists the files of its directory. */
@@ -125,11 +136,12 @@ export function scanJournal<Durable>(
 ): void {
   const directory = new Directory(disk, checksum)
   // The journal is only read, so the segment size and the random numbers for new segments do not matter.
-  const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, neverWritten)
+  const journal = new Journal(disk, codec, { segmentBytes: 0, checksum, random: () => 0 }, readOnlyJournalEvents)
 
+  // The `watermarks` file reveals a journal that has lost its end, or that contains another directory's files. If that
+  // file or the identity is missing or damaged, the journal is read without these checks.
   directory.readIdentity((identity) => {
     if (identity instanceof DiskError) return done(identity)
-    // Without an identity or watermarks, the journal is read without the checks that depend on them.
     if (isError(identity) || identity === undefined) return journal.open(names, done)
 
     directory.readWatermarks(identity.diskId, (watermarks) => {
@@ -140,7 +152,9 @@ export function scanJournal<Durable>(
         if (isError(scan)) done(scan)
         else done(checkJournalOwner(stored, scan) ?? scan)
       }
-      journal.open(names, checkOwner, undefined, expectedPosition(stored))
+      // A running member reads its journal in time slices. Here, it is read in one go.
+      const runInSlices = undefined
+      journal.open(names, checkOwner, runInSlices, expectedPosition(stored))
     })
   })
 }
@@ -160,31 +174,35 @@ function readLog<Message, Durable>(
   if (!whole.isIncomplete) return whole
 
   damage.push(lostRecords(scan))
-  // A Byzantine engine discards its whole log when it is told of a loss, so it gets only the part before the hole.
-  const hole = items.findIndex(({ type }) => type === 'hole')
-  return whole.rebuildsAfterLoss && hole >= 0 ? replay(member, items.slice(0, hole)) : whole
+  // A hole is a stretch of missing records. A Byzantine engine discards its whole log when it meets one, so it is
+  // restored again from only the items before the hole.
+  const firstHole = items.findIndex(({ type }) => type === 'hole')
+  return whole.discardsLogAfterLoss && firstHole >= 0 ? replay(member, items.slice(0, firstHole)) : whole
 }
 
 /** Restores a new engine from these items of the journal, and takes its log. */
 function replay<Message, Durable>(
   member: StoppedMember<Message, Durable>,
   items: Scan<Durable>['items'],
-): Source & { readonly isIncomplete: boolean; readonly rebuildsAfterLoss: boolean } {
-  const engine = member.engine(new Effects({ ...noEffects, self: '' }))
+): Source & { readonly isIncomplete: boolean; readonly discardsLogAfterLoss: boolean } {
+  // An engine that is only restored talks to nobody, so it needs no member ID.
+  const engine = member.engine(new Effects({ ...forbiddenEffects, self: '' }))
   if (engine.salvage === undefined) throw new TypeError('this engine cannot salvage its log')
 
   for (const item of items) restoreItem(engine, item)
   const log = engine.salvage()
   const { snapshot = { index: 0, term: 0 }, repairing } = engine.status
-  return { snapshot, log, isIncomplete: repairing, rebuildsAfterLoss: engine.faultModel.isByzantine }
+  return { snapshot, log, isIncomplete: repairing, discardsLogAfterLoss: engine.faultModel.isByzantine }
 }
+
+// The journal and the engine require callbacks for writing and sending. A salvage must never cause a call of those.
 
 function unexpected(): never {
   throw new TypeError('a member that is being salvaged has no effects')
 }
 
-const neverWritten = { checkpoint: unexpected, durable: unexpected, failed: unexpected, room: unexpected }
-const noEffects = {
+const readOnlyJournalEvents = { checkpoint: unexpected, durable: unexpected, failed: unexpected, room: unexpected }
+const forbiddenEffects = {
   append: unexpected,
   transmit: unexpected,
   setTimer: unexpected,

@@ -1,24 +1,30 @@
 import type { Milliseconds, TimerName } from '../../core/index.ts'
 import type { SyncTimes } from './sync-times.ts'
 
+/** The extra time that one timer may take. */
 interface Allowance {
-  /** How many syncs of a quorum the timer waits for, in addition to its own delay. */
+  /** For how many syncs of a quorum the timer may wait, in addition to its own delay. */
   readonly syncs: number
   /** By how much the timer has been postponed so far. */
   used: Milliseconds
 }
 
 /**
- * Postpones the engine's timers while the disks are slow, so that an election does not time out before the votes can
- * be synced. The engine says how many syncs a timer waits for (`SlowSyncs.allowForSyncs`). The allowance is computed
- * when the timer is due, because the disks may only have become slow since it was set.
+ * Postpones the consensus engine's timers while the disks are slow. Otherwise an election, for example, could time out
+ * again and again before the voters have synced their votes.
+ *
+ * When the engine sets a timer, it says how many syncs the awaited event needs. That number is turned into a time only
+ * when the timer is due, because the disks may have become slow since it was set.
  */
 export class SyncAllowances {
   private readonly syncTimes: Pick<SyncTimes, 'ofQuorum'>
   private readonly stepMax: Milliseconds
   private readonly allowances = new Map<TimerName, Allowance>()
 
-  /** A timer is postponed by at most `stepMax` at a time, so that it fires soon after the disks have recovered. */
+  /**
+   * `syncTimes.ofQuorum` is how long a quorum currently needs for one sync, or 0 if the disks are fast. A timer is
+   * postponed by at most `stepMax` at a time, so that it fires soon after the disks have recovered.
+   */
   constructor(syncTimes: Pick<SyncTimes, 'ofQuorum'>, stepMax: Milliseconds) {
     this.syncTimes = syncTimes
     this.stepMax = stepMax
@@ -29,7 +35,9 @@ export class SyncAllowances {
     if (!this.allowances.has(timer)) this.allowances.set(timer, { syncs, used: 0 })
   }
 
-  /** Drops the timer's allowance. Called when the engine sets the timer anew, as it does for nearly every message. */
+  /**
+   * Drops the timer's allowance. The engine calls this whenever it restarts a timer, so the usual case must be fast.
+   */
   reset(timer: TimerName): void {
     if (this.allowances.size > 0) this.allowances.delete(timer)
   }

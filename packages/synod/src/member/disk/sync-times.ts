@@ -1,7 +1,7 @@
 import type { EngineStatus, FaultModel, Milliseconds, NodeId } from '../../core/index.ts'
 import type { MemberOptions } from '../options.ts'
 
-/** How slow one member's disk is. A sync that takes less than a tenth of the election timeout counts as 0. */
+/** How slow one member's disk is. Any time below a tenth of the election timeout is fast, and is given as 0. */
 export interface SyncTime {
   /** How long the sync in progress has taken so far. */
   readonly current: Milliseconds
@@ -17,10 +17,13 @@ interface Core {
 
 const fast: SyncTime = { current: 0, usual: 0 }
 
-/** The syncs that a request may have to wait for: in PBFT, four for the command before it, and four for its own. */
+/**
+ * The most syncs that a request may wait for. PBFT needs the most: four for the command before it, and four for its
+ * own.
+ */
 const requestSyncsMax = 8
 
-/** Timeouts grow with the sync time only up to this limit, so that disks that hang are still noticed. */
+/** Timeouts grow with the sync time, but only up to this sync time. Otherwise a hanging disk would never be noticed. */
 export function syncTimeMax({ electionTimeout }: Pick<MemberOptions, 'electionTimeout'>): Milliseconds {
   return Math.max(5000, 5 * electionTimeout)
 }
@@ -31,27 +34,29 @@ export function expectedSyncTime({ current, usual }: SyncTime): Milliseconds {
 }
 
 /**
- * The sync times of all members. They distinguish two cases: if only one disk is slow, another leader can avoid it, and
- * if a quorum's disks are slow, everyone must wait longer. They decide only how long to wait, so safety does not depend
- * on them.
+ * Keeps track of how slow each member's disk is. If only the leader's disk is slow, another member should lead. If a
+ * quorum's disks are slow, no election can help, and all timeouts must be longer instead.
+ *
+ * These times decide only how long to wait, so safety does not depend on them.
  */
 export class SyncTimes {
-  /** This member's time, as measured by `SyncWatch`. */
+  /** The time of this member's own disk. */
   own: SyncTime = fast
-  /** Whether `own` has ever been above 0. Until then, the peers need no reports of it. */
+  /** Whether this member's disk has ever been slow. Until then, the peers need no reports about it. */
   hasBeenSlow = false
-  /** The members that cannot be part of a quorum now, however fast their disks are. */
+  /**
+   * The members that cannot be part of a quorum now, such as unreachable ones. The health check keeps this up to date.
+   */
   absent: readonly NodeId[] = []
   private readonly core: Core
-  /** Only the peers whose disks are slow. */
-  private readonly peers = new Map<NodeId, SyncTime>()
+  private readonly slowPeers = new Map<NodeId, SyncTime>()
 
   constructor(core: Core) {
     this.core = core
   }
 
   of(id: NodeId): SyncTime {
-    return id === this.core.options.self ? this.own : (this.peers.get(id) ?? fast)
+    return id === this.core.options.self ? this.own : (this.slowPeers.get(id) ?? fast)
   }
 
   /** Called with this member's own time. Returns whether it has changed. */
@@ -59,22 +64,25 @@ export class SyncTimes {
     if (time.current === this.own.current && time.usual === this.own.usual) return false
 
     this.own = time
+    // The time starts out as 0, so any change means that the disk is slow now, or was slow before.
     this.hasBeenSlow = true
     return true
   }
 
   /** Called with the time that a peer has reported. */
   reported(id: NodeId, { current, usual }: SyncTime): void {
-    if (current === 0 && usual === 0) this.peers.delete(id)
-    else this.peers.set(id, { current, usual })
+    if (current === 0 && usual === 0) this.slowPeers.delete(id)
+    else this.slowPeers.set(id, { current, usual })
   }
 
   /** The peer reports its times again when it reconnects. */
   disconnected(id: NodeId): void {
-    this.peers.delete(id)
+    this.slowPeers.delete(id)
   }
 
-  /** The time within which a quorum can be expected to sync. It grows while their disks hang. */
+  /**
+   * The time within which a quorum can be expected to sync. It counts syncs in progress, so it grows while they hang.
+   */
   get ofQuorum(): Milliseconds {
     return this.isAnySlow ? this.quorumTime(expectedSyncTime) : 0
   }
@@ -84,16 +92,19 @@ export class SyncTimes {
     return this.isAnySlow ? this.quorumTime(({ usual }) => usual) : 0
   }
 
-  /** How much time to add to a request's timeout (`patience` in the options), because the disks are slow. */
+  /** How much time to add to the timeout of a client request, because the disks are slow. */
   get extraPatience(): Milliseconds {
     return requestSyncsMax * this.usualOfQuorum
   }
 
   private get isAnySlow(): boolean {
-    return this.peers.size > 0 || expectedSyncTime(this.own) > 0
+    return this.slowPeers.size > 0 || expectedSyncTime(this.own) > 0
   }
 
-  /** The fastest quorum sets the pace. Byzantine members therefore cannot raise it above an honest member's time. */
+  /**
+   * Returns the time of the slowest member in the fastest quorum. With sync times of 0, 200 and 900 ms, that is 200 ms.
+   * A Byzantine member that claims to be slow therefore cannot raise the result above an honest member's time.
+   */
   private quorumTime(timeOf: (time: SyncTime) => Milliseconds): Milliseconds {
     const { status, faultModel, options } = this.core
     const { voters, outgoing } = status.membership

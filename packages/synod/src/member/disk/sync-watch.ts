@@ -6,58 +6,63 @@ type Core = Pick<MemberCore, 'ports' | 'options' | 'timers' | 'hooks' | 'syncTim
 
 /** A disk's usual time is that of the slowest of this many syncs, so that one quick sync does not make it look fast. */
 const syncsRemembered = 8
-/** Slow syncs are forgotten after this many times `syncTimeMax` without a sync. */
+/** After a long time without any sync, slow syncs are forgotten. That time is this multiple of `syncTimeMax`. */
 const forgetFactor = 6
 
 /**
- * Measures this member's journal syncs for `SyncTimes`. A timer counts the steps that a sync lasts, and a step is a
- * tenth of the election timeout. A faster sync therefore counts as 0, and a pause of the whole process as one step.
+ * Measures how long this member's journal takes to sync, in two ways.
+ *
+ * To find a slow disk, a timer counts the _steps_ that a sync lasts. A step is a tenth of the election timeout, so a
+ * fast sync takes 0 steps. If the whole process is paused, the timer fires only once, and the disk is not blamed for
+ * the pause. These results go to `core.syncTimes`.
+ *
+ * Flow control needs the time of fast syncs too. For that, `recentTime` is measured with the clock.
  */
 export class SyncWatch {
-  /** How long recent syncs took, even if they were fast. It follows an increase at once. */
+  /** How long recent syncs took. An increase takes effect at once, but a decrease only by a quarter. */
   recentTime: Milliseconds = 0
   private readonly core: Core
   private readonly changed: () => void
-  private readonly step: Milliseconds
-  /** The steps that the sync in progress has taken so far. */
-  private steps = 0
-  /** The steps of the latest syncs, oldest first. It is empty while none of them was slow. */
+  private readonly stepDuration: Milliseconds
+  /** The number of steps that the sync in progress has taken so far. */
+  private currentSteps = 0
+  /** The number of steps of each of the latest syncs, oldest first. It is empty while none of them was slow. */
   private history: readonly number[] = []
   /** When the sync in progress began. */
-  private began: Milliseconds | undefined
+  private syncStartedAt: Milliseconds | undefined
 
   /** `changed` is called when the times have changed, and so at each step of a slow sync. */
   constructor(core: Core, changed: () => void) {
     this.core = core
     this.changed = changed
-    this.step = core.options.electionTimeout / 10
+    this.stepDuration = core.options.electionTimeout / 10
     core.timers.on('sync', () => this.handleTimeout())
     core.timers.on('forget-syncs', () => this.forget())
   }
 
   /** Called when a sync begins. A repeated call during the same sync has no effect. */
   begin(): void {
-    this.began ??= this.core.ports.clock.now()
-    this.core.timers.ensure('sync', this.step)
+    this.syncStartedAt ??= this.core.ports.clock.now()
+    this.core.timers.ensure('sync', this.stepDuration)
   }
 
   /** Called after each step that the sync in progress has lasted. */
   handleTimeout(): void {
-    this.steps++
-    this.core.timers.set('sync', this.step)
+    this.currentSteps++
+    this.core.timers.set('sync', this.stepDuration)
     this.publish()
   }
 
   /** Called when the sync has ended. */
   done(): void {
     this.core.timers.clear('sync')
-    if (this.steps > 0 || this.history.length > 0) this.remember()
+    // While the disk has only been fast, there is nothing to remember.
+    if (this.currentSteps > 0 || this.history.length > 0) this.remember()
 
-    if (this.began === undefined) return
+    if (this.syncStartedAt === undefined) return
 
-    const time = this.core.ports.clock.now() - this.began
-    this.began = undefined
-    // An increase counts in full. A decrease counts by a quarter, as in a moving average.
+    const time = this.core.ports.clock.now() - this.syncStartedAt
+    this.syncStartedAt = undefined
     this.recentTime = Math.max(time, (3 * this.recentTime + time) / 4)
     this.core.hooks.synced?.(time)
   }
@@ -65,18 +70,18 @@ export class SyncWatch {
   /** Adds the sync that has just ended to the history. */
   private remember(): void {
     const { timers, options } = this.core
-    const latest = [...this.history, this.steps].slice(-syncsRemembered)
+    const latest = [...this.history, this.currentSteps].slice(-syncsRemembered)
     this.history = latest.some((steps) => steps > 0) ? latest : []
-    this.steps = 0
+    this.currentSteps = 0
 
-    // An idle member has no syncs that could show that its disk has recovered.
+    // An idle member makes no syncs that could show that its disk has recovered, so the history must also expire.
     timers.set('forget-syncs', forgetFactor * syncTimeMax(options))
     this.publish()
   }
 
   private forget(): void {
-    // The disk is evidently still slow. The timer is set again when this sync ends.
-    if (this.steps > 0) return
+    // If a slow sync is in progress, the history still holds. The timer is set again when that sync ends.
+    if (this.currentSteps > 0) return
 
     this.history = []
     this.publish()
@@ -85,8 +90,8 @@ export class SyncWatch {
   /** Passes the current and the usual sync time to `SyncTimes`. */
   private publish(): void {
     const { syncTimes, options } = this.core
-    const current = this.steps * this.step
-    const slowest = Math.max(0, ...this.history) * this.step
+    const current = this.currentSteps * this.stepDuration
+    const slowest = Math.max(0, ...this.history) * this.stepDuration
     const usual = Math.min(slowest, syncTimeMax(options))
 
     const haveTimesChanged = syncTimes.measured({ current, usual })

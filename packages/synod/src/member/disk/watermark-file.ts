@@ -1,27 +1,35 @@
 /**
- * The file `watermarks`, and the checks that startup makes with it. A watermark says how far one run of a member has
- * synced its journal. The file has those of this member's recent runs, and the latest one of each peer. `Watermarks`
- * explains how they reveal a data directory that was reverted to an older copy.
+ * The file `watermarks`, and the checks that are made with it.
+ *
+ * A _run_ is the life of one member process, from its start to its end. A _watermark_ says how far a run has synced its
+ * journal. Members tell each other their watermarks. If a peer knows a watermark that a member's own directory has not
+ * reached, that directory must have been _reverted_: replaced by an older copy.
  */
 import { present, readWatermark, writeWatermark } from '../../core/index.ts'
 import type { NodeId, Reader, Watermark, Writer } from '../../core/index.ts'
 import { JournalUnreadable, seedOf, segmentFileName, type Scan } from '../../journal/index.ts'
 
 /**
- * One run of this member, from a start to the next. `epoch` counts the starts, `run` is a random number that tells two
- * runs of one epoch apart, and `position` is how far the journal was synced.
+ * One run of this member. Its `epoch` counts the starts. A reverted directory repeats an epoch, so the random number
+ * `run` tells two such runs apart. `position` is how far the journal was synced.
  */
 export type Run = Omit<Watermark, 'diskId'>
 
 /** The contents of the file `watermarks`. */
 export interface StoredWatermarks {
-  /** Releases that do not know this file leave it behind when they reformat the directory. A stale ID reveals that. */
+  /**
+   * The ID of the directory for which the file was written. A release that does not know this file leaves it behind
+   * when it reformats the directory, and the ID then no longer matches.
+   */
   readonly diskId: string
-  /** The random seed of segment 1, which identifies this directory's journal. */
+  /** Identifies this directory's journal. It is the random seed of the journal's first segment file. */
   readonly journalSeed: number
-  /** The directory is known to be an older copy, and its journal has not recorded that yet. */
+  /** The directory is known to be reverted, and its journal has not recorded that yet. */
   readonly isReverted: boolean
-  /** Epochs up to this one are never used again, and unknown runs among them do not indicate a revert. */
+  /**
+   * The epochs up to this one are closed. They are never used again, and `runs` need not list their runs. So if a peer
+   * names an unlisted run from such an epoch, that is no sign of a revert.
+   */
   readonly settledEpoch: number
   /** The latest runs, oldest first, each with the position that its journal reached. */
   readonly runs: readonly Run[]
@@ -29,24 +37,25 @@ export interface StoredWatermarks {
   readonly peers: ReadonlyMap<NodeId, Watermark>
 }
 
+/** How many of the latest runs the file keeps. */
 const runsMax = 64
 
 /**
- * Returns the position that the journal must reach, or else it has lost its end. For a reverted directory that is
- * Infinity, so that its end always counts as lost.
+ * Returns the position that the journal must reach. A shorter journal has lost its end. A reverted directory has lost
+ * an unknown amount, so the result is Infinity, which no journal reaches.
  */
 export function expectedPosition(stored: StoredWatermarks | undefined): number {
   return stored?.isReverted === true ? Infinity : (stored?.runs.at(-1)?.position ?? 0)
 }
 
-/** Returns an error if a segment was copied from another directory. It holds another member's votes and log. */
+/** Returns an error if a journal segment was copied from another directory, and so holds another member's votes. */
 export function checkJournalOwner(
   stored: StoredWatermarks | undefined,
   { segments }: Scan<unknown>,
 ): JournalUnreadable | undefined {
   if (stored === undefined) return undefined
 
-  // `seedOf(1, …)` derives the seed of segment 1 from any segment, so it is the same for all segments of one journal.
+  // Each segment's seed derives from that of segment 1, and `seedOf(1, …)` computes it back.
   const foreign = segments.find((head) => seedOf(1, head) !== stored.journalSeed)
   if (foreign === undefined) return undefined
   return new JournalUnreadable(`${segmentFileName(foreign.id)} belongs to another data directory`)
@@ -58,8 +67,8 @@ export function lastEpoch(stored: StoredWatermarks | undefined): number {
 }
 
 /**
- * Returns the history that precedes the run `epoch`, which continues the scanned journal. If the journal has lost its
- * end, the repair covers everything that earlier runs did, so the history starts over.
+ * Returns the contents of the file for the start of a new run, before that run itself is added. The arguments are the
+ * file as it was found, the identity of the new run, and the result of reading the journal.
  */
 export function historyBefore(
   stored: StoredWatermarks | undefined,
@@ -67,8 +76,9 @@ export function historyBefore(
   { segments, items, position }: Scan<unknown>,
 ): StoredWatermarks {
   const journalSeed = seedOf(1, present(segments[0], 'an open journal has a segment'))
+  // A hole is a stretch of missing records.
   const isEndLost = items.at(-1)?.type === 'hole'
-  const empty = {
+  const freshHistory = {
     diskId,
     journalSeed,
     isReverted: false,
@@ -77,25 +87,30 @@ export function historyBefore(
     peers: stored?.peers ?? new Map(),
   }
 
-  const last = stored?.runs.at(-1)
-  if (stored === undefined || last === undefined || isEndLost) return empty
+  // If the journal has lost its end, the peers will repair everything that earlier runs did. So the history starts
+  // over.
+  const lastRun = stored?.runs.at(-1)
+  if (stored === undefined || lastRun === undefined || isEndLost) return freshHistory
 
-  // The scan shows how far the last run really got.
-  const runs = [...stored.runs.slice(0, -1), { ...last, position }]
-  // The runs that are dropped from the list can no longer be checked.
+  // The file is saved only now and then. The journal itself shows how far the last run really got.
+  const runs = [...stored.runs.slice(0, -1), { ...lastRun, position }]
+
+  // Runs that no longer fit in the list cannot be checked any more, so their epochs are closed.
   const newestDropped = runs.at(-runsMax - 1)
   const settledEpoch = Math.max(stored.settledEpoch, newestDropped?.epoch ?? 0)
-  return { ...empty, settledEpoch, runs: runs.slice(-runsMax) }
+  return { ...freshHistory, settledEpoch, runs: runs.slice(-runsMax) }
 }
 
-/** Whether a peer's watermark shows writes that this directory does not have. */
+/** Whether a watermark that a peer has seen from this member shows writes that this directory does not have. */
 export function isBeyond(seen: Watermark, { diskId, settledEpoch, runs }: StoredWatermarks): boolean {
-  // A different disk is refused by `KnownDisks`.
+  // A watermark from another disk says nothing about this one. A separate check refuses a replaced disk.
   if (seen.diskId !== diskId) return false
 
-  // A known run must not have got further than this directory shows. An unknown run is one that it has forgotten.
-  const known = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
-  return known === undefined ? seen.epoch > settledEpoch : seen.position > known.position
+  // If the directory does not know the run, it has forgotten it, unless the run's epoch is closed.
+  const knownRun = runs.find(({ epoch, run }) => epoch === seen.epoch && run === seen.run)
+  if (knownRun === undefined) return seen.epoch > settledEpoch
+
+  return seen.position > knownRun.position
 }
 
 export function writeStoredWatermarks(stored: StoredWatermarks, out: Writer): void {
@@ -122,13 +137,15 @@ export function readStoredWatermarks(input: Reader): StoredWatermarks {
   const readRun = (): Run => ({ epoch: input.u32(), run: input.u32(), position: input.u53() })
   const readPeer = (): [NodeId, Watermark] => [input.text(), readWatermark(input)]
 
-  // The argument of `count` is the smallest size of one item in bytes.
+  // `input.count` reads the length of a list, and checks that so many items of the given size can fit in the input.
+  const runBytes = 16
+  const peerBytesMin = 24
   return {
     diskId: input.text(),
     journalSeed: input.u32(),
     isReverted: input.flag(),
     settledEpoch: input.u32(),
-    runs: Array.from({ length: input.count(16) }, readRun),
-    peers: new Map(Array.from({ length: input.count(24) }, readPeer)),
+    runs: Array.from({ length: input.count(runBytes) }, readRun),
+    peers: new Map(Array.from({ length: input.count(peerBytesMin) }, readPeer)),
   }
 }

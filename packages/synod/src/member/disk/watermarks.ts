@@ -1,5 +1,5 @@
 import { noWatermark } from '../../core/index.ts'
-import type { Command, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
+import type { Command, DiskError, Hello, Index, Milliseconds, NodeId, Refusal, Watermark } from '../../core/index.ts'
 import type { MemberCore } from '../member-core.ts'
 import { believes } from '../membership/witnesses.ts'
 import { epochOf } from '../sequences.ts'
@@ -22,7 +22,9 @@ type Core = Pick<
 >
 
 interface Parts {
+  /** `synced` is how far the journal is synced, and `lastId` is the number of its newest segment file. */
   readonly journal: { readonly synced: number; readonly segments: { readonly lastId: number } }
+  /** Knows the ID of each peer's disk. */
   readonly knownDisks: { diskOf(id: NodeId): string | undefined }
   /** Called as soon as the directory is known to be an older copy. */
   reverted(): void
@@ -30,62 +32,70 @@ interface Parts {
 
 const reportInterval: Milliseconds = 250
 const saveInterval: Milliseconds = 5000
-/** A save takes two syncs. On a slow disk, it must not take a large share of the time from the journal. */
+/**
+ * A save takes two syncs. So that a slow disk stays available for the journal, saves are this many sync times apart.
+ */
 const syncsBetweenSaves = 40
-/** Epochs are limited, and a Byzantine peer must not use them up. A larger gap takes several starts. */
+/**
+ * After a revert, the member skips the epochs that its peers have seen. The supply of epochs is limited, and a lying
+ * peer must not use it up, so at most this many are skipped at once. A larger gap takes several starts.
+ */
 const skippedEpochsMax = 1024
 
 /**
- * Detects a data directory that has gone back in time, as after a virtual machine was reverted. Such a directory is
- * consistent in itself, but has forgotten votes and acknowledgements.
+ * Detects a data directory that was _reverted_ to an older copy, as when a virtual machine is restored from a snapshot.
+ * Such a directory is consistent in itself, but the member has forgotten votes and acknowledgements.
  *
- * Each member regularly tells its peers how far it has synced its journal. A peer repeats the latest of these
- * watermarks in its handshake, so the member checks it before it accepts any message from that peer. A reverted member
- * records that fact and halts. Its next start treats the end of the journal as lost, which the engine repairs.
+ * Each member regularly tells its peers how far it has synced its journal. That position is its _watermark_. A peer
+ * repeats the latest watermark in its next handshake, so the member can check it before it accepts any message from
+ * that peer. If the peer has seen more than the directory has, the member records that fact and halts. Its next start
+ * treats the end of the journal as lost, and gets the missing entries from the peers.
  *
- * The member's own watermark is saved too, and reveals a journal that has lost its newest files. No write waits for any
- * of this.
+ * The watermarks are also saved in a file, where the member's own one reveals a journal that has lost its newest
+ * segments. No client write waits for any of this.
  *
- * A run is the life of one process. It is identified by its epoch, which counts the startups, and by a random number,
- * because an older copy repeats epochs.
+ * A watermark belongs to a _run_, which is the life of one process. A run is identified by its epoch, which counts the
+ * starts, and by a random number, because an older copy repeats epochs.
  */
 export class Watermarks {
-  /** What this run found at its start. */
+  /** The earlier runs, as this run found them at its start. */
   readonly history: StoredWatermarks
-  /** The contents of the file, once this run has written it. */
+  /** What this run has last written to the file. Undefined until its first save is complete. */
   saved: StoredWatermarks | undefined
 
   private readonly core: Core
   private readonly parts: Parts
-  /** The end of the log at startup. */
-  private readonly restoredIndex: Index
+  private readonly lastIndexAtStart: Index
   private readonly directory: Directory
-  private readonly run: Omit<Run, 'position'>
-  private readonly peers: Map<NodeId, Watermark>
-  /** The peers whose handshake has passed the check, with the position that was last reported to each. */
+  private readonly thisRun: Omit<Run, 'position'>
+  /** The latest watermark that each peer has reported about itself. */
+  private readonly peerWatermarks: Map<NodeId, Watermark>
+  /** The peers whose handshake has passed the check, each with the position that this member last reported to it. */
   private readonly reportedPositions = new Map<NodeId, number>()
-  /** The peers whose watermark is beyond this directory, with its epoch. */
+  /** The peers that have seen writes of this member that the directory lacks, each with the epoch of those writes. */
   private readonly witnesses = new Map<NodeId, number>()
-  /** See `StoredWatermarks.settledEpoch`. */
+  /**
+   * The epochs up to this one are closed: they are never used again, and an unknown run in them is no sign of a revert.
+   */
   private settledEpoch: number
   private isReverted = false
-  /** The journal's last segment as of the last sync. A new segment is saved at once. */
-  private segment = 0
+  /** The number of the journal's newest segment file, as of the last sync. */
+  private lastSegmentId = 0
   private isSaving = false
-  /** Whether the last save failed, so that only the first failure is logged. */
-  private isFailing = false
-  /** The callbacks of the saves that wait for the one in progress. */
-  private waiting: (() => void)[] = []
+  /** Whether the last save failed. Of a series of failures, only the first is logged. */
+  private hasLastSaveFailed = false
+  /** The callbacks that wait for the next write of the file. */
+  private saveCallbacks: (() => void)[] = []
 
   constructor(core: Core, parts: Parts, history: StoredWatermarks, epoch: number) {
     const { ports, timers } = core
     this.core = core
     this.parts = parts
-    this.restoredIndex = core.status.lastIndex
+    this.lastIndexAtStart = core.status.lastIndex
     this.directory = new Directory(ports.disk, ports.checksum)
     this.history = history
-    this.run = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
-    this.peers = new Map(history.peers)
+    this.thisRun = { epoch, run: Math.floor(ports.random() * 2 ** 32) }
+    this.peerWatermarks = new Map(history.peers)
     this.settledEpoch = history.settledEpoch
 
     timers.on('report-watermark', () => this.report())
@@ -95,65 +105,72 @@ export class Watermarks {
   /** The contents that the file would have if it were saved now. */
   private get current(): StoredWatermarks {
     const { history, isReverted, settledEpoch, core } = this
-    const runs = [...history.runs, { ...this.run, position: this.parts.journal.synced }]
-    // Removed peers are dropped, but the known disks are not restored until the directory is open.
+    const runs = [...history.runs, { ...this.thisRun, position: this.parts.journal.synced }]
+
+    // Leave out peers whose disks are no longer known, because they were removed. While the directory is still being
+    // opened, no disk is known yet, so all peers are kept.
     const isOpening = core.state.phase === 'opening'
-    const peers = new Map([...this.peers].filter(([id, watermark]) => isOpening || this.isKnownDisk(id, watermark)))
+    const peers = new Map(
+      [...this.peerWatermarks].filter(([id, watermark]) => isOpening || this.isKnownDisk(id, watermark)),
+    )
     return { ...history, isReverted, settledEpoch, runs, peers }
   }
 
   // This member's watermark
 
   /**
-   * Saves where the previous run ended, before this one writes to the journal. After a crash, its records would
-   * otherwise count as those of the previous run. A history that starts over is saved later, because the old file is
-   * the evidence of the loss until the journal has recorded it.
+   * Saves where the previous run ended. This must happen before the new run writes to the journal. Otherwise, after a
+   * crash, the new records would be counted as part of the previous run.
    */
   closePreviousRun(done: () => void): void {
+    // The history is empty in a new directory, or if the journal has lost its end. The old file is then the evidence of
+    // that loss, and must stay until the journal has recorded it.
     if (this.history.runs.length === 0) {
       done()
       return
     }
 
-    this.segment = this.parts.journal.segments.lastId
+    this.lastSegmentId = this.parts.journal.segments.lastId
     this.save(done)
   }
 
   /** Called after each sync of the journal. */
   journalSynced(): void {
     const { journal } = this.parts
-    if (journal.segments.lastId === this.segment) this.saveLater()
+    // A new segment is saved at once, so that the loss of that file would be noticed.
+    if (journal.segments.lastId === this.lastSegmentId) this.saveLater()
     else this.save()
-    this.segment = journal.segments.lastId
+    this.lastSegmentId = journal.segments.lastId
 
     const isReportScheduled = this.core.timers.deadline('report-watermark') !== undefined
     if (!isReportScheduled) this.report()
   }
 
-  /**
-   * Sends the current watermark to the peers that do not have it. That waits until this run is saved, because it would
-   * otherwise look like a revert after a crash.
-   */
+  /** Sends the current watermark to the peers that do not have it yet. */
   report(): void {
+    // The file must name this run first. Otherwise, after a crash, a peer would know a run that the directory does not,
+    // and that would look like a revert.
     if (this.saved === undefined) return
 
     const { core } = this
-    const watermark = { diskId: this.history.diskId, ...this.run, position: this.parts.journal.synced }
-    for (const [id, position] of this.reportedPositions) {
-      if (position === watermark.position) continue
+    const watermark = { diskId: this.history.diskId, ...this.thisRun, position: this.parts.journal.synced }
+    for (const [id, lastReported] of this.reportedPositions) {
+      if (lastReported === watermark.position) continue
 
       if (core.transmit(id, { type: 'watermark', watermark })) this.reportedPositions.set(id, watermark.position)
-      if (position > 0) core.timers.ensure('report-watermark', reportInterval)
+      // While the timer runs, syncs cause no further reports. The first report to a peer does not start it.
+      if (lastReported > 0) core.timers.ensure('report-watermark', reportInterval)
     }
   }
 
   /**
-   * Checks an otherwise acceptable handshake. Returns a refusal if the peer has seen writes of this member that this
-   * directory lacks. A peer of a release without watermarks sends none (`lastSeen`), and is sent none.
+   * Checks an otherwise acceptable handshake. `lastSeen` is the latest watermark that the peer has from this member.
+   * Returns a refusal if that shows writes which this directory lacks.
    */
   greeted({ from, lastSeen }: Hello): Refusal | undefined {
     const { options, engine } = this.core
     this.reportedPositions.delete(from)
+    // The peer runs a release without watermarks, so it is not sent any either.
     if (lastSeen === undefined) return undefined
 
     if (!this.witnesses.has(from) && !isBeyond(lastSeen, this.current)) {
@@ -163,32 +180,35 @@ export class Watermarks {
       return undefined
     }
 
-    // In a Byzantine cluster, one peer's word is not enough. Its connection is refused either way.
+    // The connection is refused in any case. But in a Byzantine cluster, a peer may lie, so the member believes that it
+    // was reverted only once enough witnesses agree.
     const evidence = `member ${from} has seen later writes of this member`
     this.witnesses.set(from, lastSeen.epoch)
-    if (believes(engine, this.witnesses.keys())) this.revert(Math.max(...this.witnesses.values()), evidence)
+    if (believes(engine, this.witnesses.keys()))
+      this.recordRevertAndHalt(Math.max(...this.witnesses.values()), evidence)
 
     return { code: 'busy', message: `member ${options.self} runs on an older copy of its data directory: ${evidence}` }
   }
 
   /**
-   * Called for each decided command. This member's own commands reveal a revert that no peer has noticed, as when they
-   * run an earlier release.
+   * Called for each decided command. If a new entry has a command from this member, with a sequence number that this
+   * directory has never used, it comes from a forgotten run. That reveals a revert even if the peers keep no
+   * watermarks.
    */
   decided(index: Index, { origin, sequence }: Command): void {
     const { options, sequences } = this.core
-    if (origin !== options.self || index <= this.restoredIndex || !sequences.isForeign(sequence)) return
+    if (origin !== options.self || index <= this.lastIndexAtStart || !sequences.isForeign(sequence)) return
 
-    this.revert(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
+    this.recordRevertAndHalt(epochOf(sequence), `log entry ${index} comes from a later run of this member`)
   }
 
-  /** Records that the directory is an older copy of one that reached `epoch`, and then halts the member. */
-  private revert(epoch: number, evidence: string): void {
+  /** Records in the file that the directory is an older copy of one that reached `epoch`. Then halts the member. */
+  private recordRevertAndHalt(epoch: number, evidence: string): void {
     if (this.isReverted || this.core.state.isHalted) return
 
     this.isReverted = true
     this.parts.reverted()
-    this.settledEpoch = Math.min(epoch, this.run.epoch + skippedEpochsMax)
+    this.settledEpoch = Math.min(epoch, this.thisRun.epoch + skippedEpochsMax)
 
     const message =
       `the data directory is an older copy, as after a virtual machine or a volume was reverted: ${evidence}. ` +
@@ -202,6 +222,7 @@ export class Watermarks {
     if (options.acceptRevertedMajority === true) return `${restart}, and keep all voters running`
 
     const repair = `${restart}. Its peers can repair it only if a quorum of them is intact`
+    // Not every engine can recover after a majority was reverted.
     if (engine.setRecovery === undefined) return repair
     return (
       `${repair}. If most volumes were restored, start every voter with --accept-reverted-majority ` +
@@ -213,7 +234,7 @@ export class Watermarks {
 
   /** Returns the peer's latest watermark, which this member repeats in its handshake with that peer. */
   lastSeen(peer: NodeId): Watermark {
-    return this.peers.get(peer) ?? noWatermark
+    return this.peerWatermarks.get(peer) ?? noWatermark
   }
 
   /** Remembers a peer's watermark if it is later than the known one. */
@@ -225,11 +246,15 @@ export class Watermarks {
     const hasAdvanced = watermark.run === known.run && watermark.position > known.position
     if (!isNewRun && !hasAdvanced) return
 
-    this.peers.set(from, watermark)
+    this.peerWatermarks.set(from, watermark)
+    // A new run is saved soon. Mere progress can wait for the next regular save.
     this.saveLater(isNewRun ? reportInterval : saveInterval)
   }
 
-  /** The peer has probably stopped, so its watermark is final. It may come back as an earlier release. */
+  /**
+   * The peer has probably stopped, so its last watermark is worth saving soon. It gets no more reports until its next
+   * handshake, because it may come back with a release that does not know them.
+   */
   disconnected(peer: NodeId): void {
     if (this.reportedPositions.delete(peer)) this.saveLater(reportInterval)
   }
@@ -245,33 +270,43 @@ export class Watermarks {
     timers.ensureWithin('save-watermarks', Math.max(delay, syncsBetweenSaves * syncTimes.own.usual))
   }
 
-  /** Calls `done` once the file is durable, or could not be written for lack of space or file descriptors. */
+  /**
+   * Calls `done` once the file is durable, or once the write has failed for lack of space or file descriptors. By
+   * default, it then reports the watermark, because the first report of a run waits for a save.
+   */
   save(done: () => void = () => this.report()): void {
-    this.waiting.push(done)
+    this.saveCallbacks.push(done)
     if (!this.isSaving) this.write()
   }
 
   private write(): void {
-    const { core, current, waiting } = this
-    this.waiting = []
+    const { core, current, saveCallbacks } = this
+    this.saveCallbacks = []
     this.isSaving = true
     core.timers.clear('save-watermarks')
 
     this.directory.writeWatermarks(current, (error) => {
       this.isSaving = false
-      if (error === undefined) {
-        this.saved = current
-      } else if (error.lacks === undefined) {
+
+      // A lack of space or file descriptors may pass. Any other error halts the member.
+      if (error !== undefined && error.lacks === undefined) {
         core.diskFailed(error)
         return
-      } else {
-        if (!this.isFailing) core.ports.log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
-        this.saveLater()
       }
-      this.isFailing = error !== undefined
 
-      if (this.waiting.length > 0) this.write()
-      for (const done of waiting) done()
+      if (error === undefined) this.saved = current
+      else this.retrySaveLater(error)
+      this.hasLastSaveFailed = error !== undefined
+
+      // Saves that were requested during this write need another one.
+      if (this.saveCallbacks.length > 0) this.write()
+      for (const done of saveCallbacks) done()
     })
+  }
+
+  private retrySaveLater(error: DiskError): void {
+    const { log } = this.core.ports
+    if (!this.hasLastSaveFailed) log.warn(`cannot save the watermarks (no ${error.lacks} available): will retry`)
+    this.saveLater()
   }
 }

@@ -1,15 +1,15 @@
 /**
- * The vocabulary of cluster health. Each member is in one condition, which `Health` determines in a check once per
- * election timeout.
+ * The vocabulary of cluster health. Each member is in one condition, which is checked once per election timeout.
  */
 import type { Index, Membership, NodeId } from '../../core/index.ts'
 
 /**
- * A wait becomes a problem after this many checks. Counting checks lets a pause of the whole process count only once.
+ * A member that waits for something, such as its disk or a peer, has a problem after this many checks without progress.
+ * Checks are counted instead of time, so that a long pause of the whole process counts as only one.
  */
 export const checksMax = 3
 
-/** The conditions that a member reports about itself. A frame encodes each as its position in this list. */
+/** The conditions that a member can report about itself. A report encodes each as its position, so keep the order. */
 export const reportedConditions = [
   'healthy',
   'disk-full',
@@ -24,12 +24,15 @@ export const reportedConditions = [
 export type ReportedCondition = (typeof reportedConditions)[number]
 
 /**
- * A member's health. The last three are what others conclude about it. `unknown` is a connected member whose release
- * predates health reports.
+ * A member's health. Besides what it reports itself, there are three conditions that only others can conclude:
+ * `unreachable`, `partitioned`, and `unknown` for a connected member whose release is too old to send health reports.
  */
 export type Condition = ReportedCondition | 'unreachable' | 'partitioned' | 'unknown'
 
-/** `votes` says whether the member still helps to commit entries. `text` follows the member's name in messages. */
+/**
+ * What each condition means. `votes` is true if a member in that condition still helps to commit entries. `text`
+ * completes a message that begins with the member's name, as in "m1 is unreachable".
+ */
 export const conditions: Readonly<Record<Condition, { readonly votes: boolean; readonly text: string }>> = {
   healthy: { votes: true, text: 'is healthy' },
   unknown: { votes: true, text: 'runs a release that does not report its health' },
@@ -45,7 +48,9 @@ export const conditions: Readonly<Record<Condition, { readonly votes: boolean; r
   stopping: { votes: false, text: 'is stopping' },
 }
 
-/** A member of an earlier release counts as healthy, so that a cluster can be operated during an upgrade. */
+/**
+ * A member whose release sends no health reports counts as healthy, so that a cluster stays operable during an upgrade.
+ */
 export function isHealthy(condition: Condition): boolean {
   return condition === 'healthy' || condition === 'unknown'
 }
@@ -54,9 +59,11 @@ export function isHealthy(condition: Condition): boolean {
 export interface MemberHealth {
   readonly id: NodeId
   readonly condition: Condition
+  /** The index of the last entry that it has applied. */
   readonly applied?: Index | undefined
   /** The number of committed entries that it has not applied. */
   readonly lag?: number | undefined
+  /** The size of its data. */
   readonly sizeBytes?: number | undefined
 }
 
@@ -68,8 +75,11 @@ export interface ClusterHealth {
 }
 
 /**
- * Returns how many more voters satisfy `counts` than a quorum needs. The result is negative if they are too few. In
- * joint consensus, the old and the new voters each need a quorum.
+ * Returns by how many the voters that pass the test `counts` exceed a quorum. With 4 such voters out of 5, and a quorum
+ * of 3, the result is 1. It is negative if they are too few.
+ *
+ * During a membership change, `outgoing` has the old voters. Both groups then need a quorum, so the lower result
+ * counts.
  */
 export function spareVoters(
   { voters, outgoing }: Pick<Membership, 'voters' | 'outgoing'>,

@@ -24,44 +24,45 @@ type Core = Pick<
   | 'syncTimes'
 >
 
+/** `candidacy` returns what this member says about itself as a possible leader. */
 type Parts = OwnFacts & { candidacy(): Candidacy }
 
-/** The survey ID of an ordinary periodic query. Unlike a real survey, it makes the peer write nothing. */
-const routine = 0
+/** A query carries a survey ID. This ID marks a routine query, which is not part of any survey. */
+const routineQuery = 0
 
 /**
  * Tracks the condition of every member, and the number of failures that the cluster tolerates. Leadership transfers,
  * membership changes and the host's health endpoints rely on it.
  *
- * Once per election timeout, a member checks itself and asks its peers for their reports. It also reports each change
- * of its condition at once. A survey is a stricter query with an ID: the peer syncs a journal record before it
- * responds, which proves that its disk worked after the question was asked.
+ * Members exchange health reports in three ways:
+ *
+ * - Once per election timeout, a member checks itself, and sends each peer a routine query for its report.
+ * - When its own condition changes, it reports that at once, without being asked.
+ * - Before a risky step, it can start a _survey_. That is a query with an ID, for which the peer first syncs a journal
+ *   record. The response proves that the peer's disk worked after the question was asked.
  */
 export class Health {
   readonly own: OwnHealth
   readonly peers: PeerHealth
+  /** Each peer's track record as a possible leader. */
   readonly candidates: Candidates = new Candidates()
   /**
-   * Whether members exchange health reports. That needs the handshake of `MemberOptions.watermarks`. Without it, no
-   * timer runs, and every peer is `unknown`.
+   * Whether members exchange health reports, which they do if the option `watermarks` is on. If they do not, the host
+   * program calls `check` instead of a timer, and the condition of a peer is `unknown`.
    */
   readonly isShared: boolean
-  /**
-   * Increases whenever a peer's condition may have changed, so that an observer need not compute `view` in each tick.
-   */
+  /** Increases whenever a peer's condition may have changed. An observer needs to call `view` again only then. */
   revision = 0
   private readonly core: Core
   private readonly parts: Parts
-  /** The latest survey to which each member has responded. */
-  private readonly surveyed = new Map<NodeId, number>()
-  /** The members whose survey waits for this member's disk. */
-  private readonly surveyors = new Set<NodeId>()
+  /** For each member, the ID of the latest survey that it has answered. Later surveys have higher IDs. */
+  private readonly lastAnsweredSurvey = new Map<NodeId, number>()
+  /** The members that have sent a survey, and whose response is waiting for this member's disk. */
+  private readonly waitingForSync = new Set<NodeId>()
   /** The highest index that was known to be committed at the last check. */
   private committedAtCheck: Index = 0
-  /** The condition that was last sent to all peers. */
-  private announced: ReportedCondition = 'healthy'
-  /** The problem that was last logged. */
-  private logged: string | undefined
+  private lastAnnouncedCondition: ReportedCondition = 'healthy'
+  private lastLoggedProblem: string | undefined
 
   constructor(core: Core, parts: Parts) {
     this.core = core
@@ -81,8 +82,10 @@ export class Health {
   conditionOf(id: NodeId): Condition {
     if (id === this.core.options.self) return this.condition
 
+    // Even without health reports, a peer says when its disk is full.
     if (!this.isShared) return this.peers.isFull(id) ? 'disk-full' : 'unknown'
 
+    // The leader's report can say more about a peer than this member knows. A Byzantine leader could lie in it.
     const { engine, status } = this.core
     const trustedLeader = engine.faultModel.isByzantine ? undefined : status.leader
     return this.peers.conditionOf(id, trustedLeader)
@@ -118,50 +121,61 @@ export class Health {
       }
     })
 
+    return { tolerance: this.tolerance(conditionOf), members }
+  }
+
+  /** Returns how many more voters can fail before writes stop. If negative, that many are missing from a quorum. */
+  private tolerance(conditionOf: (id: NodeId) => Condition): number {
+    const { status } = this.core
     const spareHealthy = this.spare(status.membership, (id) => isHealthy(conditionOf(id)))
     const spareVoting = this.spare(status.membership, (id) => conditions[conditionOf(id)].votes)
-    // An unhealthy member that still votes keeps the cluster working, but is not relied on after another failure.
+    // Some unhealthy voters, such as lagging ones, still vote. They keep the cluster working, so they can bring the
+    // tolerance up to 0. But they are not relied on to survive another failure, so they cannot raise it above that.
     const tolerance = Math.max(spareHealthy, Math.min(0, spareVoting))
 
     // Voters that are cut off from the leader look healthy to each other, although none of them receives its entries.
     const isLeaderless = status.leader === undefined && this.own.isQuorumLost
-    return { tolerance: isLeaderless ? Math.min(0, tolerance) : tolerance, members }
+    return isLeaderless ? Math.min(0, tolerance) : tolerance
   }
 
-  /** Returns how many more voters satisfy `counts` than a quorum needs. */
+  /** Returns by how many the voters that pass the test `counts` exceed a quorum. It is negative if they are too few. */
   spare(membership: Pick<Membership, 'voters' | 'outgoing'>, counts: (id: NodeId) => boolean): number {
     return spareVoters(membership, this.core.engine.faultModel.quorum, counts)
   }
 
   /**
-   * Returns the healthy voters that must not count towards the tolerance: if two voters cannot reach each other, only
-   * one of them counts. The list is empty in a Byzantine cluster, where a faulty member could use this against another.
+   * Two healthy voters that cannot reach each other are not worth two. This picks a group of healthy voters that all
+   * reach each other, and returns the rest. In a Byzantine cluster it returns nobody, because a faulty member could
+   * claim that an honest one is out of reach.
    */
   private partitionedVoters(): readonly NodeId[] {
     const { membership, leader } = this.core.status
     if (this.core.engine.faultModel.isByzantine) return []
 
     const healthy = [...membership.voters, ...membership.outgoing].filter((id) => isHealthy(this.conditionOf(id)))
-    const counted = healthy.filter((id) => id === leader)
-
-    // The best connected voters come first, so that one badly connected voter does not discount all the others.
-    const reach = (id: NodeId): number => this.peers.reachableFrom(id, healthy).length
-    for (const id of healthy.toSorted((a, b) => reach(b) - reach(a))) {
-      const isCutOff = counted.some((other) => this.peers.arePartitioned(id, other))
-      if (!isCutOff) counted.push(id)
+    // The group starts with the leader. The best connected voters join next, so that one badly connected voter cannot
+    // keep all the others out.
+    const group = healthy.filter((id) => id === leader)
+    const reachableCount = (id: NodeId): number => this.peers.reachableFrom(id, healthy).length
+    for (const id of healthy.toSorted((a, b) => reachableCount(b) - reachableCount(a))) {
+      const isCutOff = group.some((other) => this.peers.arePartitioned(id, other))
+      if (!isCutOff) group.push(id)
     }
 
-    return healthy.filter((id) => !counted.includes(id))
+    return healthy.filter((id) => !group.includes(id))
   }
 
-  /** Whether a new proposal could be stored, here and on a quorum. It is checked for every operation. */
+  /**
+   * Whether there is disk space for a new write. A follower considers only its own disk, and a leader also needs a
+   * quorum with space. This runs for every write, so the quorum is counted only if some peer's disk is full.
+   */
   get hasSpace(): boolean {
     const { status } = this.core
     if (!this.parts.space.hasSpaceHere) return false
     return !this.peers.isAnyFull || !status.leading || this.hasQuorumWithSpace(status.membership)
   }
 
-  /** Whether the voters that have not reported a full disk form a quorum, not counting `without`. */
+  /** Whether the voters that have not reported a full disk form a quorum. The voter `without` is left out. */
   hasQuorumWithSpace(membership: Membership, without?: NodeId): boolean {
     if (membership.voters.length === 0) return true
 
@@ -170,16 +184,17 @@ export class Health {
 
   // Checks and reports
 
-  /** Called when the links open, and again when the engine starts. */
+  /** Starts the periodic checks. Called when the links open, and again when the engine starts. */
   begin(): void {
     if (this.isShared) this.check()
   }
 
-  /** Runs once per election timeout. */
+  /** Checks this member, and queries its peers. Runs once per election timeout. */
   check(): void {
     const { timers, options, engine, status } = this.core
     this.revision++
     this.own.check()
+    // The probe asks the leader to confirm a read. The next check sees whether a response came.
     if (this.isShared || this.parts.space.hasSpaceHere) this.parts.reads.probe()
     this.logProblem()
     if (!this.isShared) return
@@ -187,8 +202,9 @@ export class Health {
     timers.set('health', options.electionTimeout)
     this.committedAtCheck = this.own.committed
 
-    // Whether every working peer sends messages to this engine. Peers respond to a leader's heartbeats, and they
-    // campaign if there is no leader.
+    // A peer of an earlier release answers no query, so it is judged by its consensus messages. Those can be expected
+    // only if this member leads, because peers respond to heartbeats, or if there is no leader, because peers then
+    // campaign.
     const engineHearsAll = !engine.faultModel.isByzantine && (status.leading || status.leader === undefined)
     this.peers.check(this.others, engineHearsAll)
     this.candidates.check(this.others, (id) => this.conditionOf(id) === 'healthy')
@@ -198,8 +214,9 @@ export class Health {
   }
 
   /**
-   * Tells `SyncTimes` which members cannot be part of a quorum. A voter whose disk hangs is not among them: it is the
-   * slowest of a quorum that needs it.
+   * Tells `syncTimes`, which computes how long a quorum needs to sync, which members cannot be part of a quorum. A
+   * voter whose disk hangs stays in the calculation. If the quorum needs that voter, its slowness is exactly what
+   * matters.
    */
   private updateAbsent(): void {
     this.core.syncTimes.absent = this.others.filter((id) => {
@@ -218,64 +235,73 @@ export class Health {
     this.core.transmit(to, { type: 'syncTime', current: Math.round(current), usual: Math.round(usual) })
   }
 
-  /** Called at the end of each tick. Reports this member's condition to all peers if it has changed. */
+  /** Reports this member's condition to all peers if it has changed. Called after each turn of the event loop. */
   announce(): void {
     const { condition } = this.own
-    if (condition === this.announced || !this.isShared) return
+    if (condition === this.lastAnnouncedCondition || !this.isShared) return
 
-    this.announced = condition
+    this.lastAnnouncedCondition = condition
     this.reportToAll()
   }
 
+  /** Sends every peer a report that it has not asked for. */
   reportToAll(): void {
-    for (const id of this.others) this.report(id, undefined)
+    const survey = undefined
+    for (const id of this.others) this.sendReport(id, survey)
   }
 
-  /** Asks a member for its report. In a `survey`, which needs a new sequence number, it first syncs its disk. */
-  ask(id: NodeId, survey: number = routine): void {
+  /** Asks a member for its report. To make the query part of a survey, pass a new sequence number as `survey`. */
+  ask(id: NodeId, survey: number = routineQuery): void {
     const { options, state } = this.core
     if (!this.isShared || !state.runsEngine) return
     if (id === options.self) this.handleQuery(id, survey)
     else this.core.transmit(id, { type: 'healthQuery', survey })
   }
 
-  /** Whether a response to this survey may still come. None comes from a disconnected member, or an earlier release. */
+  /** Whether this member has yet to answer the survey, and can. A disconnected member or an earlier release cannot. */
   awaits(id: NodeId, survey: number): boolean {
-    const responds = id === this.core.options.self || this.peers.exchangesReports(id)
-    return responds && (this.surveyed.get(id) ?? routine) < survey
+    const canRespond = id === this.core.options.self || this.peers.exchangesReports(id)
+    return canRespond && (this.lastAnsweredSurvey.get(id) ?? routineQuery) < survey
   }
 
   /**
-   * Responds to a periodic query at once, and to a survey only after a sync. A member whose condition keeps it from
-   * voting responds to a survey at once too, because it has nothing to prove.
+   * Responds to a routine query at once, and to a survey only after a sync. If this member's condition already keeps it
+   * from voting, it has nothing to prove, and responds to a survey at once too.
    */
   handleQuery(from: NodeId, survey: number): void {
-    if (survey === routine || !conditions[this.condition].votes) {
-      this.report(from, survey)
-      // A peer that has just come back need not wait for the next check.
+    if (survey === routineQuery || !conditions[this.condition].votes) {
+      this.sendReport(from, survey)
+      // If the sender was thought to be unreachable, it is evidently back. Ask it now instead of at the next check.
       if (this.conditionOf(from) === 'unreachable') this.ask(from)
-    } else if (!this.surveyors.has(from)) {
-      this.surveyors.add(from)
-      // The record changes nothing. It shows whether the disk still works.
-      const { effects, engine } = this.core
-      effects.persist(engine.mark?.() ?? engine.checkpoint())
-      effects.onceDurable(() => {
-        this.surveyors.delete(from)
-        this.report(from, survey)
-      })
+    } else if (!this.waitingForSync.has(from)) {
+      this.syncAndRespond(from, survey)
     }
   }
 
+  /**
+   * Writes a journal record that changes nothing, only to prove that the disk still works. Responds once it is synced.
+   */
+  private syncAndRespond(to: NodeId, survey: number): void {
+    const { effects, engine } = this.core
+    this.waitingForSync.add(to)
+    effects.persist(engine.mark?.() ?? engine.checkpoint())
+    effects.onceDurable(() => {
+      this.waitingForSync.delete(to)
+      this.sendReport(to, survey)
+    })
+  }
+
   handleReport(from: NodeId, report: HealthReport): void {
-    const { survey = routine } = report
-    // After a revert, a late report for the forgotten run may have a higher number than the surveys of this one.
-    if (survey !== routine && !this.core.sequences.isForeign(survey)) this.surveyed.set(from, survey)
+    const { survey = routineQuery } = report
+    // Ignore a survey ID that this member has not issued (`isForeign`). If its directory was replaced by an older copy,
+    // a late response to the forgotten process could have a higher ID, and would seem to answer all current surveys.
+    if (survey !== routineQuery && !this.core.sequences.isForeign(survey)) this.lastAnsweredSurvey.set(from, survey)
 
     this.peers.reported(from, report, this.committedAtCheck)
     this.revision++
     this.updateAbsent()
 
-    // A Byzantine member could claim any priority.
+    // Leader priorities are not used in a Byzantine cluster, where a member could claim any priority.
     if (this.core.engine.faultModel.isByzantine) return
 
     const candidate = this.candidates.of(from)
@@ -283,19 +309,20 @@ export class Health {
     if (report.condition !== 'healthy') candidate.restartProbation()
   }
 
-  /** It schedules a flush, because a handover or a survey may be waiting for this peer. */
+  /** Forgets what the peer has reported. */
   disconnected(id: NodeId): void {
     this.peers.disconnected(id)
     this.revision++
-    this.surveyed.delete(id)
+    this.lastAnsweredSurvey.delete(id)
     this.core.syncTimes.disconnected(id)
     this.updateAbsent()
     this.candidates.of(id).restartProbation()
+    // A leadership transfer or a survey may be waiting for this peer. They notice its absence in the next flush.
     if (this.isShared) this.core.scheduleFlush()
   }
 
   /** Sends this member's report. `survey` is the ID of the query that it answers, or undefined if nobody has asked. */
-  private report(to: NodeId, survey: number | undefined): void {
+  private sendReport(to: NodeId, survey: number | undefined): void {
     const { state, options } = this.core
     const silent = this.others.filter((id) => this.peers.isSilent(id))
     const sizeBytes = this.core.hooks.sizeBytes?.()
@@ -307,7 +334,8 @@ export class Health {
       return
     }
 
-    // The link may have dropped the last change, but a disk that has never been slow has nothing to correct.
+    // Repeat the sync time, in case the message with its last change was lost. That is needless if it has always been
+    // 0.
     if (this.core.syncTimes.hasBeenSlow) this.sendSyncTime(to)
     this.core.transmit(to, { type: 'healthReport', report })
   }
@@ -319,11 +347,11 @@ export class Health {
   private logProblem(): void {
     const { problem } = this.own
     const { ports, status } = this.core
-    if (problem === this.logged) return
+    if (problem === this.lastLoggedProblem) return
     // Without a leader, the absence of a problem does not show that the member has recovered.
     if (problem === undefined && status.leader === undefined) return
 
-    this.logged = problem
+    this.lastLoggedProblem = problem
     if (problem === undefined) ports.log.info('this member is healthy again')
     else ports.log.warn(`this member cannot apply new entries: ${problem}`)
   }

@@ -7,6 +7,7 @@ type Core = Pick<MemberCore, 'state' | 'status' | 'hooks' | 'options' | 'syncTim
 
 /** What a member's other parts know about its health. */
 export interface OwnFacts {
+  /** `confirmations` has how many read indexes the leader has confirmed, and the highest of them. */
   readonly reads: Pick<Reads<never>, 'probe' | 'confirmations'>
   readonly space: { readonly hasSpaceHere: boolean }
   /** Returns the number of durable records while the journal waits for the disk, and undefined while it is idle. */
@@ -22,94 +23,99 @@ const problems = {
   lagging: 'this member is behind the leader and not catching up',
 } as const
 
-/** A member is far behind if it has not applied what was committed this many checks ago. */
+/** A member is far behind if it has not yet applied what was already committed this many checks ago. */
 const checksBehindMax = 6
 
-/** A record, and a read index that depends on it, may have to wait for a sync in progress and for the next. */
+/** A record may have to wait for the sync in progress, and then for its own. So may a read index that depends on it. */
 const waitSyncsMax = 2
 
-/** Counts the consecutive checks at which a member waited for something that did not advance. */
-class Wait {
-  private position: number | undefined
-  private checks = 0
+/**
+ * Detects that the member is stuck waiting for something. The caller describes the wait by a `progress` counter, which
+ * changes whenever anything advances. It passes undefined if the member is not waiting at all.
+ */
+class StallDetector {
+  private lastProgress: number | undefined
+  private checksWithoutProgress = 0
   private limit = checksMax
 
-  /**
-   * `position` is a counter that advances with any progress, or undefined if the member is not waiting. Slow disks
-   * explain `extraChecks` of the wait.
-   */
-  check(position: number | undefined, extraChecks: number): void {
-    this.checks = position !== undefined && position === this.position ? this.checks + 1 : 0
-    this.position = position
+  /** Records one check. `extraChecks` raises the limit, because slow disks explain that much of the wait. */
+  check(progress: number | undefined, extraChecks: number): void {
+    const isStalled = progress !== undefined && progress === this.lastProgress
+    this.checksWithoutProgress = isStalled ? this.checksWithoutProgress + 1 : 0
+    this.lastProgress = progress
     this.limit = checksMax + extraChecks
   }
 
-  /** Whether the wait has reached its limit, and nothing has advanced since the last check either. */
-  isStuckAt(position: number | undefined): boolean {
-    return this.checks >= this.limit && position === this.position
+  /** Whether the wait had reached its limit at the last check, and nothing has advanced since. */
+  isStuckAt(progress: number | undefined): boolean {
+    return this.checksWithoutProgress >= this.limit && progress === this.lastProgress
   }
 }
 
 /**
- * Computes this member's own condition. Heartbeats prove nothing: they also arrive if its disk is full or hangs, or if
- * its own messages are lost. It therefore relies on the read indexes that `Health` requests at each check. A read index
- * is the leader's commit index, confirmed by a quorum, and obtaining one writes nothing.
+ * Computes this member's own condition.
  *
- * Four waits are watched. Each becomes a problem if it makes no progress for `checksMax` checks.
+ * Receiving heartbeats does not prove that a member works: they also arrive if its disk hangs, or if its own messages
+ * are lost. So at each check, the member asks the leader for a _read index_, which is the commit index as confirmed by
+ * a quorum. A response proves that messages get through in both directions, and shows how far the member should have
+ * applied the log. It costs no write.
  */
 export class OwnHealth {
   private readonly core: Core
   private readonly facts: OwnFacts
-  /** For the journal's sync. */
-  private readonly disk = new Wait()
-  /** For a read index, while a leader is known. */
-  private readonly leader = new Wait()
-  /** For a read index, with or without a leader. */
-  private readonly quorum = new Wait()
-  /** For the state machine to apply the next committed entry. */
-  private readonly entries = new Wait()
-  /** The indexes at the latest checks, oldest first. */
+  /** Watches whether the journal's syncs complete. */
+  private readonly diskWait = new StallDetector()
+  /** Watches whether read indexes arrive, but only while a leader is known. */
+  private readonly leaderWait = new StallDetector()
+  /** Watches whether read indexes arrive, whether or not a leader is known. */
+  private readonly quorumWait = new StallDetector()
+  /** Watches whether the state machine applies the committed entries. */
+  private readonly applyWait = new StallDetector()
+  /** The applied and the committed index at each of the latest checks, oldest first. */
   private samples: { readonly applied: Index; readonly committed: Index }[] = []
-  /** The member is lagging until it has applied this index. */
-  private overdue: Index = 0
+  /** The member counts as lagging until it has applied this index. */
+  private catchUpIndex: Index = 0
 
   constructor(core: Core, facts: OwnFacts) {
     this.core = core
     this.facts = facts
   }
 
-  /** It is `healthy` again as soon as the cause is gone. Conditions in which a member does not vote come first. */
+  /**
+   * The most serious condition that applies. Those in which the member cannot help to commit entries come first. The
+   * result is `healthy` again as soon as the cause is gone, without waiting for a check.
+   */
   get condition(): ReportedCondition {
-    const { obstacle, core } = this
-    if (obstacle === 'disk-full' || obstacle === 'disk-stalled') return obstacle
+    const { problemName, core } = this
+    if (problemName === 'disk-full' || problemName === 'disk-stalled') return problemName
     if (core.state.lifecycle.type === 'stopping') return 'stopping'
     if (core.status.repairing) return 'repairing'
     if (core.hooks.isDiverged?.() === true) return 'diverged'
-    return obstacle ?? 'healthy'
+    return problemName ?? 'healthy'
   }
 
-  /** Why this member cannot apply new entries. */
+  /** Why this member cannot apply new entries, as text for an operator. */
   get problem(): string | undefined {
-    const { obstacle } = this
-    return obstacle === undefined ? undefined : problems[obstacle]
+    const { problemName } = this
+    return problemName === undefined ? undefined : problems[problemName]
   }
 
-  /** The most serious reason why this member cannot apply new entries, if there is one. */
-  private get obstacle(): keyof typeof problems | undefined {
+  /** The most serious of the `problems` that this member has, if any. */
+  private get problemName(): keyof typeof problems | undefined {
     const { stage, applied } = this.core.state
     if (!this.facts.space.hasSpaceHere) return 'disk-full'
-    if (this.disk.isStuckAt(this.facts.syncingAfter())) return 'disk-stalled'
-    if (this.leader.isStuckAt(this.responsePosition)) return 'isolated'
-    if (this.entries.isStuckAt(this.entryPosition)) return stage.type === 'blocked' ? 'blocked' : 'lagging'
-    return applied < this.overdue ? 'lagging' : undefined
+    if (this.diskWait.isStuckAt(this.facts.syncingAfter())) return 'disk-stalled'
+    if (this.leaderWait.isStuckAt(this.leaderProgress)) return 'isolated'
+    if (this.applyWait.isStuckAt(this.applyProgress)) return stage.type === 'blocked' ? 'blocked' : 'lagging'
+    return applied < this.catchUpIndex ? 'lagging' : undefined
   }
 
-  /** Whether no quorum has confirmed a read index for three checks, with or without a leader. */
+  /** Whether no read index has arrived for several checks, with or without a leader. */
   get isQuorumLost(): boolean {
-    return this.quorum.isStuckAt(this.facts.reads.confirmations.count)
+    return this.quorumWait.isStuckAt(this.facts.reads.confirmations.count)
   }
 
-  /** The highest index that this member knows to be committed. */
+  /** The highest index that this member knows to be committed, from a read index or from its own log. */
   get committed(): Index {
     return Math.max(this.facts.reads.confirmations.index, this.core.status.decided)
   }
@@ -118,30 +124,34 @@ export class OwnHealth {
   check(): void {
     const { facts } = this
     const { syncTimes, options } = this.core
-    // A member that is as slow as a quorum serves as well as any. Its clients would gain nothing by moving.
+    // If a whole quorum has slow disks, every member waits that long, and clients would gain nothing by moving to
+    // another. So that part of a wait does not count.
     const extraChecks = Math.floor((waitSyncsMax * syncTimes.usualOfQuorum) / options.electionTimeout)
 
-    this.disk.check(facts.syncingAfter(), extraChecks)
-    this.quorum.check(facts.reads.confirmations.count, extraChecks)
-    // An election does not restart this count: only a response shows that this member's messages arrive.
-    if (this.core.status.leader !== undefined) this.leader.check(this.responsePosition, extraChecks)
-    this.entries.check(this.entryPosition, extraChecks)
+    this.diskWait.check(facts.syncingAfter(), extraChecks)
+    this.quorumWait.check(facts.reads.confirmations.count, extraChecks)
+    // During an election, this count is paused and not reset. Only a response shows that this member's messages arrive.
+    if (this.core.status.leader !== undefined) this.leaderWait.check(this.leaderProgress, extraChecks)
+    this.applyWait.check(this.applyProgress, extraChecks)
     this.checkLag(this.core.state.applied, this.committed)
   }
 
   /**
-   * A member starts to lag when it is far behind and has lost ground. It stops only once it is no longer far behind.
+   * Detects a member that does apply entries, but too slowly. It begins to count as lagging when it is far behind and
+   * its lag has grown. It then stays so, even while its lag shrinks, until it is no longer far behind.
    */
   private checkLag(applied: Index, committed: Index): void {
-    // One long entry or installation counts as a single check. A series of them is a backlog.
+    // One long entry or snapshot is no sign of lag, so it counts as a single check. A series of them does add up.
     if (this.isBusy && applied === this.samples.at(-1)?.applied) return
 
+    // Keep the new sample and the `checksBehindMax` before it. Nothing is concluded until there are that many.
     this.samples = [...this.samples.slice(-checksBehindMax), { applied, committed }]
     const oldest = this.samples.at(-1 - checksBehindMax)
     if (oldest === undefined) return
 
     const hasLagGrown = committed - applied > oldest.committed - oldest.applied
-    if (hasLagGrown || applied < this.overdue) this.overdue = oldest.committed
+    const isAlreadyLagging = applied < this.catchUpIndex
+    if (hasLagGrown || isAlreadyLagging) this.catchUpIndex = oldest.committed
   }
 
   /** Whether the state machine is making progress that does not show in its applied index. */
@@ -160,17 +170,17 @@ export class OwnHealth {
   }
 
   /**
-   * The number of read indexes that the leader has confirmed, or undefined if the member is not waiting for one. A
-   * missing leader is no such wait: the engine's status reports that.
+   * The number of read indexes that have arrived. It is undefined without a leader, and while the disk is full, because
+   * those problems are reported in their own right.
    */
-  private get responsePosition(): number | undefined {
+  private get leaderProgress(): number | undefined {
     const { facts } = this
     if (this.core.status.leader === undefined || !facts.space.hasSpaceHere) return undefined
     return facts.reads.confirmations.count
   }
 
-  /** The applied index, or undefined if the state machine has nothing to apply or is in the middle of its work. */
-  private get entryPosition(): Index | undefined {
+  /** The applied index. It is undefined if the state machine has nothing to apply, or is visibly busy. */
+  private get applyProgress(): Index | undefined {
     const { applied } = this.core.state
     return applied < this.committed && !this.isBusy ? applied : undefined
   }

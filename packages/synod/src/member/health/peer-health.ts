@@ -3,20 +3,22 @@ import type { PeerLinks } from '../peer-links.ts'
 import { checksMax, type Condition } from './condition.ts'
 import type { HealthReport } from './report.ts'
 
-/** How long a `full` message is valid. The peer repeats it every second, and when it refuses entries. */
+/** How long a peer's `full` message is believed. The peer repeats it every second while its disk is full. */
 const fullValidFor: Milliseconds = 2000
 
 /**
- * Stores what this member has heard from its peers, and derives the condition of each for `Health`. A peer is silent
- * once it has left several queries in a row unanswered. A peer of an "earlier" release, one that predates health
- * reports, is judged by whether any message arrives from it.
+ * Stores what this member has heard from its peers, and derives the condition of each.
+ *
+ * At every check, the member asks each peer for a health report. A peer that leaves several queries in a row unanswered
+ * is called _silent_, and counts as unreachable. During an upgrade, a peer may run an `earlier` release, which knows no
+ * health reports. Such a peer is silent if no message at all arrives from it.
  */
 export class PeerHealth {
   private readonly clock: Clock
   private readonly links: Pick<PeerLinks<never>, 'releaseOf'>
+  /** Each peer's latest report. `lag` is the number of committed entries that the peer had not applied. */
   private readonly reports = new Map<NodeId, HealthReport & { readonly lag: number }>()
-  /** The checks since each peer's last response. Only a response shows that both directions work. */
-  private silence = new Map<NodeId, number>()
+  private checksSinceResponse = new Map<NodeId, number>()
   /** For each peer that has reported a full disk, when that report expires. */
   private readonly fullUntil = new Map<NodeId, Milliseconds>()
 
@@ -29,16 +31,19 @@ export class PeerHealth {
     this.reports.delete(id)
   }
 
-  /** `committed` is this member's commit index at its last query, so that the time in transit does not count as lag. */
+  /**
+   * Stores a peer's report. `committed` is this member's commit index from when it sent its last query. With the
+   * current index, the report's time in transit would look like lag.
+   */
   reported(id: NodeId, report: HealthReport, committed: Index): void {
     this.reports.set(id, { ...report, lag: Math.max(0, committed - report.applied) })
-    // Only the response to a query has a `survey`. An unsolicited report does not show that the peer hears this member.
-    if (report.survey !== undefined) this.silence.delete(id)
+    // Only a response proves that the link works in both directions. A report without a `survey` was sent unasked.
+    if (report.survey !== undefined) this.checksSinceResponse.delete(id)
   }
 
-  /** An earlier release responds to no query, so any message from it ends its silence. */
+  /** Called for every message from the peer. For an earlier release, any message counts as a response. */
   heard(id: NodeId): void {
-    if (this.links.releaseOf(id) === 'earlier') this.silence.delete(id)
+    if (this.links.releaseOf(id) === 'earlier') this.checksSinceResponse.delete(id)
   }
 
   /** Called for a `full` message, which every release sends when it refuses entries for lack of space. */
@@ -47,23 +52,26 @@ export class PeerHealth {
   }
 
   /**
-   * Called once per election timeout, before these peers are queried. `engineHearsAll` says that every working peer
-   * sends messages to this member's engine. Otherwise the silence of an earlier release means nothing.
+   * Counts one more check for each peer. Called once per election timeout, just before the peers are queried.
+   *
+   * `engineHearsAll` says that every working peer should be sending consensus messages to this member, as they do to a
+   * leader. If not, an earlier release has no reason to send anything, and its count starts over.
    */
   check(peers: readonly NodeId[], engineHearsAll: boolean): void {
     const expected = peers.filter((id) => engineHearsAll || this.links.releaseOf(id) !== 'earlier')
-    this.silence = new Map(expected.map((id) => [id, (this.silence.get(id) ?? 0) + 1]))
+    this.checksSinceResponse = new Map(expected.map((id) => [id, (this.checksSinceResponse.get(id) ?? 0) + 1]))
   }
 
+  /** Whether the peer is connected, and runs a release that knows health reports. */
   exchangesReports(id: NodeId): boolean {
     return this.links.releaseOf(id) === 'current'
   }
 
   isSilent(id: NodeId): boolean {
-    return (this.silence.get(id) ?? 0) > checksMax
+    return (this.checksSinceResponse.get(id) ?? 0) > checksMax
   }
 
-  /** Checked for every operation. */
+  /** This is asked for every write. Expired entries are deleted, so that the first line usually gives the answer. */
   get isAnyFull(): boolean {
     if (this.fullUntil.size === 0) return false
 
@@ -77,10 +85,14 @@ export class PeerHealth {
     return this.clock.now() < (this.fullUntil.get(id) ?? -Infinity)
   }
 
-  /** A follower hears nothing from another follower of an earlier release, so it relies on its leader's report. */
   conditionOf(id: NodeId, leader: NodeId | undefined): Condition {
-    if (this.links.releaseOf(id) !== 'earlier') return this.reportOf(id)?.condition ?? 'unreachable'
+    if (this.links.releaseOf(id) === 'earlier') return this.conditionOfEarlierRelease(id, leader)
+    return this.reportOf(id)?.condition ?? 'unreachable'
+  }
 
+  private conditionOfEarlierRelease(id: NodeId, leader: NodeId | undefined): Condition {
+    // Two followers exchange no consensus messages, so a follower relies on the list of silent peers in the leader's
+    // report.
     const isSilentAtLeader = leader !== undefined && this.reportOf(leader)?.silent.includes(id) === true
     if (this.isSilent(id) || isSilentAtLeader) return 'unreachable'
     return this.isFull(id) ? 'disk-full' : 'unknown'
@@ -96,7 +108,7 @@ export class PeerHealth {
     return members.filter((other) => !this.arePartitioned(id, other))
   }
 
-  /** Both must report the other as silent: one of them alone may not have noticed yet that the other is back. */
+  /** Whether both report the other as silent. One report is not enough: it may date from before the other came back. */
   arePartitioned(a: NodeId, b: NodeId): boolean {
     return this.reports.get(a)?.silent.includes(b) === true && this.reports.get(b)?.silent.includes(a) === true
   }

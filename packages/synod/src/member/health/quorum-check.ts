@@ -12,19 +12,27 @@ import type { Health } from './health.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'engine' | 'timers' | 'sequences' | 'syncTimes'>
 
+/** A round of health queries, for which each voter must sync its disk before it responds. */
+interface Survey {
+  readonly id: number
+  readonly deadline: Milliseconds
+  /** When to send the query again to the voters that have not responded. */
+  nextQueryAt: Milliseconds
+}
+
 /**
- * Checks that one membership change leaves a healthy quorum. A member may have died, or its disk may have begun to
- * hang, just before the request. A voter therefore counts only after it has responded to a survey that began
- * afterwards. A survey is a health query for which the voter must first sync its disk.
+ * Checks that a membership change would leave a healthy quorum. The leader creates one check for each change, and calls
+ * `advance` until it has a result.
  *
- * The leader's `MembershipChanges` creates one check for each change, and polls it before it appends the change.
+ * The voters' last health reports are not enough. A member may have died, or its disk may have begun to hang, just
+ * before the change was requested. A voter therefore counts only once it has responded to a new survey.
  */
 export class QuorumCheck {
   private readonly core: Core
   private readonly health: Health
   private readonly changes: readonly MembershipChange[]
-  /** It begins with the first call of `advance`. `askAt` is when the query is sent again. */
-  private survey: { readonly id: number; readonly deadline: Milliseconds; askAt: Milliseconds } | undefined
+  /** Undefined until the first call of `advance` that needs it. */
+  private survey: Survey | undefined
 
   constructor(core: Core, health: Health, changes: readonly MembershipChange[]) {
     this.core = core
@@ -32,84 +40,117 @@ export class QuorumCheck {
     this.changes = changes
   }
 
-  /** Called in each tick while it returns `waiting`. The result holds only for the current membership. */
+  /** Call this again for as long as it returns `waiting`. The result holds only for the current membership. */
   advance(): 'passed' | 'waiting' | ChangeRefused {
-    const { ports, options, status, timers, sequences } = this.core
+    const { status } = this.core
+    // The callback could object to promoting a learner. Here it never does, because only the resulting voters matter.
     const plan = planChanges(status.membership, this.changes, () => undefined)
-    // There is nothing to check if the members exchange no health reports, or if the change is impossible anyway. The
-    // engine then explains why.
+
+    // Nothing can be checked if the members exchange no health reports. And a change that is invalid anyway, which the
+    // plan shows by an error code, is left to the consensus engine to refuse.
     if (!this.health.isShared || 'code' in plan) return 'passed'
 
-    // Nor is there if the voters stay the same. A new member begins as a learner, which affects no quorum.
+    // Only a change of the voters affects the quorum. Adding a member does not, because it begins as a learner.
     const { voters } = plan.result
     if (voters.length === 0 || voters.join() === status.membership.voters.join()) return 'passed'
 
-    const now = ports.clock.now()
-    const responseTime = options.retry + 2 * this.health.longestRoundTrip
-    // The survey may use at most half of the change's own timeout (`patience`).
-    const timeout = Math.min(2 * options.electionTimeout + responseTime, options.changes.patience / 2)
+    return this.surveyVoters(voters)
+  }
 
-    // A voter may have to finish a sync before it begins the survey's.
-    const timeForDisks = 2 * this.core.syncTimes.ofQuorum
-    this.survey ??= { id: sequences.take(), deadline: now + timeout, askAt: now }
+  /** Starts or continues the survey of `voters`, which are the voters after the change. */
+  private surveyVoters(voters: readonly NodeId[]): 'passed' | 'waiting' | ChangeRefused {
+    const { ports, options, timers, sequences } = this.core
+    const now = ports.clock.now()
+    const timeout = this.surveyTimeout()
+    this.survey ??= { id: sequences.take(), deadline: now + timeout, nextQueryAt: now }
     const { survey } = this
+
+    // Slow disks get more time. A voter may have to finish one sync before it begins the one for the survey.
+    const timeForDisks = 2 * this.core.syncTimes.ofQuorum
     const deadline = survey.deadline + timeForDisks
 
-    // A release without health reports cannot respond, and is `unknown`. By the deadline, its connection or the engine
-    // shows whether it has failed.
+    // A voter whose release knows no health reports cannot respond, and its condition is `unknown`. It is trusted only
+    // if it is still `unknown` at the survey's deadline. Had it failed, it would have become `unreachable` by then.
     const isUnproven = (id: NodeId): boolean => now < survey.deadline && this.health.conditionOf(id) === 'unknown'
     const awaited = voters.filter((id) => this.health.awaits(id, survey.id) || isUnproven(id))
-    const refusal = this.refusal(voters, awaited)
+    const refusal = this.findRefusal(voters, awaited)
     if (refusal === undefined) return 'passed'
 
-    // The refusal is final only once no further response can change it.
+    // Keep waiting while a response could still change the result. That includes one from a voter that is disconnected,
+    // but has not been missing for long.
     const mayReconnect = (id: NodeId): boolean =>
       this.health.conditionOf(id) === 'unreachable' && !this.health.peers.isSilent(id)
     if ((awaited.length === 0 && !voters.some(mayReconnect)) || now >= deadline) return refusal
 
-    if (now >= survey.askAt) {
-      survey.askAt = now + Math.min(options.retry, timeout / 4)
+    if (now >= survey.nextQueryAt) {
+      // A query may be lost, so it is sent at least four times before the timeout.
+      survey.nextQueryAt = now + Math.min(options.retry, timeout / 4)
       for (const id of awaited) this.health.ask(id, survey.id)
     }
-    timers.ensureWithin('repeat', Math.min(survey.askAt, deadline) - now)
+
+    // The timer makes the leader call `advance` again.
+    timers.ensureWithin('repeat', Math.min(survey.nextQueryAt, deadline) - now)
     return 'waiting'
   }
 
-  /** Returns why `voters`, the voters after the change, would lack a quorum. Those in `awaited` count as failing. */
-  private refusal(voters: readonly NodeId[], awaited: readonly NodeId[]): ChangeRefused | undefined {
+  /** The survey may take two election timeouts and a response, but at most half of the change's own timeout. */
+  private surveyTimeout(): Milliseconds {
+    const { options } = this.core
+    const responseTime = options.retry + 2 * this.health.longestRoundTrip
+    return Math.min(2 * options.electionTimeout + responseTime, options.changes.patience / 2)
+  }
+
+  /** Returns a refusal if the change is unsafe, assuming that the `awaited` voters never respond. */
+  private findRefusal(voters: readonly NodeId[], awaited: readonly NodeId[]): ChangeRefused | undefined {
     const { health } = this
-    const { voters: oldVoters, contacts } = this.core.status.membership
+    const oldVoters = this.core.status.membership.voters
+    const failing = this.failingVoters(voters, awaited)
+
+    // A learner is promoted only if it is healthy, however many other voters there are.
+    const failingNewVoter = failing.find((id) => !oldVoters.includes(id))
+    if (failingNewVoter !== undefined) return { code: 'not-caught-up', message: this.describeFailure(failingNewVoter) }
+
+    // Some working voter must be able to lead, so it must reach a quorum of working voters. Counting them is not
+    // enough, because the change may remove the only member that reaches all the others.
+    const needed = this.core.engine.faultModel.quorum(voters.length)
+    const working = voters.filter((id) => !failing.includes(id))
+    if (working.some((id) => health.peers.reachableFrom(id, working).length >= needed)) return undefined
+
+    const cause =
+      working.length < needed
+        ? failing.map((id) => this.describeFailure(id)).join(', and ')
+        : `${working.map((id) => this.nameOf(id)).join(' and ')} cannot all reach each other`
+    const message = `after this change, ${needed} of ${voters.length} voters would be needed for a quorum, but ${cause}: fix or remove the unhealthy members first`
+    return { code: 'loses-quorum', message }
+  }
+
+  /**
+   * Returns those of `voters` that cannot be counted on. Normally a voter must be healthy. But a change that removes no
+   * healthy voter makes nothing worse, so for an existing voter it is then enough that it can still vote.
+   */
+  private failingVoters(voters: readonly NodeId[], awaited: readonly NodeId[]): NodeId[] {
+    const { health } = this
+    const oldVoters = this.core.status.membership.voters
     const leaving = oldVoters.filter((id) => !voters.includes(id))
-    // A change that removes no healthy voter makes nothing worse, so it is enough that the remaining ones can commit.
     const removesOnlyUnhealthy = !leaving.some((id) => isHealthy(health.conditionOf(id)))
-    const failing = voters.filter((id) => {
+
+    return voters.filter((id) => {
       const condition = health.conditionOf(id)
       if (awaited.includes(id)) return true
 
       const needsOnlyToVote = removesOnlyUnhealthy && oldVoters.includes(id)
       return needsOnlyToVote ? !conditions[condition].votes : !isHealthy(condition)
     })
+  }
 
-    const nameOf = (id: NodeId): string => readContact(contacts[id]).name || id
-    const describeFailure = (id: NodeId): string => {
-      const condition = health.conditionOf(id)
-      const text = isHealthy(condition) ? 'did not respond in time' : conditions[condition].text
-      return `${nameOf(id)} ${text}`
-    }
+  private describeFailure(id: NodeId): string {
+    const condition = this.health.conditionOf(id)
+    const text = isHealthy(condition) ? 'did not respond in time' : conditions[condition].text
+    return `${this.nameOf(id)} ${text}`
+  }
 
-    const promoted = failing.find((id) => !oldVoters.includes(id))
-    if (promoted !== undefined) return { code: 'not-caught-up', message: describeFailure(promoted) }
-
-    const needed = this.core.engine.faultModel.quorum(voters.length)
-    const working = voters.filter((id) => !failing.includes(id))
-    // The change may remove the only member that reaches all the others.
-    if (working.some((id) => health.peers.reachableFrom(id, working).length >= needed)) return undefined
-
-    const cause =
-      working.length < needed
-        ? failing.map(describeFailure).join(', and ')
-        : `${working.map(nameOf).join(' and ')} cannot all reach each other`
-    const message = `after this change, ${needed} of ${voters.length} voters would be needed for a quorum, but ${cause}: fix or remove the unhealthy members first`
-    return { code: 'loses-quorum', message }
+  /** Returns the name that the member has published, or its ID if it has none. */
+  private nameOf(id: NodeId): string {
+    return readContact(this.core.status.membership.contacts[id]).name || id
   }
 }

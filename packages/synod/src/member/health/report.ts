@@ -4,18 +4,24 @@ import { reportedConditions, type ReportedCondition } from './condition.ts'
 
 /** What a member reports about itself as a possible leader. */
 export interface Candidacy {
+  /** Leadership moves to the healthy voter with the highest priority. */
   readonly priority: number
-  /** The member does not want to lead, for a reason that its condition does not show. Its priority is then ignored. */
+  /**
+   * The member asks not to be made the leader, for example because it cannot save snapshots. Its priority is ignored.
+   */
   readonly declines: boolean
-  /** Its latest leadership ended, or is about to end, at an operator's request. */
+  /**
+   * The member gave up leadership, or is about to, because an operator asked it to. That does not count as a failure.
+   */
   readonly wasAskedToTransfer: boolean
 }
 
 /** What a member reports to its peers about itself, in response to a health query or when its condition changes. */
 export interface HealthReport {
-  /** The ID of the query to which this responds (0 for a periodic one), or undefined if it was sent unasked. */
+  /** The ID of the query that this report answers. It is 0 for a periodic query, and undefined if nobody asked. */
   readonly survey: number | undefined
   readonly condition: ReportedCondition
+  /** The index of the last log entry that the sender has applied. */
   readonly applied: Index
   /** The size of the sender's data, if its host reports one. */
   readonly sizeBytes: number | undefined

@@ -3,67 +3,82 @@ import type { MemberCore } from '../member-core.ts'
 
 type Core = Pick<MemberCore, 'options' | 'status' | 'links'>
 
-/** The extra time for a commit while a link is busy. The largest default command takes 12 seconds at 10 Mbit/s. */
-const transferMax: Milliseconds = 15_000
+/** The most extra time that a busy link can earn. The largest default command takes 12 seconds at 10 Mbit/s. */
+const transferTimeMax: Milliseconds = 15_000
 
 /**
- * Measures how long a leader has waited for its next commit, so that `Leadership` can replace one that is stuck. It
- * counts checks instead of reading the clock, so a pause of the process counts once.
+ * Measures how long a leader has been waiting for its next commit, so that a leader that is stuck can be replaced.
+ *
+ * The owner calls `check` once per `interval`. The wait is measured by counting those checks and not with the clock, so
+ * that a long pause of the whole process counts as only one interval.
  */
 export class CommitWatch {
   private readonly core: Core
   private readonly interval: Milliseconds
-  /** A sum of indexes at the last check. It changes with any progress. */
-  private progress = 0
-  /** The checks without progress. */
+  /** The result of `measureProgress` at the last check. */
+  private lastProgress = 0
+  /** The number of consecutive checks that found no progress. */
   private stalledChecks = 0
-  /** How many of those found a link in the middle of a long transfer. */
-  private transferChecks = 0
+  /** How many of the stalled checks are excused, because a link was still transferring entries. */
+  private excusedChecks = 0
 
   constructor(core: Core, interval: Milliseconds) {
     this.core = core
     this.interval = interval
   }
 
-  /** The time without progress that no long transfer explains. */
+  /** The time without progress, less the time that a long transfer explains. */
   get waited(): Milliseconds {
-    return (this.stalledChecks - this.transferChecks) * this.interval
+    return (this.stalledChecks - this.excusedChecks) * this.interval
   }
 
   restart(): void {
     this.stalledChecks = 0
-    this.transferChecks = 0
+    this.excusedChecks = 0
   }
 
-  /** Called once per interval. Progress is a commit, or a voter that gets closer to the first uncommitted entry. */
   check(): void {
-    const { status } = this.core
-    const { decided, lastIndex, membership } = status
+    const { decided, lastIndex } = this.core.status
+    const progress = this.measureProgress()
+    const hasUncommittedEntries = decided < lastIndex
+    const isStalled = hasUncommittedEntries && progress === this.lastProgress
+    this.lastProgress = progress
 
-    // `reached` is how far a voter's log is known to go. Entries beyond the first uncommitted one are not progress.
-    let progress = decided
-    for (const id of [...membership.voters, ...membership.outgoing])
-      progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
-
-    const isStalled = decided < lastIndex && progress === this.progress
-    this.progress = progress
     if (!isStalled) {
       this.restart()
       return
     }
 
+    // The first stalled check always counts. The later ones may be excused.
     this.stalledChecks++
-    if (this.stalledChecks > 1 && this.isWaitingForTransfer()) this.transferChecks++
+    if (this.stalledChecks > 1 && this.isWaitingForTransfer()) this.excusedChecks++
   }
 
   /**
-   * Whether a link to a voter is still carrying entries. A successor would have to send those again. The wait is
-   * limited, because the link may be broken.
+   * Returns a number that grows when an entry is committed, or when a voter gets closer to the first uncommitted entry.
+   * It is the commit index (`decided`) plus the length of each voter's log. Entries after the first uncommitted one are
+   * not counted, because they do not bring the next commit any closer.
+   */
+  private measureProgress(): number {
+    const { status } = this.core
+    const { decided, membership } = status
+
+    let progress = decided
+    // During a membership change, the `outgoing` voters take part too.
+    for (const id of [...membership.voters, ...membership.outgoing]) {
+      progress += Math.min(status.reached?.(id) ?? 0, decided + 1)
+    }
+    return progress
+  }
+
+  /**
+   * Whether a link to a voter is still carrying entries. Replacing the leader would not help then, because its
+   * successor would have to send them again. The excuse is limited in time, because the link may be broken.
    */
   private isWaitingForTransfer(): boolean {
     const { status, links } = this.core
     const { voters, outgoing } = status.membership
-    if (this.transferChecks * this.interval >= transferMax) return false
+    if (this.excusedChecks * this.interval >= transferTimeMax) return false
 
     // `backlog` is how long the oldest message with entries has been in transit on the link.
     return [...voters, ...outgoing].some((id) => links.backlog(id) > links.roundTrip(id) + this.interval)

@@ -1,6 +1,6 @@
 import { conditions } from '../health/condition.ts'
 
-/** A handicap is a problem that makes a leader serve worse than another member would. `Leadership` acts on them. */
+/** A handicap is a problem that makes a leader serve worse than another member would, so that it should step aside. */
 export type HandicapName =
   | 'disk-full'
   | 'slow-disk'
@@ -14,24 +14,29 @@ export type HandicapName =
 
 /** What a handicap means for the decision to give up leadership. */
 export interface Handicap {
-  /** The description for the log, where it follows the words "the leader". */
+  /** Completes a log message that begins with "the leader". */
   readonly text: string
-  /** Whether a successor can count on this member for a quorum. If not, the others must be one without it. */
+  /**
+   * Whether this member could still help its successor to commit entries. If not, it steps aside only if the other
+   * voters form a quorum without it.
+   */
   readonly countsForQuorum: boolean
   /**
-   * - `transfer`: such a leader is better than none, so it leaves only by handing over.
-   * - `transfer-or-resign`: it also steps down if nobody takes over.
-   * - `resign`: no successor can catch up with it, so it steps down at once.
+   * How the leader steps aside. To transfer is to hand over to a chosen voter. To resign is to leave it to an election.
+   *
+   * - `transfer`: it stays if nobody takes over, because such a leader is better than none.
+   * - `transfer-or-resign`: it resigns if nobody takes over.
+   * - `resign`: it resigns at once, because no voter can catch up with its log, which a transfer requires.
    */
   readonly exit: 'transfer' | 'transfer-or-resign' | 'resign'
   /**
-   * Set if the cause may be leadership itself, so that a successor would develop the same handicap. A member then only
-   * rarely gives up leadership for it, or the members would keep passing it around.
+   * Set if the leader's extra work may itself be the cause, so that a successor would develop the same handicap. A
+   * member steps aside for such a handicap only rarely, or the members would keep passing leadership around.
    */
   readonly mayFollowLeadership?: true
 }
 
-/** Everything that can make a leader serve worse than another member would. */
+/** Some handicaps are also health conditions, and share their descriptions. */
 export const handicaps: Readonly<Record<HandicapName, Handicap>> = {
   'disk-full': { text: conditions['disk-full'].text, countsForQuorum: false, exit: 'transfer-or-resign' },
   'slow-disk': {
@@ -42,10 +47,11 @@ export const handicaps: Readonly<Record<HandicapName, Handicap>> = {
   'no-commits': { text: 'has committed nothing for five election timeouts', countsForQuorum: false, exit: 'resign' },
   installing: { text: 'is installing a snapshot', countsForQuorum: false, exit: 'transfer-or-resign' },
   stopping: { text: conditions.stopping.text, countsForQuorum: true, exit: 'transfer' },
+  // The leader's data was found to differ from that of its peers.
   diverged: { text: conditions.diverged.text, countsForQuorum: true, exit: 'transfer' },
   blocked: { text: conditions.blocked.text, countsForQuorum: true, exit: 'transfer' },
   lagging: { text: conditions.lagging.text, countsForQuorum: true, exit: 'transfer', mayFollowLeadership: true },
-  // It does not count for a quorum, because its disk is probably about to fill up.
+  // Without snapshots, the log is never compacted. The disk will probably fill up, so a quorum must not rely on it.
   'no-snapshot': {
     text: 'cannot save a snapshot',
     countsForQuorum: false,

@@ -6,90 +6,110 @@ import type { MemberCore } from '../member-core.ts'
 type Core = Pick<MemberCore, 'options' | 'engine' | 'status' | 'timers' | 'syncTimes'>
 type HealthView = Pick<Health, 'condition' | 'view' | 'isShared' | 'longestRoundTrip' | 'candidates' | 'peers'>
 
+/** A transfer of leadership that has begun. */
+interface Attempt {
+  /** The term in which this member began the transfer. */
+  readonly term: Term
+  readonly to: NodeId
+  /** The voters that have been tried so far, including `to`. */
+  readonly tried: readonly NodeId[]
+}
+
 /**
- * Transfers leadership to the best healthy voter, and tries the next if that one does not take over. `Leadership` and
- * `Placement` decide when to do that. The best voter has the highest priority, and then the most complete log.
+ * Transfers leadership from this member to the best healthy voter. If that voter does not take over in time, the next
+ * one is tried. The best voter is the one with the highest priority, and among equals the one that is most up to date.
+ *
+ * This class only chooses the successor. Its callers decide when a transfer is needed, and the consensus engine does
+ * it.
  */
 export class Handover {
   private readonly core: Core
   private readonly health: HealthView
-  /** The transfer in progress. `tried` includes `to`. */
-  private attempt: { readonly term: Term; readonly to: NodeId; readonly tried: readonly NodeId[] } | undefined
+  private attempt: Attempt | undefined
   /** The commit index at this leader's last two checks, the older one first. */
-  private commits: readonly Index[] = []
+  private recentCommits: readonly Index[] = []
 
   constructor(core: Core, health: HealthView) {
     this.core = core
     this.health = health
-    core.timers.on('handover', () => this.tryNext())
+    core.timers.on('handover', () => this.tryNextSuccessor())
   }
 
+  /** Whether this member has begun a transfer in the current term, and still leads. */
   get isInProgress(): boolean {
     return this.attempt?.term === this.core.status.term && this.core.status.leading
   }
 
-  /** Called at each of `Leadership`'s checks. */
+  /** Samples the commit index for `recentCommit`. Called twice per election timeout. */
   check(): void {
     const { leading, decided } = this.core.status
-    this.commits = leading ? [...this.commits.slice(-1), decided] : []
-  }
-
-  /** A voter that has reached this index has caught up. Under load, a distant one never has the latest entry. */
-  get recentCommit(): Index {
-    return this.commits[0] ?? this.core.status.decided
+    this.recentCommits = leading ? [...this.recentCommits.slice(-1), decided] : []
   }
 
   /**
-   * What distance and slow disks add to a transfer. It takes four round trips: one each for the queued entries, the
-   * last entry, the news of its commit, and the request for votes.
+   * The commit index of a moment ago. A voter that has reached it counts as caught up. The current index would be too
+   * strict, because under load a distant voter never has the latest entry.
+   */
+  get recentCommit(): Index {
+    return this.recentCommits[0] ?? this.core.status.decided
+  }
+
+  /**
+   * The time that distance and slow disks add to a transfer. A transfer takes four round trips: one each for the queued
+   * entries, the last entry, the news of its commit, and the request for votes.
    */
   get transitTime(): Milliseconds {
     return 4 * this.health.longestRoundTrip + transferSyncs * this.core.syncTimes.usualOfQuorum
   }
 
-  /** How long to wait for one successor. */
+  /** How long to wait for one successor to take over. */
   get timeout(): Milliseconds {
     return this.core.options.electionTimeout / 2 + this.transitTime
   }
 
   /** The voters that may take over, the best first. */
   get successors(): readonly NodeId[] {
-    return this.ableVoters.toSorted((a, b) => this.rank(b) - this.rank(a) || this.progress(b) - this.progress(a))
+    return this.ableVoters.toSorted(
+      (a, b) => this.effectivePriority(b) - this.effectivePriority(a) || this.progress(b) - this.progress(a),
+    )
   }
 
-  /** Those of the `successors` whose priority counts. */
+  /** Those of the `successors` that have a priority, and deserve it. */
   get preferred(): readonly NodeId[] {
-    return this.successors.filter((id) => this.rank(id) > 0)
+    return this.successors.filter((id) => this.effectivePriority(id) > 0)
   }
 
   /** Returns a voter's priority, or 0 if it does not want to lead, has failed repeatedly or has not caught up. */
-  private rank(id: NodeId): number {
+  private effectivePriority(id: NodeId): number {
     const report = this.health.peers.reportOf(id)
     if (report === undefined || report.candidacy.declines || this.health.candidates.of(id).isUnreliable) return 0
 
-    // In Multi-Paxos, `reached` omits the decisions that a voter has fetched.
+    // The voter's own report may be ahead of what the leader knows: in Multi-Paxos, a voter can fetch entries by
+    // itself.
     const hasCaughtUp = Math.max(this.progress(id), report.applied) >= this.recentCommit
     return hasCaughtUp ? report.candidacy.priority : 0
   }
 
-  /** Returns how far a voter's log reaches, less the entries that it has yet to apply. */
+  /** Returns how far the leader knows the voter's log to reach, less the entries that the voter has yet to apply. */
   private progress(id: NodeId): Index {
     return (this.core.status.reached?.(id) ?? 0) - (this.health.peers.reportOf(id)?.lag ?? 0)
   }
 
   /** The other voters that are healthy enough to lead. */
   private get ableVoters(): readonly NodeId[] {
-    const { health, others } = this
-    const voters = health.view().members.filter(({ id }) => others.includes(id))
+    const { health, otherVoters } = this
+    const voters = health.view().members.filter(({ id }) => otherVoters.includes(id))
 
     let able = voters.filter(({ condition }) => isHealthy(condition))
-    // If this member cannot go on, a lagging voter would be elected anyway, but only after an outage.
-    if (able.length === 0 && !conditions[health.condition].votes)
+    // If no voter is healthy and this member cannot even vote any more, a lagging voter will do. It would be elected
+    // anyway, but only after an outage.
+    if (able.length === 0 && !conditions[health.condition].votes) {
       able = voters.filter(({ condition }) => condition === 'lagging')
+    }
     return able.map(({ id }) => id)
   }
 
-  private get others(): readonly NodeId[] {
+  private get otherVoters(): readonly NodeId[] {
     return this.core.status.membership.voters.filter((id) => id !== this.core.options.self)
   }
 
@@ -102,36 +122,40 @@ export class Handover {
     const { successors } = this
     if (to !== undefined) return successors.includes(to) && engine.transfer(to)
 
-    // Let the engine choose in two cases. A Byzantine engine rotates leadership, so there is no choice. And if members
-    // exchange no health reports (`isShared`), the engine knows best who has responded lately.
-    if (engine.faultModel.isByzantine || (!this.health.isShared && successors.length === this.others.length))
-      return engine.transfer()
+    // A Byzantine engine rotates leadership in a fixed order, so there is nothing to choose.
+    if (engine.faultModel.isByzantine) return engine.transfer()
 
-    return this.isInProgress || this.transferExcept([])
+    // If members exchange no health reports, and nothing is known against any voter, the engine chooses. It knows best
+    // who has responded lately.
+    if (!this.health.isShared && successors.length === this.otherVoters.length) return engine.transfer()
+
+    return this.isInProgress || this.transferToBestUntried([])
   }
 
-  /** Called at the end of each tick, so that no time is lost on a successor that has just stopped. */
+  /** Moves on at once if the chosen successor has stopped or failed. Called after each turn of the event loop. */
   watchSuccessor(): void {
     if (this.attempt === undefined) return
 
     const isStillPossible = this.isInProgress && this.ableVoters.includes(this.attempt.to)
-    if (!isStillPossible) this.tryNext()
+    if (!isStillPossible) this.tryNextSuccessor()
   }
 
-  private tryNext(): void {
-    const tried = this.isInProgress ? this.attempt?.tried : undefined
+  /** Ends the current attempt. If this member still leads, it tries the next voter. */
+  private tryNextSuccessor(): void {
+    const failedAttempt = this.isInProgress ? this.attempt : undefined
     this.attempt = undefined
-    if (tried !== undefined) this.transferExcept(tried)
+    if (failedAttempt !== undefined) this.transferToBestUntried(failedAttempt.tried)
   }
 
-  /** Begins a transfer to the best successor that was not tried yet. Returns false if none has begun. */
-  private transferExcept(tried: readonly NodeId[]): boolean {
+  /** Returns false if no transfer has begun. */
+  private transferToBestUntried(tried: readonly NodeId[]): boolean {
     const { engine, status, timers } = this.core
     const to = this.successors.find((id) => !tried.includes(id))
     if (to === undefined || !engine.transfer(to)) return false
 
-    // Without health reports, only this one successor is tried.
+    // If members exchange no health reports, only this one successor is tried, so the attempt is not tracked.
     if (!this.health.isShared) return true
+
     this.attempt = { term: status.term, to, tried: [...tried, to] }
     timers.set('handover', this.timeout)
     return true

@@ -14,55 +14,63 @@ type Core = Pick<
 >
 
 /**
- * After it has stepped down for a lack of commits, a member stays out of elections for this many checks, which is
- * enough for two attempts by the others. The time restarts under a successor that has committed nothing, or two such
- * members could keep taking turns.
+ * A leader that has resigned because it could not commit stays out of elections for this many checks. That is enough
+ * for two attempts by the other voters.
  */
 const backOffChecks = 8
 
 /**
- * After it has stepped aside for a handicap that `mayFollowLeadership`, a member rests for this many election timeouts.
- * Meanwhile it neither steps aside for such a handicap again, nor takes leadership back because of its priority.
+ * Some handicaps may be caused by leading itself, so that every leader would get them in turn. A member that has
+ * stepped aside for one of those rests for this many election timeouts. While it rests, it does not step aside for such
+ * a handicap again, and does not take leadership back because of its priority.
  */
 const restTimeouts = 300
 
-/**
- * A wait that becomes a handicap once `waited` reaches `limit`. The wait may consist of `syncs` syncs in a row. If the
- * other voters' disks also need `waited / syncs` for one sync, another leader would wait just as long.
- */
+/** Something that the leader is waiting for, and that becomes a handicap if it takes too long. */
 interface Wait {
   readonly name: HandicapName
   readonly waited: Milliseconds
+  /** The wait is a handicap once `waited` reaches this. */
   readonly limit: Milliseconds
+  /**
+   * How many syncs in a row the wait may consist of. Another leader would do better only if the other voters' disks
+   * need less than `waited / syncs` for one sync.
+   */
   readonly syncs: number
 }
 
 /**
- * Keeps leadership away from a member that cannot serve. The engines replace only a leader whose heartbeats stop, but a
- * leader with a full or hanging disk still sends them.
+ * Keeps leadership away from a member that cannot serve. A consensus engine replaces a leader only if its heartbeats
+ * stop, but a leader with a full or hanging disk still sends them.
  *
- * A handicap is such a problem. There is one rule, in `review`: **a leader with a handicap makes way if the other
- * voters would do better.** If they share its problem, it stays. An election would then cure nothing, and this leader
- * at least serves what it can.
- * `handicaps.ts` lists the handicaps. To make way, the leader transfers leadership through `Handover`, or resigns.
+ * Such a problem is called a handicap. There is one rule, in `review`: **a leader with a handicap makes way if the
+ * other voters would do better.** If they share its problem, it stays. An election would then cure nothing, and this
+ * leader at least serves what it can. To make way, the leader either transfers leadership to a chosen voter, or simply
+ * resigns.
  */
 export class Leadership {
   private readonly core: Core
   private readonly health: Health
+  /** Chooses a successor, and transfers leadership to it. */
   private readonly handover: Handover
+  /** Moves leadership to a voter with a higher priority, even if this leader has no handicap. */
   private readonly placement: Placement
-  private readonly commits: CommitWatch
+  /** Measures how long this leader has been waiting for a commit. */
+  private readonly commitWatch: CommitWatch
+  /** Finds out whether the other voters could do without this member. */
   private readonly otherVoters: OtherVoters
   /** Whether the engine may stand for election. */
   private isEligible = true
   private canSaveSnapshots = true
-  /** The term in which this member steps down when the timer `resign` fires, unless it has recovered. */
-  private resignsIn: Term | undefined
-  /** The remaining checks for which this member stays out of elections. */
-  private backOff = 0
-  /** The commit index when this member last stepped down for a lack of commits. */
-  private stalledAt: Index = 0
-  /** Until this time, this member declines leadership by priority. See `restTimeouts`. */
+  /**
+   * Set while this leader is handing over, and will resign if that fails. It is the term in which it began to do so.
+   */
+  private leavingTerm: Term | undefined
+  /** For how many more checks this member stays out of elections. */
+  private backOffChecksLeft = 0
+  /** The commit index when this member last resigned because it could not commit. */
+  private stalledCommitIndex: Index = 0
+  /** The end of this member's rest, as described at `restTimeouts`. */
   private restsUntil: Milliseconds = -Infinity
 
   constructor(core: Core, health: Health) {
@@ -70,7 +78,7 @@ export class Leadership {
     this.health = health
     this.handover = new Handover(core, health)
     this.placement = new Placement(core, health, this.handover)
-    this.commits = new CommitWatch(core, this.checkInterval)
+    this.commitWatch = new CommitWatch(core, this.checkInterval)
     this.otherVoters = new OtherVoters(core, health)
     core.timers.on('leadership', () => this.check())
     core.timers.on('resign', () => this.resignIfStillLeading())
@@ -114,29 +122,32 @@ export class Leadership {
 
   // Events
 
-  /** Called at the end of each tick. */
+  /** Called after each turn of the event loop, so that a transfer reacts at once to news about the successor. */
   flush(): void {
     this.handover.watchSuccessor()
     this.placement.watchSurvey()
   }
 
   /**
-   * Called when the leader or the free space has changed. A handover waits for the next check: disks of the same size
-   * fill up together, and by then the peers have reported it.
+   * Updates whether this member may stand for election. Called when the leader or the free space has changed.
+   *
+   * A leader whose disk has just filled up does not hand over here, but at the next check. Disks of the same size tend
+   * to fill up together, and by then the peers have reported it.
    */
   update(): void {
     const { status, state, timers } = this.core
+    // `isShared` is true if the members exchange health reports.
     const { condition, isShared } = this.health
     const isStoppingFollower = isShared && condition === 'stopping' && !status.leading
     const isUnfit =
-      condition === 'disk-full' || isStoppingFollower || state.stage.type === 'installing' || this.backOff > 0
+      condition === 'disk-full' || isStoppingFollower || state.stage.type === 'installing' || this.backOffChecksLeft > 0
 
-    // An unfit leader is still better than none.
+    // An unfit member stays out of elections only if the others can do without it. An unfit leader is better than none.
     const isEligible = !isUnfit || !this.otherVoters.areQuorum()
     if (isEligible !== this.isEligible) this.core.engine.setEligible?.(isEligible)
     this.isEligible = isEligible
 
-    if (!status.leading) this.commits.restart()
+    if (!status.leading) this.commitWatch.restart()
     this.placement.followLeader()
     if (isUnfit || status.leading) timers.ensure('leadership', this.checkInterval)
   }
@@ -144,19 +155,24 @@ export class Leadership {
   /** Runs every half election timeout while this member leads or is unfit to lead. */
   private check(): void {
     const { leader, leading, decided } = this.core.status
-    const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledAt
-    if (this.backOff > 0) this.backOff = isSuccessorStalled ? backOffChecks : this.backOff - 1
+    // The back-off starts over while the successor has committed nothing either. Otherwise two members that both cannot
+    // commit could keep taking turns.
+    const isSuccessorStalled = leader !== undefined && !leading && decided === this.stalledCommitIndex
+    if (this.backOffChecksLeft > 0)
+      this.backOffChecksLeft = isSuccessorStalled ? backOffChecks : this.backOffChecksLeft - 1
 
-    if (leading) this.commits.check()
+    if (leading) this.commitWatch.check()
     this.handover.check()
     this.review()
     this.update()
     if (this.core.status.leading) this.placement.check()
   }
 
-  /** A peer is fetching a snapshot. The next commit may have to wait for it, under any leader. */
+  /**
+   * A peer is fetching a snapshot. The next commit may have to wait for that under any leader, so it is no handicap.
+   */
   snapshotRequested(): void {
-    this.commits.restart()
+    this.commitWatch.restart()
   }
 
   /** A member that cannot save a snapshot still commits, but cannot help a lagging follower. */
@@ -165,12 +181,13 @@ export class Leadership {
     this.review()
   }
 
+  /** If earlier snapshots had failed, that problem is now gone, and so is the reason to rest. */
   snapshotSaved(): void {
     if (!this.canSaveSnapshots) this.restsUntil = -Infinity
     this.canSaveSnapshots = true
   }
 
-  /** Transfers leadership to `to`, or to the best of `Handover.successors`. Returns false if no transfer has begun. */
+  /** Transfers leadership to `to`, or by default to the best healthy voter. Returns false if no transfer has begun. */
   transfer(to?: NodeId): boolean {
     return this.handover.begin(to)
   }
@@ -199,32 +216,39 @@ export class Leadership {
 
     this.testOtherDisks()
 
-    // If `resignsIn` is the current term, this leader is already on its way out.
-    const reason = this.reasonToLeave()
-    if (reason === undefined) this.resignsIn = undefined
-    else if (this.resignsIn !== this.core.status.term) this.leave(handicaps[reason])
+    const handicap = this.reasonToLeave()
+    const isAlreadyLeaving = this.leavingTerm === this.core.status.term
+    if (handicap === undefined) this.leavingTerm = undefined
+    else if (!isAlreadyLeaving) this.leave(handicaps[handicap])
   }
 
+  /** Returns this leader's worst handicap among those for which the other voters would do better. */
   private reasonToLeave(): HandicapName | undefined {
-    // Waits come first: such a leader serves nobody, whatever else is wrong with it.
-    for (const { name, waited, limit, syncs } of this.waits)
-      if (waited >= limit && this.otherVoters.areQuorum(waited / syncs)) return name
+    // Waits come first, because a leader that is stuck serves nobody, whatever else is wrong with it.
+    for (const { name, waited, limit, syncs } of this.waits) {
+      const syncTimeToBeat = waited / syncs
+      if (waited >= limit && this.otherVoters.areQuorum(syncTimeToBeat)) return name
+    }
     return this.reportedHandicaps.find((name) => this.wouldOthersDoBetter(handicaps[name]))
   }
 
   private wouldOthersDoBetter({ countsForQuorum, exit, mayFollowLeadership }: Handicap): boolean {
+    // If this member could not help its successor to commit, the others must be a quorum without it.
     if (!countsForQuorum && !this.otherVoters.areQuorum()) return false
+
+    // The handicap is bad enough to resign for, so no particular successor is needed.
     if (exit !== 'transfer') return true
+
     if (mayFollowLeadership !== true) return this.handover.successors.length > 0
 
-    // A voter that declines has had the same problem.
+    // Leading may be the cause of this handicap. A voter that declines to lead has had it too, and would be no better.
     const declines = (id: NodeId): boolean => this.health.peers.reportOf(id)?.candidacy.declines === true
     return !this.isResting && !this.handover.successors.every(declines)
   }
 
   /**
-   * This member's handicaps of the kinds that health reports show, so that it can tell whether the others have them
-   * too. The worst comes first.
+   * This member's handicaps other than waits, the worst first. For these, the peers' health reports are enough to tell
+   * whether they would do better, so their disks need no test.
    */
   private get reportedHandicaps(): readonly HandicapName[] {
     const { condition, isShared } = this.health
@@ -237,21 +261,23 @@ export class Leadership {
   }
 
   /**
-   * The waits that may become handicaps, for which the others must show that their disks are faster. A sync of the
-   * leader may have to wait for one in progress, which makes two syncs. A commit may need two such pairs.
+   * The two waits that may become handicaps: for this member's own disk, and for a commit. A write to the disk may have
+   * to wait for a sync in progress and then for its own, which makes two syncs. A commit may need two such writes.
    */
   private get waits(): readonly Wait[] {
     const { options, syncTimes } = this.core
     return [
       { name: 'slow-disk', waited: syncTimes.own.current, limit: options.electionTimeout, syncs: 2 },
-      { name: 'no-commits', waited: this.commits.waited, limit: 5 * options.electionTimeout, syncs: 4 },
+      { name: 'no-commits', waited: this.commitWatch.waited, limit: 5 * options.electionTimeout, syncs: 4 },
     ]
   }
 
   /**
-   * Asks the other voters to sync their disks during a long wait. The test begins early, so that its result is there
-   * when the wait becomes a handicap. PBFT's backups depend on it too: they have nothing to sync while the primary
-   * does, and would blame it without knowing that their own disks are slow.
+   * During a long wait, asks the other voters to sync their disks, to see whether those are faster. The test begins at
+   * a fifth of the limit, so that its result is ready when the wait becomes a handicap.
+   *
+   * In PBFT, the test also helps the followers. They have nothing to sync while the leader is syncing, and without the
+   * test they would blame the leader, unaware that their own disks are just as slow.
    */
   private testOtherDisks(): void {
     const longWaits = this.waits.filter(({ waited, limit }) => waited >= limit / 5)
@@ -260,41 +286,69 @@ export class Leadership {
       return
     }
 
-    const limits = longWaits.map(({ waited, syncs }) => waited / syncs)
-    this.otherVoters.testDisks(Math.max(...limits))
+    const syncTimesToBeat = longWaits.map(({ waited, syncs }) => waited / syncs)
+    this.otherVoters.testDisks(Math.max(...syncTimesToBeat))
   }
 
-  private leave({ text, exit, mayFollowLeadership }: Handicap): void {
-    const { ports, options, status, timers } = this.core
-    if (exit === 'transfer' && this.handover.isInProgress) return
-
-    // The engine may end its leadership inside `transfer`.
-    const { term } = status
-    const isTransferring = exit !== 'resign' && this.transfer()
-    if (!isTransferring && exit === 'transfer') return
-    ports.log.warn(`the leader ${text}: ${isTransferring ? 'transferring leadership' : 'stepping down'}`)
-
-    if (mayFollowLeadership === true) this.restsUntil = ports.clock.now() + restTimeouts * options.electionTimeout
-    if (exit === 'resign') {
-      this.backOff = backOffChecks
-      this.stalledAt = status.decided
+  /** Makes way in the manner that the handicap calls for. */
+  private leave(handicap: Handicap): void {
+    switch (handicap.exit) {
+      case 'transfer':
+        return this.leaveByTransfer(handicap)
+      case 'transfer-or-resign':
+        return this.leaveByTransferOrResign(handicap)
+      case 'resign':
+        return this.leaveByResigning(handicap)
     }
+  }
 
-    if (!isTransferring) {
+  /** If no voter can take over, this member stays the leader. */
+  private leaveByTransfer(handicap: Handicap): void {
+    if (this.handover.isInProgress) return
+
+    const hasBegun = this.transfer()
+    if (hasBegun) this.noteLeaving(handicap, 'transferring leadership')
+  }
+
+  /** Resigns at once if no transfer can begin, and after `resignAfter` if the transfer does not complete. */
+  private leaveByTransferOrResign(handicap: Handicap): void {
+    // Read the term first, because the engine may end its leadership inside `transfer`.
+    const { term } = this.core.status
+    const hasBegun = this.transfer()
+    this.noteLeaving(handicap, hasBegun ? 'transferring leadership' : 'stepping down')
+
+    if (hasBegun) {
+      this.leavingTerm = term
+      this.core.timers.set('resign', this.resignAfter)
+    } else {
       this.core.engine.resign()
-    } else if (exit === 'transfer-or-resign') {
-      this.resignsIn = term
-      timers.set('resign', this.resignAfter)
     }
   }
 
+  /** For a leader that cannot commit. It then stays out of elections for a while, or it might be elected again. */
+  private leaveByResigning(handicap: Handicap): void {
+    this.noteLeaving(handicap, 'stepping down')
+    this.backOffChecksLeft = backOffChecks
+    this.stalledCommitIndex = this.core.status.decided
+    this.core.engine.resign()
+  }
+
+  /** Logs why this leader leaves, and begins a rest if leading may have caused the handicap. */
+  private noteLeaving({ text, mayFollowLeadership }: Handicap, action: string): void {
+    const { ports, options } = this.core
+    ports.log.warn(`the leader ${text}: ${action}`)
+    if (mayFollowLeadership === true) this.restsUntil = ports.clock.now() + restTimeouts * options.electionTimeout
+  }
+
+  /** Called when a transfer has had its time. Resigns if this member still leads, and still has a reason to resign. */
   private resignIfStillLeading(): void {
     const { engine, status } = this.core
-    const isDue = status.leading && status.term === this.resignsIn
-    this.resignsIn = undefined
+    const isStillLeading = status.leading && status.term === this.leavingTerm
+    this.leavingTerm = undefined
+    if (!isStillLeading) return
 
-    const reason = isDue ? this.reasonToLeave() : undefined
-    if (reason !== undefined && handicaps[reason].exit !== 'transfer') engine.resign()
+    const handicap = this.reasonToLeave()
+    if (handicap !== undefined && handicaps[handicap].exit !== 'transfer') engine.resign()
   }
 }
 

@@ -7,13 +7,16 @@ import type { MemberCore } from '../member-core.ts'
 type Core = Pick<MemberCore, 'options' | 'status' | 'sequences' | 'syncTimes'>
 
 /**
- * Finds out whether the other voters could commit without this member. `Leadership` asks before it gives up or declines
- * leadership. If a slow disk is the reason, the others are first tested with a survey, for which each syncs its disk.
+ * Finds out whether the other voters could commit entries without this member. A member asks that before it gives up or
+ * declines leadership, because otherwise it would leave the cluster without any leader.
+ *
+ * If the member's reason is a slow disk, the others' disks may be just as slow. They are therefore tested first with a
+ * survey: a health query for which each voter must sync its disk before it responds.
  */
 export class OtherVoters {
   private readonly core: Core
   private readonly health: Health
-  /** The ID of the current survey, in which the others show that their disks work. It lasts until `endTest`. */
+  /** The ID of the current survey. The first call of `testDisks` sets it, and `endTest` clears it. */
   private survey: number | undefined
 
   constructor(core: Core, health: Health) {
@@ -22,14 +25,14 @@ export class OtherVoters {
   }
 
   /**
-   * Asks the voters to sync their disks. It skips those whose syncs are already known to take `limit` or longer,
-   * because the extra sync would only delay their next entries.
+   * Sends the survey to the voters that have not answered it yet. It skips a voter whose syncs are already known to
+   * take `limit` or longer, because the extra sync would only delay that voter's next entries.
    */
   testDisks(limit: Milliseconds): void {
     this.survey ??= this.core.sequences.take()
     const { survey } = this
 
-    for (const id of this.ids)
+    for (const id of this.otherVoterIds)
       if (this.isFasterThan(id, limit) && this.health.awaits(id, survey)) this.health.ask(id, survey)
   }
 
@@ -38,16 +41,17 @@ export class OtherVoters {
   }
 
   /**
-   * Whether the other voters that can work form a quorum. With a `limit`, a voter counts only if it has just synced its
-   * disk in `testDisks`, and is faster than that.
+   * Whether the other voters that are able to work form a quorum. If a `limit` is given, a voter counts only if it has
+   * answered the survey of `testDisks`, and its syncs take less than the limit.
    */
   areQuorum(limit?: Milliseconds): boolean {
     const { health } = this
     const { membership, committedMembership } = this.core.status
     const counts = (id: NodeId): boolean => this.isAble(id) && (limit === undefined || this.hasPassedTest(id, limit))
-    const able = new Set(this.ids.filter(counts))
+    const able = new Set(this.otherVoterIds.filter(counts))
 
-    // They may not know an uncommitted membership yet, so they must be a quorum of the committed one too.
+    // During a membership change, the others may not know the new membership yet. So they must form a quorum of both
+    // the latest membership and the committed one. A membership without voters needs no quorum.
     const formQuorumOf = (group: Membership): boolean =>
       group.voters.length === 0 || health.spare(group, (id) => able.has(id)) >= 0
     return formQuorumOf(membership) && formQuorumOf(committedMembership)
@@ -60,13 +64,19 @@ export class OtherVoters {
     return conditions[condition].votes && !this.health.peers.isFull(id)
   }
 
-  /** A voter that this member cannot reach may still work for the others. It is down only if they all miss it too. */
+  /**
+   * A voter that this member cannot reach may still work with the others. It is considered down only if every health
+   * report of the others lists it as silent.
+   */
   private isDown(id: NodeId): boolean {
-    const reports = this.ids.flatMap((other) => this.health.peers.reportOf(other) ?? [])
+    const reports = this.otherVoterIds.flatMap((other) => this.health.peers.reportOf(other) ?? [])
     return reports.length > 0 && reports.every(({ silent }) => silent.includes(id))
   }
 
-  /** A voter that cannot respond, because it is out of reach or runs an earlier release, is assumed to pass. */
+  /**
+   * A voter that cannot answer the survey gets the benefit of the doubt. That goes for one that is unreachable, and for
+   * one whose release knows no surveys, for which `awaits` is false.
+   */
   private hasPassedTest(id: NodeId, limit: Milliseconds): boolean {
     if (this.health.conditionOf(id) === 'unreachable') return true
     return this.survey !== undefined && !this.health.awaits(id, this.survey) && this.isFasterThan(id, limit)
@@ -76,8 +86,10 @@ export class OtherVoters {
     return expectedSyncTime(this.core.syncTimes.of(id)) < limit
   }
 
-  /** The other voters of the latest and of the committed membership. */
-  private get ids(): readonly NodeId[] {
+  /**
+   * The other voters of the latest and of the committed membership, including those that a change is about to remove.
+   */
+  private get otherVoterIds(): readonly NodeId[] {
     const { status, options } = this.core
     const all = [status.membership, status.committedMembership].flatMap(({ voters, outgoing }) =>
       voters.concat(outgoing),

@@ -7,47 +7,54 @@ import { readContact } from '../membership/contact.ts'
 
 type Core = Pick<MemberCore, 'ports' | 'options' | 'status' | 'sequences' | 'faultModel'>
 
-// `Leadership` runs two checks per election timeout.
+// These times count the calls of `Placement.check`. There are two per election timeout.
 
-/** A new leader stays for this many checks, so that it first serves the requests that have waited for it. */
+/** A new leader stays for at least this many checks, so that it first serves the requests that have waited for it. */
 const tenureChecks = 6
-/** A leader that an operator has chosen stays for 300 election timeouts. */
+/** A leader that an operator has chosen stays for at least this many checks. */
 const chosenTenureChecks = 600
 /** A transfer has failed if this member still leads after this many checks. */
 const transferChecks = 6
-/** How many election timeouts a voter waits for a better one, so that leadership moves once and not in steps. */
+
+/** A voter's probation is this many election timeouts longer while a voter with a higher priority is in sight. */
 const waitForBetter = 10
 
-/** How far the leader has come in passing on leadership. `since` is the value of `tenure` when a step began. */
+/** How far this leader has got in passing on its leadership. */
 type Move =
   | { readonly type: 'none' }
-  /** The successor must sync its disk and report `index` as applied, by the deadline. `survey` is the query's ID. */
+  /** The successor was sent a survey. By the deadline, it must respond, and report that it has applied `index`. */
   | Readonly<{ type: 'surveying'; to: NodeId; survey: number; index: Index; deadline: Milliseconds }>
-  | Readonly<{ type: 'transferring'; to: NodeId; since: number }>
-  /** An operator has asked for a transfer. If it succeeds, this lasts until the member leads again. */
-  | Readonly<{ type: 'requested'; since: number }>
+  /** The successor has passed the survey, and was asked to take over. */
+  | Readonly<{ type: 'transferring'; to: NodeId; startedAtCheck: number }>
+  /** An operator has asked for a transfer. If it succeeds, this state lasts until the member leads again. */
+  | Readonly<{ type: 'requested'; startedAtCheck: number }>
 
 const none: Move = { type: 'none' }
 
 /**
- * Moves leadership to the healthy voter with the highest priority. Elections ignore priorities, so no setting can delay
- * or prevent one. Only the leader acts, and only in favor of a higher priority than its own, so moves form no cycle.
+ * Moves leadership to the healthy voter with the highest priority. Elections ignore priorities, so that no setting can
+ * delay or prevent one. Instead, the elected leader hands over afterwards. It does so only to a voter with a higher
+ * priority than its own, so leadership cannot go round in a circle.
  *
- * After a minimum tenure, `check` picks a successor and sends it a survey, which proves that its disk works. When the
- * response arrives, `watchSurvey` begins the transfer. A successor that does not take over, or soon loses leadership,
- * gets a longer probation (see `Candidate`).
+ * 1. Once the leader has served a minimum tenure, `check` picks a successor. That voter must have passed its probation,
+ *    which means that it has been healthy for a while.
+ * 2. The successor gets a survey: a health query for which it must sync its disk, to prove that the disk works.
+ * 3. When the response arrives, `watchSurvey` begins the transfer.
+ *
+ * A successor that does not take over, or loses leadership again, has failed. Its next probation is longer.
  */
 export class Placement {
   private readonly core: Core
   private readonly health: Health
   private readonly handover: Handover
   private move: Move = none
-  /** The latest known leader, and the one before it. */
+  /** The latest leader that this member knows of. */
   private leader: NodeId | undefined
+  /** The leader before that one. */
   private predecessor: NodeId | undefined
   /** The number of checks since this member became the leader. */
   private tenure = 0
-  /** The number of checks that must pass before this leader makes way. */
+  /** The tenure that this leader must reach before it hands over. */
   private tenureMin = tenureChecks
 
   constructor(core: Core, health: Health, handover: Handover) {
@@ -63,19 +70,25 @@ export class Placement {
     return this.move.type === 'requested'
   }
 
-  /** Called for an operator's transfer. The peers must know, or they would count it as a failure and undo it. */
+  /**
+   * Called when an operator has begun a transfer. The peers are told. Otherwise they would count the change of leader
+   * as a failure of this member, or hand leadership straight back to it.
+   */
   transferRequested(): void {
-    this.move = { type: 'requested', since: this.tenure }
+    this.move = { type: 'requested', startedAtCheck: this.tenure }
     this.notifyPeers()
   }
 
-  /** Ends the move. If an operator requested it, the peers are told, or they would mistake a later crash for it. */
+  /** If an operator had requested the move, the peers must hear that it is over, or they would excuse a later crash. */
   private endMove(): void {
     const { wasAskedToTransfer } = this
     this.move = none
     if (wasAskedToTransfer) this.notifyPeers()
   }
 
+  /**
+   * Sends the peers a health report, which includes `wasAskedToTransfer`. That matters only if priorities are in use.
+   */
   private notifyPeers(): void {
     if (this.ownPriority > 0 || this.health.candidates.havePriorities) this.health.reportToAll()
   }
@@ -87,13 +100,9 @@ export class Placement {
 
     const { move, leader: predecessor } = this
     if (move.type === 'transferring' && move.to !== leader) this.transferFailed(move.to)
+    // An operator's request is remembered for as long as another member leads. Any other move is over.
     if (move.type !== 'requested' || leading) this.endMove()
-
-    // A leader that has lost its place to one of a lower priority has failed, unless an operator asked for that.
-    if (predecessor !== undefined && predecessor !== this.core.options.self) {
-      const record = this.health.candidates.of(predecessor)
-      if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
-    }
+    if (predecessor !== undefined && predecessor !== this.core.options.self) this.judgePredecessor(predecessor, leader)
 
     this.predecessor = predecessor
     this.leader = leader
@@ -101,30 +110,51 @@ export class Placement {
     this.tenureMin = tenureChecks
   }
 
+  /** A leader that was replaced by one with a lower priority must have failed, unless an operator asked it to leave. */
+  private judgePredecessor(predecessor: NodeId, leader: NodeId): void {
+    const record = this.health.candidates.of(predecessor)
+    if (record.priority > this.health.priorityOf(leader) && !record.candidacy.wasAskedToTransfer) record.failed()
+  }
+
   /** Runs every half election timeout while this member leads. */
   check(): void {
     const { move, predecessor, health, handover } = this
     const now = this.core.ports.clock.now()
     this.tenure++
-    // The predecessor left at an operator's request, so this leader is the operator's choice.
-    if (predecessor !== undefined && health.candidates.of(predecessor).candidacy.wasAskedToTransfer)
-      this.tenureMin = chosenTenureChecks
 
-    // Wait while a move is in progress. After that, it has failed.
-    if (move.type === 'surveying' && now < move.deadline) return
-    if ('since' in move && (this.tenure < move.since + transferChecks || handover.isInProgress)) return
+    // If the predecessor left at an operator's request, this leader is the operator's choice, and stays for longer.
+    if (predecessor !== undefined && health.candidates.of(predecessor).candidacy.wasAskedToTransfer) {
+      this.tenureMin = chosenTenureChecks
+    }
+
+    if (this.mayMoveStillSucceed(now)) return
     if (move.type === 'transferring') this.transferFailed(move.to)
     this.endMove()
 
-    const to = this.preferred()
+    const to = this.chooseSuccessor()
     if (to === undefined) return
-    // Writes pause during a transfer, and the successor may have failed since its last report.
+
+    // Writes pause during a transfer, so first make sure that the successor has not failed since its last report.
     const survey = this.core.sequences.take()
     this.move = { type: 'surveying', to, survey, index: handover.recentCommit, deadline: now + handover.timeout }
     health.ask(to, survey)
   }
 
-  /** Called at the end of each tick, so that the transfer begins while the successor's report is fresh. */
+  /** Whether a move is in progress, and has not run out of time. */
+  private mayMoveStillSucceed(now: Milliseconds): boolean {
+    const { move } = this
+    switch (move.type) {
+      case 'none':
+        return false
+      case 'surveying':
+        return now < move.deadline
+      case 'transferring':
+      case 'requested':
+        return this.tenure < move.startedAtCheck + transferChecks || this.handover.isInProgress
+    }
+  }
+
+  /** Begins the transfer as soon as the successor has answered its survey. Called after each turn of the event loop. */
   watchSurvey(): void {
     const { move, health } = this
     if (move.type !== 'surveying' || health.awaits(move.to, move.survey)) return
@@ -135,28 +165,35 @@ export class Placement {
 
     const applied = health.peers.reportOf(to)?.applied ?? 0
     const isReady = clock.now() <= deadline && applied >= index
-    if (!isReady || this.preferred() !== to || !this.handover.begin(to)) return
+    if (!isReady || this.chooseSuccessor() !== to) return
 
-    this.move = { type: 'transferring', to, since: this.tenure }
+    const hasBegun = this.handover.begin(to)
+    if (!hasBegun) return
+
+    this.move = { type: 'transferring', to, startedAtCheck: this.tenure }
     log.info(`member ${this.nameOf(to)} has a higher leader priority: transferring leadership`)
   }
 
-  /** The voter that should take over now, if any. */
-  private preferred(): NodeId | undefined {
+  /** Returns the voter that should take over now, if any. */
+  private chooseSuccessor(): NodeId | undefined {
     const { health, handover } = this
     const { leading, membership } = this.core.status
     if (!health.candidates.havePriorities || !leading || this.tenure < this.tenureMin) return undefined
+    // A priority is no reason to move while this member has a problem, or while leadership or the membership is
+    // changing.
     if (health.condition !== 'healthy' || handover.isInProgress || isJoint(membership)) return undefined
 
+    // `handover.preferred` has the healthy voters that have a priority and have caught up, the best first.
     const better = handover.preferred.filter((id) => health.priorityOf(id) > this.ownPriority && this.reachesAll(id))
     const highest = Math.max(...better.map((id) => health.priorityOf(id)))
     return better.find((id) => {
+      // The best voter may still be on probation. The others wait a little for it, so that leadership moves only once.
       const extraChecks = health.priorityOf(id) < highest ? waitForBetter : 0
       return health.candidates.of(id).hasPassedProbation(extraChecks)
     })
   }
 
-  /** Whether a peer reaches every healthy voter, so that none loses its leader through the move. */
+  /** Whether a peer can reach every healthy voter, so that none of them would be cut off if that peer led. */
   private reachesAll(id: NodeId): boolean {
     const { voters } = this.core.status.membership
     const silent = this.health.peers.reportOf(id)?.silent ?? []
