@@ -19,7 +19,7 @@ import {
   type Vouch,
 } from '../../protocols/pbft/index.ts'
 import type { Status } from '../../protocols/pbft/messages.ts'
-import { freeBytes } from '../../protocols/pbft/request-bytes.ts'
+import { smallResponseBytes } from '../../protocols/pbft/request-bytes.ts'
 import {
   checkpointStatement,
   newViewStatement,
@@ -152,7 +152,7 @@ function requestsForOne(attacker: Attacker, to: NodeId, { view }: Status): reado
 
   // Some requests are padded, because a backup with a busy link delays the forwarding of a large request.
   const isLarge = !isPrimary && env.choose(8) === 0
-  const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(freeBytes) : to)
+  const request = forgeRequest(attacker, sequence, isLarge ? to.padEnd(smallResponseBytes) : to)
 
   // A pipelined request names a predecessor (`after`), which the attacker may never send.
   const isPipelined = env.choose(4) === 0
