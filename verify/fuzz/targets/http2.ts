@@ -111,7 +111,7 @@ class World implements ServerContext {
   private readonly waiting: (() => void)[] = []
   readonly reading = new UnlimitedReading()
   readonly overload = new Overload(this.reading)
-  readonly turn = new WriteScheduler((run) => void this.waiting.push(run))
+  readonly writeScheduler = new WriteScheduler((run) => void this.waiting.push(run))
   readonly log = {
     debug: () => {},
     info: () => {},
@@ -160,7 +160,7 @@ class World implements ServerContext {
     this.counts = new Counts(this.routes.counts)
   }
 
-  relieve(): void {
+  closeLargestBacklogs(): void {
     // A single client is bounded by its own limit.
   }
 

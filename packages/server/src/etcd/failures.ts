@@ -5,8 +5,11 @@ import { errors } from 'synod/internal/store'
 import { TooLong, type TooMany } from 'synod/internal/wire'
 import { repairRefusal } from '../proto/status-errors.ts'
 
-// The errors of etcd's API, and the functions that end a call with one. Each function also tells the client the
-// outcome: `refuse` means that the request was not applied, and `leaveOpen` that it may have been.
+// The errors of etcd's API, and the functions that end a call with one.
+//
+// After a failed write, a client must know whether it may safely retry, and etcd's status codes do not say that. So
+// Synod adds a trailer with the outcome. `refuse` reports that the request was certainly not applied, and `leaveOpen`
+// that it may have been. The other functions choose between these two.
 
 /** A gRPC status. The messages are part of the API, because clients compare them. */
 export interface Status {
@@ -25,7 +28,7 @@ const failedPrecondition = 9
 const internal = 13
 const unavailable = 14
 
-/** Errors that the server itself raises, with etcd's messages. */
+// Errors that the server itself raises, with etcd's messages.
 export const requestTooLarge: Status = { code: invalidArgument, message: 'etcdserver: request is too large' }
 export const noLeader: Status = { code: unavailable, message: 'etcdserver: no leader' }
 export const beingRepaired: Status = {
@@ -67,16 +70,17 @@ const notEnoughMembers: Status = {
 }
 
 /** etcd's status for each reason for which a member rejects a request. */
-const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
+const statusByRejection: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   overloaded: tooManyRequests,
   'too-large': requestTooLarge,
   'no-space': errors.noSpace,
   'no-leader': noLeader,
   repairing: beingRepaired,
   stopping: serverStopped,
+  // etcd has no error for the next three, so they are reported as timeouts.
   pending: timedOut,
   'too-early': timedOut,
-  // Only the client creates this detail.
+  // A member never produces this code. Only the client library does.
   rpc: timedOut,
   'unknown-member': memberNotFound,
   exists: { code: failedPrecondition, message: 'etcdserver: member ID already exist' },
@@ -89,6 +93,7 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
   'no-voters': notEnoughMembers,
   'too-many-learners': { code: failedPrecondition, message: 'etcdserver: too many learner members in cluster' },
   'lost-disk': { code: failedPrecondition, message: 'etcdserver: another disk of this member takes part' },
+  // This code is used, among other things, for a member's invalid address or metadata.
   malformed: invalidUrls,
   aborted: { code: cancelled, message: 'context canceled' },
   'fixed-members': { code: failedPrecondition, message: 'etcdserver: the members of this cluster stay the same' },
@@ -96,10 +101,13 @@ const rejections: Readonly<Partial<Record<RejectedDetail['code'], Status>>> = {
 
 /** etcd's status for a rejection. One that has no counterpart in etcd keeps its own code and message. */
 function statusOf(rejection: Rejected): Status {
-  return rejections[rejection.detail.code] ?? rejection
+  return statusByRejection[rejection.detail.code] ?? rejection
 }
 
-/** Codes whose message includes the reason, because etcd's text alone would not name the missing members. */
+/**
+ * For these rejections, Synod's own explanation is appended to etcd's message. etcd's text alone would not say, for
+ * example, which members are missing.
+ */
 const codesWithReason: ReadonlySet<RejectedDetail['code']> = new Set(['loses-quorum', 'no-voters', 'fixed-members'])
 
 /** The trailer that says whether a write may have been applied, which etcd's codes do not show. */
@@ -108,10 +116,10 @@ const outcomeTrailer = 'synod-outcome'
 const reasonTrailer = 'synod-reason'
 
 /** A unary call or a stream. */
-type Failing = Pick<Unary, 'fail'>
+type FailableCall = Pick<Unary, 'fail'>
 
 /** Ends a call whose request was certainly not applied, and never will be. */
-export function refuse(call: Failing, status: Status, reason: string | undefined = status.reason): void {
+export function refuse(call: FailableCall, status: Status, reason: string | undefined = status.reason): void {
   const trailers: Record<string, string> = { [outcomeTrailer]: 'rejected' }
   // A trailer may only contain printable ASCII.
   if (reason !== undefined) trailers[reasonTrailer] = reason.replaceAll(/[^ -~]/g, '?')
@@ -119,7 +127,7 @@ export function refuse(call: Failing, status: Status, reason: string | undefined
   call.fail(status.code, status.message, trailers)
 }
 
-/** The response to a call that the transport refuses because the member has no CPU time for it. */
+/** The response to a call that the gRPC server refuses from its headers, because the member has no CPU time for it. */
 export const overloadRefusal: NonNullable<UnaryRoute['overloadRefusal']> = {
   message: tooManyRequests.message,
   trailers: {
@@ -128,29 +136,31 @@ export const overloadRefusal: NonNullable<UnaryRoute['overloadRefusal']> = {
   },
 }
 
-/** Rejects a request whose decoder has stopped at a limit. */
-export function refuseTooMany(call: Failing, { message }: TooMany, status: Status = requestTooLarge): void {
+/** Rejects a request that has more elements than its decoder allows. The decoder's message becomes the reason. */
+export function refuseTooMany(call: FailableCall, { message }: TooMany, status: Status = requestTooLarge): void {
   refuse(call, status, message)
 }
 
 /**
- * The trailers for a status that the transport sets itself, for example when a deadline passes. A request that never
- * reached a handler was not applied.
+ * The trailers for a status that the gRPC server sets itself, for example when a deadline passes. Only a write that has
+ * reached its handler can have been applied.
  */
 export function outcomeOf(kind: 'read' | 'write', reachedHandler: boolean): Readonly<Record<string, string>> {
   return { [outcomeTrailer]: kind === 'write' && reachedHandler ? 'unknown' : 'rejected' }
 }
 
 /** Ends a call whose request may have been applied, or may still be. */
-export function leaveOpen(call: Failing, { code, message }: Status): void {
+export function leaveOpen(call: FailableCall, { code, message }: Status): void {
   call.fail(code, message, { [outcomeTrailer]: 'unknown' })
 }
 
 /**
- * Handles a response that is too large to send. A write has already been applied at that point, so it must not get
- * grpc-go's code 8, which clients take to mean that the write was not applied.
+ * Fails a call whose response is too large to send, if that is what `error` says, and rethrows any other error.
+ *
+ * A read gets `resourceExhausted`, as it would from etcd. A write must not get that code: it has already been applied
+ * at this point, and clients take the code to mean that it was not.
  */
-export function failTooLong(call: Failing, error: unknown, kind: 'read' | 'write'): void {
+export function failTooLong(call: FailableCall, error: unknown, kind: 'read' | 'write'): void {
   if (!(error instanceof TooLong)) throw error
 
   const { message } = error
@@ -159,7 +169,7 @@ export function failTooLong(call: Failing, error: unknown, kind: 'read' | 'write
 }
 
 /** Runs `answer`, and fails the call if the response is too long. */
-export function answerNow(call: Failing, answer: () => void, kind: 'read' | 'write' = 'read'): void {
+export function answerNow(call: FailableCall, answer: () => void, kind: 'read' | 'write' = 'read'): void {
   try {
     answer()
   } catch (error) {
@@ -167,28 +177,31 @@ export function answerNow(call: Failing, answer: () => void, kind: 'read' | 'wri
   }
 }
 
-/** Describes a failed read, for responses that have no gRPC status. */
+/** The message that `failCall` would give a failed read, for responses that have no gRPC status. */
 export function readFailure(failure: Failure): string {
   const hasOwnStatus = failure instanceof Rejected && failure.detail.code !== 'no-leader'
   const status = hasOwnStatus ? statusOf(failure) : timedOut
   return status.message
 }
 
-/** Ends a call with the status that corresponds to the member's failure. */
-export function failCall(call: Failing, failure: Failure, kind: 'read' | 'write'): void {
-  if (failure instanceof Rejected) {
-    const cause = failure.detail.code
-
-    // A read that found no leader gets etcd's timeout message. etcd uses it for writes too, because it does not know
-    // their outcome. Here, a write without a leader was certainly not applied.
-    const isLeaderlessRead = cause === 'no-leader' && kind === 'read'
-    const { code, message } = isLeaderlessRead ? timedOut : statusOf(failure)
-    const text = codesWithReason.has(cause) ? `${message}: ${failure.message}` : message
-    return refuse(call, { code, message: text }, failure.message)
-  }
+/** Ends a call that the member has failed. A `Failure` is either a rejection, or an outcome that is unknown. */
+export function failCall(call: FailableCall, failure: Failure, kind: 'read' | 'write'): void {
+  if (failure instanceof Rejected) return refuseRejected(call, failure, kind)
 
   const status = failure.detail.code === 'stopping' ? serverStopped : timedOut
-  // A read is always safe to retry.
+  // A read changes nothing, so it is safe to retry even if its outcome is unknown.
   if (kind === 'read') refuse(call, status)
   else leaveOpen(call, status)
+}
+
+function refuseRejected(call: FailableCall, rejection: Rejected, kind: 'read' | 'write'): void {
+  const cause = rejection.detail.code
+
+  // Without a leader, etcd reports a timeout for both reads and writes, and Synod does the same for reads. A write gets
+  // "no leader" instead: unlike etcd, Synod knows that the write was not applied.
+  const isLeaderlessRead = cause === 'no-leader' && kind === 'read'
+  const { code, message } = isLeaderlessRead ? timedOut : statusOf(rejection)
+
+  const text = codesWithReason.has(cause) ? `${message}: ${rejection.message}` : message
+  refuse(call, { code, message: text }, rejection.message)
 }

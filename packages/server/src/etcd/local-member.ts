@@ -11,28 +11,34 @@ import type { Member } from '../proto/message-types.ts'
 import { features, membersWithout } from './cluster/features.ts'
 import { membersLacking, nextAutomaticLevel } from './cluster/raise-conditions.ts'
 
+/** The parts of a running member from which a `LocalMember` is made. */
 export type Replicated = Pick<OpenedMember, 'identity' | 'replica' | 'machine' | 'applied' | 'mayLackUsersChange'>
 
 /** Ignores the outcome of a raise of the cluster level. If the raise fails, so does the operation that needs it. */
-const withoutResponse: StoreContext = { applied: () => {}, readable: () => {}, failed: () => {} }
+const ignoreOutcome: StoreContext = { applied: () => {}, readable: () => {}, failed: () => {} }
 
 /**
  * The member that this process runs, as the handlers of etcd's API see it. Gives access to its replicated state, and
  * proposes operations.
  *
- * Some operations need a minimum cluster level, which ensures that every member can apply them. `submit` raises the
- * level first if necessary. The store's README describes the levels.
+ * Members of different releases can run side by side. The "cluster level" is a number in the store that says which
+ * operations all of them can apply. A newer kind of operation needs a minimum level, so `submit` first raises the level
+ * if necessary. The store's README describes the levels.
  */
 export class LocalMember {
   readonly startedAt: number = performance.now()
   readonly identity: Replicated['identity']
+  /** The consensus side of the member, which orders operations and confirms reads. */
   readonly replica: Replicated['replica']
+  /** The state machine, which applies the ordered operations to the store. */
   readonly machine: Replicated['machine']
+  /** Returns the index up to which the store has applied the log. */
   readonly applied: Replicated['applied']
+  /** Whether the users and roles restored at startup may lack a change that this member has acknowledged. */
   readonly mayLackUsersChange: boolean
   readonly faultModel: FaultModel
   /** One buffer for all operations: the replica copies what it is given. */
-  private readonly operation = new Writer()
+  private readonly writer = new Writer()
 
   constructor({ identity, replica, machine, applied, mayLackUsersChange = false }: Replicated, engine: EngineName) {
     this.identity = identity
@@ -48,7 +54,10 @@ export class LocalMember {
     return this.machine.store
   }
 
-  /** Whether a repair has discarded the store and it has not caught up yet. No decision may depend on it then. */
+  /**
+   * Whether the store has been set back to an older state, so that no decision may depend on it. In Byzantine mode, a
+   * repair of this member's data discards the store, and this is true until the store has caught up again.
+   */
   get isRolledBack(): boolean {
     return !this.machine.hasCaughtUp && this.faultModel.isByzantine && this.replica.status.repairing
   }
@@ -58,45 +67,59 @@ export class LocalMember {
    * not, it must not check permissions until it has caught up.
    */
   get knowsPermissions(): boolean {
-    return this.machine.hasCaughtUp || !(this.mayLackUsersChange || this.replica.status.repairing)
+    if (this.machine.hasCaughtUp) return true
+    return !this.mayLackUsersChange && !this.replica.status.repairing
   }
 
   /**
-   * Whether this member has no vote, or does not know its membership yet. It counts as a voter as soon as the newest
-   * membership in its log says so, because after a restart it does not know which part of the log is committed.
+   * Whether this member has no vote, or does not know its membership yet.
+   *
+   * A vote in the newest membership in the log is enough, even if that membership is not known to be committed. After a
+   * restart, the member does not know which part of its log is committed.
    */
   get isLearner(): boolean {
     const { committedMembership, membership } = this.replica.status
     const { self } = this.identity
+    // During a membership change, `outgoing` holds the previous voters, who still vote.
     const votesIn = ({ voters, outgoing }: Membership): boolean => voters.includes(self) || outgoing.includes(self)
     return !votesIn(committedMembership) && !votesIn(membership)
   }
 
-  /** Proposes an operation that has been validated. The context learns of a refusal in a later tick. */
+  /**
+   * Proposes an operation that has been validated. The outcome goes to `context`, never before this method returns. An
+   * error of the store arrives through `applied`, as if the store had produced it, and a rejection through `failed`.
+   */
   submit(operation: Operation, context: StoreContext): void {
-    const refused = this.prepare(operation)
-    if (refused !== undefined) return void setImmediate(() => context.applied(refused))
+    const refused = this.checkAndRaiseLevel(operation)
+    if (refused !== undefined) {
+      setImmediate(() => context.applied(refused))
+      return
+    }
 
-    const out = this.operation
+    const out = this.writer
     out.reset()
     encodeOperation(out, operation)
 
-    const tooLarge = out.length > defaultOperationBytes ? this.refuseLarge() : undefined
-    if (tooLarge !== undefined) return void setImmediate(() => context.failed(tooLarge))
+    const tooLarge = out.length > defaultOperationBytes ? this.checkLargeFrameSupport() : undefined
+    if (tooLarge !== undefined) {
+      setImmediate(() => context.failed(tooLarge))
+      return
+    }
 
-    // `control` is the writer's buffer.
+    // The encoded operation is at the start of the writer's buffer, which is named `control`.
     this.replica.submit(out.control.subarray(0, out.length), context)
   }
 
   /**
    * Checks an operation before it is proposed, and raises the cluster level if it needs that. Returns why the operation
-   * is refused, or undefined if it may be proposed. `rowOf` gives the requirements of each type of operation.
+   * is refused, or undefined if it may be proposed.
    */
-  private prepare(operation: Operation): StoreError | undefined {
+  private checkAndRaiseLevel(operation: Operation): StoreError | undefined {
+    // An operation may be wrapped with the name of its user. `rowOf` looks up the requirements of the one inside.
     const bare = withoutCaller(operation)
     const { level, budget } = rowOf(bare)
 
-    // What the storage quota does not count has a limit of its own.
+    // The storage quota does not count everything that takes memory. `Budget` has the limits for the rest.
     const overBudget = budget.isOutsideQuota === true ? new Budget().refuse(this.store, bare) : undefined
     if (overBudget !== undefined) return overBudget
 
@@ -104,23 +127,27 @@ export class LocalMember {
   }
 
   /**
-   * Proposes the raise that an operation needs, or returns why the cluster cannot have that level. The operation follows
-   * without waiting: if the raise is lost or overtaken, every member rejects the operation.
+   * Makes sure that the cluster will have `level` when the operation is applied, or returns why that is not possible.
+   * There are three ways to reach a level:
+   *
+   * - An `implicit` level needs no entry in the log. It is enough that all members support it.
+   * - An `automatic` level is raised by the leader, as soon as all members support it.
+   * - Any other level is raised here, by proposing an entry. The operation follows that entry without waiting for it.
+   *   That is safe: if the raise is lost or overtaken, every member rejects the operation.
    */
   private raiseFor(operation: Operation, level: number): StoreError | undefined {
     const { store } = this
-    // `adds` names the level's feature. `raise` says how the level is reached: an `implicit` one needs no entry in the
-    // log, only the support of all members, and an `automatic` one is raised by the leader.
-    const { adds, raise } = present(levels[level], 'every operation has a level from the table')
+    const { adds: featureName, raise } = present(levels[level], 'every operation has a level from the table')
 
-    // Every release that has PBFT supports the implicit levels. Do not ask the members, since a faulty one could lie.
+    // Every release that has Byzantine mode supports the implicit levels. The members' own claims are not consulted,
+    // because a faulty member could lie.
     if (raise === 'implicit' && this.faultModel.isByzantine) return undefined
 
     const lacking = membersLacking(this, level)
-    if (lacking.length > 0) return unsupported(adds, lacking)
+    if (lacking.length > 0) return unsupported(featureName, lacking)
     if (raise === 'implicit') return undefined
 
-    // Only the leader may bring an automatic level into force, and it is about to.
+    // Raising to `level` must not pass an automatic level, which only the leader may raise. The leader is about to.
     const automatic = nextAutomaticLevel(store.level)
     if (automatic !== undefined && automatic <= level) return levelTooLow(level, store.level)
 
@@ -128,15 +155,15 @@ export class LocalMember {
     const forbidden = store.checkPermission(operation) ?? store.checkAlarms(operation)
     if (forbidden !== undefined) return forbidden
 
-    this.submit(raiseTo(level), withoutResponse)
+    this.submit(raiseTo(level), ignoreOutcome)
     return undefined
   }
 
   /**
-   * Refuses a very large operation while any member lacks support for large frames. That member could not receive the
-   * entry, nor any entry after it.
+   * Returns the rejection for a very large operation if any member lacks support for large frames between peers. Such a
+   * member could not receive the operation's entry, nor any entry after it.
    */
-  private refuseLarge(): Rejected | undefined {
+  private checkLargeFrameSupport(): Rejected | undefined {
     const older = membersWithout(this, features.largeFrames)
     if (older.length === 0) return undefined
 
@@ -160,6 +187,7 @@ export class LocalMember {
 
   /** The members, ordered by id. A member has an empty name until it has published one. */
   members(membership: Membership = this.replica.status.committedMembership): Member[] {
+    // The engine has a member's ID as a hexadecimal string, and its name and URLs as an encoded "contact".
     return membersOf(membership).map((node) => {
       const { name, peerUrls, clientUrls } = readContact(membership.contacts[node])
       const isLearner = membership.learners.includes(node)
@@ -168,12 +196,12 @@ export class LocalMember {
   }
 }
 
-function unsupported(title: string, members: readonly string[]): StoreError {
+function unsupported(featureName: string, members: readonly string[]): StoreError {
   const failedPrecondition = 9
   const reason = `${members.join(', ')} was not started yet, or runs an older release`
   return {
     type: 'error',
     code: failedPrecondition,
-    message: `synod: ${title} needs the support of all members: ${reason}`,
+    message: `synod: ${featureName} needs the support of all members: ${reason}`,
   }
 }

@@ -8,33 +8,44 @@ import type { PeerWatch } from './cluster/peer-watch.ts'
 /** A member that runs on the real disk and network, with its state machine. */
 export interface OpenedMember {
   readonly identity: Pick<MemberIdentity, 'cluster' | 'self'>
+  /** The consensus side of the member, which orders operations and confirms reads. */
   readonly replica: Replica<StoreContext> & {
     readonly health: { view(): ClusterHealth }
-    /** Sends questions about leases to the leader without the log. */
+    /** Asks the leader to renew a lease, or for a lease's remaining time, without writing to the log. */
     readonly leaseQueries?: LeaseQueryLink
     /** What a repair of this member's data is waiting for, as text for the operator. */
     readonly repairWaitsFor?: string | undefined
+    /** The duration of the slowest recent disk sync, or 0 if none was slow. */
     readonly slowSyncTime?: number
-    /** Calls `done` once a restart without peers would replay everything that is applied now. */
+    /**
+     * Records on disk which entries are committed, and then calls `done`. From then on, the member can restore all that
+     * it has applied so far after a restart, even if it reaches no peer.
+     */
     recordCommitIndex(done: CommitRecorded): void
   }
+  /** The state machine, which applies the ordered operations to the key-value store. */
   readonly machine: ReplicatedStore
   /** The index up to which the store has applied the log. */
   readonly applied: () => number
   /** Whether the permissions restored at startup may be older than a change that this member has acknowledged. */
   readonly mayLackUsersChange?: boolean
-  /** The φ suspicion level of each peer. */
+  /** Estimates from each peer's silence how likely it is that the peer has failed. */
   readonly peers: PeerWatch
   /** The state and the byte counts of each peer's connection. */
   readonly traffic: RunningMember['peers']
-  /** While this set is not empty, the disk is synced off the main thread. Whatever must run if it hangs adds itself. */
+  /**
+   * A disk sync on the main thread would stop all timers if the disk hung. An object whose timers must keep running
+   * adds itself to this set. While the set is not empty, the disk is synced on another thread.
+   */
   readonly needResponsiveness: Set<object>
   /** Stops the member at once, as if it had halted by itself. */
   readonly halt: (reason: Halt) => void
   /**
-   * Hands over leadership and completes the operations in flight, for at most `graceMs`, then releases the directory
-   * and the ports. `drained` resolves when no client is waiting. After that, the member waits only briefly for a new
-   * leader, because all members may be stopping.
+   * Stops the member gracefully. It hands over leadership and completes the operations in flight, for at most
+   * `graceMs`, and then releases the data directory and the ports.
+   *
+   * The caller resolves `drained` when no client is waiting any more. From then on, the member waits only briefly for a
+   * new leader, because the whole cluster may be stopping, in which case none will come.
    */
   close(graceMs: number, drained: Promise<unknown>): Promise<void>
 }

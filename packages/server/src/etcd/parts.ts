@@ -20,18 +20,23 @@ import { Responses } from './responses.ts'
 import { MemberWatches } from './watch/member-watches.ts'
 
 /**
- * The parts that serve etcd's API on one member. Every handler receives them as `etcd`, and names those that it uses
- * with `Needs`.
+ * The objects that serve etcd's API on one member. Every handler receives all of them, in a parameter named `etcd`. It
+ * declares which ones it uses with a type such as `Needs<'member' | 'responses'>`.
  */
 export interface EtcdParts {
   readonly config: ServerConfig
   readonly member: LocalMember
+  /** Encodes responses. */
   readonly responses: Responses
+  /** Authenticates callers and checks their permissions. */
   readonly access: Access
+  /** Hashes and compares passwords on another thread. */
   readonly passwords: Passwords
   /** Enforces the storage quota and the memory limit. */
   readonly space: SpaceKeeper
+  /** Looks for differences between the members' stores. */
   readonly corruption: CorruptionCheck
+  /** Discards old revisions automatically. */
   readonly compactor: AutoCompactor
   /** Reports requests that delete many keys. */
   readonly deletions: LargeDeletions
@@ -42,19 +47,21 @@ export interface EtcdParts {
   /** Tracks when leases expire. */
   readonly lessor: Lessor
   readonly watches: MemberWatches
-  /** What lock and election calls share. */
+  /** The state that the calls of the lock and election services share. */
   readonly queues: KeyQueues
+  /** Collects the figures for the load report. */
   readonly load: MemberLoad
-  /** Undefined if there are no peers. */
+  /** How likely it is that each peer has failed. Undefined if there are no peers. */
   readonly peers: OpenedMember['peers'] | undefined
+  /** The state and byte counts of each peer's connection. Undefined if there are no peers. */
   readonly traffic: OpenedMember['traffic'] | undefined
-  /** Set if backups are scheduled. They need the other parts, so they are created later. */
+  /** Describes the state of scheduled backups, if there are any. It is set later, because backups need these parts. */
   backupState?: () => string
 }
 
 export type Needs<Name extends keyof EtcdParts> = Pick<EtcdParts, Name>
 
-/** Builds the parts and connects them. `now` is the clock for leases, and `observe` adds an observer of the store. */
+/** Builds the parts and connects them. Tests pass `now` as the clock for leases. `observe` adds a store observer. */
 export function createEtcdParts(
   opened: Replicated & Partial<Pick<OpenedMember, 'peers' | 'traffic' | 'needResponsiveness'>>,
   config: ServerConfig,
@@ -65,14 +72,11 @@ export function createEtcdParts(
   const member = new LocalMember(opened, config.engine)
   const leader = new LeaderPresence(member, electionTimeout)
 
-  // A new leader extends every lease by `graceMs`. In Byzantine mode, the other members also check the leader's timing.
-  const graceMs = 2 * electionTimeout
-  const lessor = member.faultModel.isByzantine
-    ? new WatchedLessor(member, lessorPorts(now), 10 * electionTimeout, graceMs)
-    : new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
-
+  const lessor = createLessor(member, electionTimeout, now)
   const watches = new MemberWatches(member.store)
   const corruption = new CorruptionCheck(member, config)
+
+  // These objects are told of the store's changes. `MemberWatches` is an observer itself, and contains a second one.
   member.machine.observe(lessor, watches.watches, watches, corruption, observe?.(member))
 
   const responses = new Responses(member, config.storeHeapBytes)
@@ -95,4 +99,15 @@ export function createEtcdParts(
     peers: opened.peers,
     traffic: opened.traffic,
   }
+}
+
+function createLessor(member: LocalMember, electionTimeout: number, now: (() => number) | undefined): Lessor {
+  // Clients cannot renew their leases during an election, so a new leader extends every lease by this much.
+  const graceMs = 2 * electionTimeout
+  if (!member.faultModel.isByzantine) return new Lessor(member, lessorPorts(now ?? clockWithoutPauses()), graceMs)
+
+  // In Byzantine mode the leader may be faulty, so the other members watch the leases too. They expire a lease
+  // themselves if it is still active this long after its TTL.
+  const overdueAfterMs = 10 * electionTimeout
+  return new WatchedLessor(member, lessorPorts(now), overdueAfterMs, graceMs)
 }

@@ -6,41 +6,48 @@ import type { RangeRequest, StoreContext } from 'synod/internal/store'
 import { answerNow, failCall, notForLearners, refuse } from './failures.ts'
 import type { LocalMember } from './local-member.ts'
 
-// The ways in which a read waits until the store is recent enough. The call's message is gone by the time `run` is
-// called, so copy the bytes that it needs.
+// Before a read runs, the store must be recent enough. The functions here wait for that, and then call `run`. From the
+// strictest to the most lenient, they are `readLinearizable`, `readSerializable` and `readLocal`.
+//
+// `run` may be called in a later tick, when the buffer with the call's request has been reused. A handler must
+// therefore copy the bytes that `run` needs.
 
 /** How long a restarted member waits for a leader: enough for an election, and less than the timeouts of clients. */
 const catchUpAfterStartMs = 2000
 /** How long `tryToCatchUp` waits: enough for a healthy leader to confirm a read, and bearable during an outage. */
-const catchUpMs = 1000
+const tryToCatchUpMs = 1000
 
 /** A unary call or a stream. */
-type Reading = Pick<Unary, 'fail'> & Partial<Pick<Unary, 'cancelled'>>
+type ReadingCall = Pick<Unary, 'fail'> & Partial<Pick<Unary, 'cancelled'>>
 
 /** Calls `run` when the store has every write that was acknowledged before. Fails the call without a quorum. */
-export function readLinearizable(member: LocalMember, call: Reading, run: () => void): void {
+export function readLinearizable(member: LocalMember, call: ReadingCall, run: () => void): void {
   member.replica.read(new ReadCall(call, run))
 }
 
 /**
- * Calls `run` at once if this member can respond alone. It waits for the leader first if it has only just started, is
- * in the middle of deleting many keys, or lacks `revision`, which the client may have learned from another member. A
- * `revision` of 0 asks for no particular one.
+ * Calls `run` at once if this member can respond from its own data. It first waits for the leader in three cases:
+ *
+ * - The member has only just started.
+ * - The store is in the middle of deleting many keys.
+ * - The store lacks `revision`, which the client may have learned from another member. Pass 0 if any revision will do.
  */
-export function readSerializable(member: LocalMember, call: Reading, revision: number, run: () => void): void {
+export function readSerializable(member: LocalMember, call: ReadingCall, revision: number, run: () => void): void {
   if (mayServeLocalData(member) && hasRevision(member, revision)) answerNow(call, run)
   else awaitLocalData(member, revision, new ReadCall(call, run))
 }
 
-/** Reads as the request asks. A learner serves only serializable ranges. */
-export function readForRange(member: LocalMember, call: Reading, request: RangeRequest, run: () => void): void {
+/**
+ * Reads serializably or linearizably, as the request asks. A learner, which has no vote, serves only the first kind.
+ */
+export function readForRange(member: LocalMember, call: ReadingCall, request: RangeRequest, run: () => void): void {
   if (request.serializable) readSerializable(member, call, request.revision, run)
   else if (member.isLearner) refuse(call, notForLearners)
   else readLinearizable(member, call, run)
 }
 
 /** Calls `run` as soon as this member may serve its own data, however old. */
-export function readLocal(member: LocalMember, call: Reading, run: () => void): void {
+export function readLocal(member: LocalMember, call: ReadingCall, run: () => void): void {
   if (mayServeLocalData(member)) answerNow(call, run)
   else awaitLocalData(member, 0, new ReadCall(call, run))
 }
@@ -53,7 +60,7 @@ export function acceptsStale(call: Pick<Unary, 'metadata'>): boolean {
 /** Calls `then` once: when the member has caught up with the leader, or when it is clear that it cannot do so soon. */
 export function tryToCatchUp(member: Pick<LocalMember, 'replica' | 'read'>, then: () => void): void {
   if (member.replica.status.leader === undefined) then()
-  else readWithin(member, catchUpMs, () => true, { readable: then, failed: then })
+  else readWithin(member, tryToCatchUpMs, () => true, { readable: then, failed: then })
 }
 
 /** Whether this member's own data may be served: it has caught up, or has restarted and found no leader in time. */
@@ -61,31 +68,38 @@ function mayServeLocalData(member: LocalMember): boolean {
   return member.machine.hasCaughtUp || msUntilServingAlone(member) === 0
 }
 
+/** Whether the store has reached `revision`, and is not busy with a large deletion, which it applies in steps. */
 function hasRevision({ store }: LocalMember, revision: number): boolean {
   return !store.isBusy && revision <= store.revision
 }
 
 /**
- * Milliseconds until a restarted member serves the data from its disk without a leader. It tries to catch up first,
- * because a crash may have cost it the last commits. Returns undefined if it has restored no data, and so must wait.
+ * After a restart, a member first tries to catch up, because a crash may have cost it the last commits. If it finds no
+ * leader in time, it serves the data that it has restored from its disk. Returns the milliseconds until then. Returns
+ * undefined if the member has restored no data, and so can only wait for a leader.
  */
 function msUntilServingAlone({ replica, startedAt }: LocalMember): number | undefined {
   if (replica.replay?.hasRestoredData !== true) return undefined
   return Math.max(0, Math.ceil(startedAt + catchUpAfterStartMs - performance.now()))
 }
 
-/** Waits for the leader like a linearizable read, but no longer than until a restarted member may serve its own data. */
+/**
+ * Waits for the leader like a linearizable read, but no longer than until a restarted member may serve its own data.
+ */
 function awaitLocalData(member: LocalMember, revision: number, read: ReadCall): void {
   const delay = member.machine.hasCaughtUp ? undefined : msUntilServingAlone(member)
   if (delay === undefined) member.replica.read(read)
   else readWithin(member, delay, () => hasRevision(member, revision), read)
 }
 
-/** A linearizable read that stops waiting and counts as readable after `delayMs`, if `maySkip` allows that then. */
+/**
+ * A linearizable read with a time limit. If the read has no outcome after `delayMs`, and `mayStopWaiting` returns true
+ * at that moment, it is reported as readable anyway. Otherwise it keeps waiting. Only the first outcome is reported.
+ */
 function readWithin(
   member: Pick<LocalMember, 'read'>,
   delayMs: number,
-  maySkip: () => boolean,
+  mayStopWaiting: () => boolean,
   read: Omit<StoreContext, 'applied'>,
 ): void {
   let isWaiting = true
@@ -99,17 +113,20 @@ function readWithin(
   }
 
   const timer = startTimeout(() => {
-    if (maySkip()) finish()
+    if (mayStopWaiting()) finish()
   }, delayMs)
   member.read(() => finish(), finish)
 }
 
-/** A call that waits for a linearizable read. It runs `run` when the store is recent enough, or fails. */
+/**
+ * A call that waits for a linearizable read. The replica reports to reads and writes through the same interface: a read
+ * ends with `readable` or `failed`, and only a write with `applied`.
+ */
 class ReadCall implements StoreContext {
-  private readonly call: Reading
+  private readonly call: ReadingCall
   private readonly run: () => void
 
-  constructor(call: Reading, run: () => void) {
+  constructor(call: ReadingCall, run: () => void) {
     this.call = call
     this.run = run
   }

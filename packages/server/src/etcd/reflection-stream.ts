@@ -13,7 +13,7 @@ type Response = Encodable<'grpc.reflection.v1.ServerReflectionResponse'>
 const notFound = 5
 const invalidArgument = 3
 
-/** Built on the first request. */
+/** The API's `.proto` files in the binary form that reflection returns. They are built on the first request. */
 let descriptors: Descriptors | undefined
 
 /** One gRPC reflection call, through which tools such as grpcurl discover the API. */
@@ -47,6 +47,7 @@ export class ReflectionStream implements StreamHandler {
   }
 }
 
+/** A request asks one of five questions, by setting one of its fields. */
 function responseTo(request: Request): Response {
   descriptors ??= new Descriptors()
   const { fileByFilename: file, fileContainingSymbol: symbol, allExtensionNumbersOfType: extendedType } = request
@@ -55,8 +56,10 @@ function responseTo(request: Request): Response {
     return { listServicesResponse: { service: descriptors.services.map((name) => ({ name })) } }
   if (file !== undefined) return filesOrNotFound(descriptors.file(file), `file not found: ${file}`)
   if (symbol !== undefined) return filesOrNotFound(descriptors.fileWith(symbol), `symbol not found: ${symbol}`)
-  if (request.fileContainingExtension !== undefined) return failure(notFound, 'no message has extensions')
 
+  // The remaining two questions are about protobuf extensions, of which etcd's API has none. So no file contains one,
+  // and the list of a message type's extension numbers is empty.
+  if (request.fileContainingExtension !== undefined) return failure(notFound, 'no message has extensions')
   if (extendedType === undefined) return failure(invalidArgument, 'the request is empty')
   if (descriptors.hasMessage(extendedType)) return { allExtensionNumbersResponse: { baseTypeName: extendedType } }
   return failure(notFound, `message type not found: ${extendedType}`)

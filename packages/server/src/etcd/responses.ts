@@ -5,23 +5,33 @@ import type { LocalMember } from './local-member.ts'
 import { StepQueue } from './step-queue.ts'
 
 /**
- * `pairsMax` allows one pair for this many bytes of the store's heap limit. A pair takes about 500 bytes, so a response
- * may take half as much heap as the store.
+ * A response may have one key-value pair for every 1024 bytes of the store's heap limit. A pair in a response takes
+ * about 500 bytes, so a response can take about half as much heap as the store.
  */
 const heapBytesPerPair = 1024
 /** The lowest `pairsMax`, however small the heap is. */
 const pairsInAnyHeap = 4096
 
+/** In every response, the header is field 1. */
+const headerFieldNumber = 1
 /** The protobuf field numbers of etcd's `ResponseHeader`. */
 const headerFields = { clusterId: 1, memberId: 2, revision: 3, raftTerm: 4 } as const
 
-/** Encodes the responses of etcd's API with their header. The result is valid until the next response is begun. */
+/**
+ * Encodes the responses of etcd's API, each with the header that names the cluster, the member and the revision. All
+ * responses share one buffer, so an encoded response is valid only until the next one is begun.
+ *
+ * `ProtoWriter` fills its buffer from the end to the start. Fields are therefore written in reverse order here.
+ */
 export class Responses {
   /** One buffer for all responses: the transport copies what it is given. */
   readonly out: ProtoWriter = new ProtoWriter()
-  /** The maximum number of key-value pairs in a sorted range, or in a response that is not read in steps. */
+  /**
+   * The most key-value pairs that a response may have if it must be in memory all at once. That applies to a sorted
+   * range, and to any response that is not built in `steps`.
+   */
   readonly pairsMax: number
-  /** The responses that are being built in steps. */
+  /** Builds large responses a little at a time, so that other calls are served in between. */
   readonly steps: StepQueue = new StepQueue()
   private readonly member: LocalMember
   /** The encoded cluster ID and member ID, which are the same in every header. */
@@ -43,7 +53,7 @@ export class Responses {
     return this.finish(revision)
   }
 
-  /** For the codecs of the hot path: write the body to the result, and then call `finish`. */
+  /** Starts a response whose body the caller writes by hand, which is faster than `encode`. `finish` completes it. */
   begin(): ProtoWriter {
     return this.out.reset()
   }
@@ -53,13 +63,13 @@ export class Responses {
     return this.out.finish()
   }
 
-  /** The header is field 1, and is written last because the writer goes backwards. */
+  /** Writes the header. Call this after the body, so that the header comes first in the response. */
   writeHeader(revision: number): void {
     const { out } = this
     const mark = out.begin()
     out.number(headerFields.raftTerm, this.member.replica.status.term)
     out.number(headerFields.revision, revision)
     out.raw(this.ids)
-    out.end(1, mark)
+    out.end(headerFieldNumber, mark)
   }
 }

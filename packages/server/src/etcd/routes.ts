@@ -18,8 +18,8 @@ import { rpcs } from './rpcs.ts'
 import type { Rpc, ServedBy, StreamRpc, UnaryRpc } from './rpc-row.ts'
 
 /**
- * The routes that the transport serves, by gRPC path. Each wraps an RPC's handler in the checks that its row in rpcs.ts
- * specifies. The transport refuses other paths as unimplemented.
+ * The routes for the gRPC server, by path. rpcs.ts has a table that describes each RPC: its handler, who may call it,
+ * and which members serve it. A route wraps the handler in those checks. Other paths are refused as unimplemented.
  */
 export function etcdRoutes(etcd: EtcdParts): Map<string, Route> {
   const routes = new Map<string, Route>()
@@ -43,19 +43,21 @@ function unaryRoute(etcd: EtcdParts, rpc: UnaryRpc): Route {
 
   return {
     unary: (call, message) => {
-      const refusal = refusalOf(etcd, call, servedBy)
+      const refusal = whyNotServed(etcd, call, servedBy)
       if (refusal !== undefined) refuse(call, refusal)
       else etcd.access.admit(call, message, admission, handle)
     },
+    // If the gRPC server fails the call itself, these trailers tell the client whether a write may have been applied.
     trailers: (reachedHandler) => outcomeOf(kind, reachedHandler),
+    // With `overloadRefusal`, the gRPC server may refuse this RPC's calls while it is overloaded.
     ...(rpc.isSheddable === true && { overloadRefusal }),
   }
 }
 
 function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
-  const { right, check, servedBy, handler: Handler } = rpc
+  const { right, servedBy, handler: Handler } = rpc
   const stream = (call: Streaming): StreamHandler => {
-    const refusal = refusalOf(etcd, call, servedBy)
+    const refusal = whyNotServed(etcd, call, servedBy)
     if (refusal !== undefined) {
       refuse(call, refusal)
       // The stream has ended, so its messages are ignored.
@@ -65,42 +67,51 @@ function streamRoute(etcd: EtcdParts, rpc: StreamRpc): Route {
     etcd.access.keepTokenAlive(call)
     const handler = new Handler(etcd, call)
 
-    // This comes after the constructor, which may start a read of its own. Without a quorum, that read then fails first
-    // and ends the stream, before this one resumes it.
+    // The order matters here. Both the handler's constructor and `catchUpIfRefused` may start a read, and without a
+    // quorum, reads fail in order. The handler's read must fail first and end the stream, before the other resumes it.
     catchUpIfRefused(etcd, call, right)
     // With the `hasleader` metadata, a client asks that its stream end when this member has no leader.
     if (call.metadata('hasleader') === 'true') etcd.leaderLoss.watch(waitingStream(call, handler))
 
-    return {
-      message: (message) => {
-        const refused = check === 'handler' ? undefined : etcd.access.refusalOf(call, right)
-        if (refused !== undefined) {
-          refuse(call, refused)
-          return handler.cancelled?.()
-        }
-
-        try {
-          handler.message(message)
-        } catch (error) {
-          refuseMalformed(rpc, call, error)
-          // Release whatever the call has open, such as watches.
-          handler.cancelled?.()
-        }
-      },
-      halfClosed: () => handler.halfClosed?.(),
-      writable: () => handler.writable?.(),
-      cancelled: () => handler.cancelled?.(),
-    }
+    return withRequestChecks(etcd, rpc, call, handler)
   }
 
   return { stream }
 }
 
 /**
+ * Wraps a stream's handler, so that a forbidden or malformed request ends the stream. The handler's `cancelled` is then
+ * called, to release whatever the call has open, such as watches.
+ */
+function withRequestChecks(etcd: EtcdParts, rpc: StreamRpc, call: Streaming, handler: StreamHandler): StreamHandler {
+  const { right, check } = rpc
+  return {
+    message: (message) => {
+      // With `check: 'handler'`, the handler checks each request's permissions itself.
+      const refused = check === 'handler' ? undefined : etcd.access.refusalOf(call, right)
+      if (refused !== undefined) {
+        refuse(call, refused)
+        return handler.cancelled?.()
+      }
+
+      try {
+        handler.message(message)
+      } catch (error) {
+        refuseMalformed(rpc, call, error)
+        handler.cancelled?.()
+      }
+    },
+    halfClosed: () => handler.halfClosed?.(),
+    writable: () => handler.writable?.(),
+    cancelled: () => handler.cancelled?.(),
+  }
+}
+
+/**
  * Returns why this member does not serve the call now, or undefined if it does. A removed member serves no calls, and a
  * learner serves few. A call with the `hasleader` metadata is refused at once if there is no leader.
  */
-function refusalOf(
+function whyNotServed(
   { member, leader }: EtcdParts,
   call: Pick<Unary, 'metadata'>,
   servedBy: ServedBy,
@@ -113,7 +124,10 @@ function refusalOf(
   return reason === undefined ? noLeader : { ...noLeader, reason }
 }
 
-/** A stream's credentials arrive when it opens. If they are refused, catch up first: the user may be new. */
+/**
+ * If this member would refuse a new stream's credentials, it may just not know the user yet. The stream is then paused
+ * until a linearizable read has brought the store up to date, or has failed. Its first request is checked after that.
+ */
 function catchUpIfRefused({ access, member }: EtcdParts, call: Streaming, right: Right): void {
   if (access.refusalOf(call, right) === undefined) return
 
@@ -125,7 +139,7 @@ function catchUpIfRefused({ access, member }: EtcdParts, call: Streaming, right:
 /** Responds to a malformed request. Rethrows other errors, which are bugs. */
 function refuseMalformed(rpc: Rpc, call: Pick<Unary, 'fail'>, error: unknown): void {
   if (error instanceof TooMany) return refuseTooMany(call, error, rpc.tooManyError)
-  // `checkTxn` has the same error for a transaction that nests too deep.
+  // A transaction that nests too deep gets the same error, whether the decoder or the store's validation notices it.
   if (error instanceof TooDeep) return refuse(call, errors.tooManyOperations)
   if (!(error instanceof WireError)) throw error
   refuse(call, { code: Code.internal, message: `grpc: error unmarshalling request: ${error.message}` })

@@ -5,12 +5,18 @@ import type { Status } from './failures.ts'
 import type { EtcdParts } from './parts.ts'
 import type { Fields, Summarize, Summarizer } from './summaries.ts'
 
-// The columns of the table in rpcs.ts. To treat some RPCs differently from the others, add a column here.
+// rpcs.ts has a table with one row for each RPC, and this file defines the columns of that table. To treat some RPCs
+// differently from the others, add a column here.
 
-/** `all` includes learners. The handlers of ranges and logins then refuse the requests that are not serializable. */
+/**
+ * Which members serve an RPC. `all` includes learners, the members without a vote. A learner cannot serve linearizable
+ * requests, so the handlers of Range and Authenticate refuse those there.
+ */
 export type ServedBy = 'voters' | 'all'
 
+/** The columns that unary and streaming RPCs have in common. `Request` is the type of the decoded request. */
 interface Row<Request> {
+  /** Who may make the call while authentication is enabled. */
   readonly right: Right
   readonly servedBy: ServedBy
   /** The paths of the JSON gateway, after `/v3/`. */
@@ -31,19 +37,26 @@ export interface UnaryRow<Request> extends Row<Request> {
   /** A `read` may be repeated whatever its outcome. A `write` that times out is reported as possibly applied. */
   readonly kind: 'read' | 'write'
   /**
-   * How the member decides that authentication is disabled, and so admits everyone. Its own state may be too old to
-   * tell. It always has the changes that the member has acknowledged itself, or else the member catches up first.
+   * While authentication is disabled, everyone is admitted. But a member that lags behind may not know yet that
+   * authentication has been enabled through another member. This column says what the member does if its own state
+   * shows authentication as disabled. (That state always has the changes that the member has acknowledged itself.)
    *
    * - `confirmed`: it asks the leader first. This is always safe, and costs a round trip.
    * - `local`: it trusts its own state. Choose this only if the caller is checked again later, by the store when it
    *   applies the operation or by the handler after its read, or if the call is as harmless as Status.
    */
   readonly check: 'confirmed' | 'local'
-  /** Operators follow a repair with this call. See `Access.showsRepairToAnybody`. */
+  /**
+   * Operators follow the repair of a member's data with this call. The member cannot check logins meanwhile, so it
+   * serves the call to anybody, unless its store shows that users were ever configured.
+   */
   readonly reportsRepair?: true
   /** `message` is valid only until the handler returns. */
   readonly handler: (etcd: EtcdParts, call: Unary, message: Uint8Array) => void
-  /** Reads the response's field 2, a number or a flag, for the audit log. `field` is undefined if it is absent. */
+  /**
+   * Extracts the call's result for the audit log. It receives a reader for field 2 of the response, the field after the
+   * header, which holds for example the number of deleted keys. `field` is undefined if the response omits it.
+   */
   readonly result?: (field: ProtoReader | undefined) => Fields & { readonly succeeded?: boolean }
   /**
    * Which calls are timed for the "slow request" warning. `sample` times one call at a time, so that the cost does not
@@ -51,21 +64,26 @@ export interface UnaryRow<Request> extends Row<Request> {
    */
   readonly timed?: 'all' | 'sample'
   /**
-   * Fields 1 and 2 of the request are a key and a range end. Ranges are sampled separately for the load report, and
-   * only they are timed, because a single key is slow only if the whole member is.
+   * The request names either one key or a range of keys, with the key in field 1 and the range's end in field 2. The
+   * load report samples the ranges separately. Only ranges are timed, because a request for a single key is slow only
+   * if the whole member is.
    */
   readonly hasRange?: true
   /** An overloaded member refuses this call. Set for the calls that cause most load, so that the others still pass. */
   readonly isSheddable?: true
   /** The call waits for other clients, so its duration counts neither as load nor as latency. */
   readonly waitsForClients?: true
-  /** The request names its own user. It is audited like a write, and a wrong password causes a warning. */
+  /**
+   * The call is a login, so its user is named in the request. It is audited like a write, and a wrong password warns.
+   */
   readonly isLogin?: true
 }
 
 export interface StreamRow<Request> extends Row<Request> {
   readonly kind: 'stream'
   /**
+   * Who checks the permissions for each request on the stream.
+   *
    * - `local`: each request is checked against this member's state, and a refusal ends the stream. A handler that waits
    *   for a read checks again afterwards.
    * - `handler`: only the handler checks the requests, so that it can refuse one and keep the stream open.
@@ -73,8 +91,10 @@ export interface StreamRow<Request> extends Row<Request> {
   readonly check: 'local' | 'handler'
   readonly handler: new (etcd: EtcdParts, call: Streaming) => StreamHandler
   /**
-   * A stream is normally recorded by its first request. Each of many `watches` is recorded separately, and `renewals`
-   * are audited only if they are denied.
+   * The logs normally record a stream once, by its first request. This column marks the exceptions:
+   *
+   * - `watches`: the stream can create many watches, and each is recorded separately.
+   * - `renewals`: the stream renews leases, and a renewal is audited only if it is denied.
    */
   readonly carries?: 'watches' | 'renewals'
 }
@@ -84,6 +104,8 @@ interface Summarized {
   readonly summarize: Summarize
 }
 
+// A row as the rest of the server sees it. Each row has a different type of request, and `never` stands for any of
+// them. That makes `summary` impossible to call, so use `summarize`.
 export type UnaryRpc = UnaryRow<never> & Summarized
 export type StreamRpc = StreamRow<never> & Summarized
 export type Rpc = UnaryRpc | StreamRpc

@@ -39,12 +39,26 @@ import * as locks from './locks/lock-service.ts'
 import * as health from './cluster/health-service.ts'
 import * as maintenance from './maintenance/maintenance-service.ts'
 
-// The table of all RPCs that a member serves. Each row names the handler, the permission that the call requires, its
-// paths in the JSON gateway, and how it is logged. routes.ts turns the rows into routes.
+// The table of all RPCs that a member serves. routes.ts turns its rows into routes. rpc-row.ts explains every column,
+// and these are the ones that all rows have:
+//
+//   kind      'read' or 'write' for a unary call, or 'stream'
+//   right     who may call while authentication is enabled: 'anybody', any 'user', a user with permission for the
+//             'keys' in the request, or 'root'
+//   servedBy  'voters', or 'all' members including learners
+//   check     whether a member may rely on its 'local' state to admit the call, or must have that state 'confirmed' by
+//             the leader first. With 'handler', a stream's handler does its own checks.
+//   handler   the function or class that serves the call
+//   json      the call's paths in the JSON gateway, after /v3/
+//   summary   picks the parts of the request that may be logged
 
+/** The service in a gRPC path: 'etcdserverpb.KV' for '/etcdserverpb.KV/Put'. */
 type ServiceOf<Path> = Path extends `/${infer Service}/${string}` ? Service : never
 
-/** One row for each of the schema's `methods`, and no others. */
+/**
+ * The table's type, `table[service][method]`. It is derived from the schema's paths, so that a missing row, an extra
+ * row, or a summary for the wrong type of request does not compile.
+ */
 type Table = {
   readonly [Service in ServiceOf<MethodPath>]: {
     readonly [Path in MethodPath as Path extends `/${Service}/${infer Name}` ? Name : never]: Path extends UnaryPath
@@ -125,7 +139,8 @@ const table: Table = {
       result: (field) => ({ succeeded: field?.flag() ?? false }),
       timed: 'sample',
       tooManyError: errors.tooManyOperations,
-      // The page always compares before it writes, so it needs no other write.
+      // The web console makes every change as a transaction that compares first, so it needs neither Put nor
+      // DeleteRange.
       console: 'write',
     },
     Compact: {
@@ -474,8 +489,9 @@ function rowsByPath(): Map<string, Rpc> {
   for (const [service, rows] of Object.entries(table)) {
     for (const [name, row] of Object.entries<UnaryRow<never> | StreamRow<never>>(rows)) {
       const path = `/${service}/${name}` as MethodPath
-      // `Table` has checked that the summary accepts this message.
+      // The schema lists a method's request type first, with the prefix "stream " if the client sends many.
       const request = methods[path][0].replace('stream ', '') as MessageName
+      // The cast is safe, because `Table` has checked that the summary accepts this type of request.
       byPath.set(path, { ...row, summarize: summarizing(request, row.summary as Summarizer<unknown>) })
     }
   }

@@ -6,6 +6,7 @@ const stepsPerTick = 4
  * other calls are served in between.
  */
 export class StepQueue {
+  /** The step function of each unfinished task, in the order of their turns. */
   private readonly tasks: (() => boolean)[] = []
   private isScheduled = false
 
@@ -19,11 +20,12 @@ export class StepQueue {
   }
 
   private run(): void {
-    const due = this.tasks.splice(0, stepsPerTick)
+    const stepsOfThisTick = this.tasks.splice(0, stepsPerTick)
     this.isScheduled = this.tasks.length > 0
     if (this.isScheduled) setImmediate(() => this.run())
 
-    for (const step of due) {
+    // An unfinished task goes to the back of the queue.
+    for (const step of stepsOfThisTick) {
       const hasMore = step()
       if (hasMore) this.add(step)
     }

@@ -23,25 +23,34 @@ export interface TxnOperation extends Keys {
 }
 
 export interface Summary {
+  /** The keys that the request reads or writes. */
   readonly keys?: Keys
+  /** The operations of a transaction. */
   readonly operations?: readonly TxnOperation[]
+  /** Anything else, as it should appear in the log line. */
   readonly fields?: Fields
   /** Set if this request only reads, although its method can write. */
   readonly isRead?: boolean
 }
 
-/** Longer keys and names are cut, and further operations are only counted, so that no request makes a huge line. */
-const textMax = 1024
+/** Longer keys and names are truncated, so that no request makes a huge log line. */
+const textLengthMax = 1024
+/** For the same reason, a transaction's operations beyond this many are only counted. */
 const operationsMax = 256
 
-/** Summarizes the encoded request, for transactions, which have their own decoder, and where no field is needed. */
+/**
+ * A summarizer that receives the request undecoded. Transactions need that because they have a decoder of their own,
+ * and `methodOnly` uses it to skip decoding.
+ */
 interface RawSummarizer {
-  /** `succeeded` selects the branch of a transaction. Without it, and in nested transactions, both branches count. */
+  /** For a transaction whose outcome is known, `succeeded` says which of its two branches has run. */
   readonly ofBytes: (config: TxnSettings, message: Uint8Array, succeeded?: boolean) => Summary
 }
 
+/** What a row in rpcs.ts names as its `summary`: normally a function of the decoded request. */
 export type Summarizer<Request> = ((request: Request) => Summary) | RawSummarizer
 
+/** The one form into which `summarizing` turns both kinds of `Summarizer`. */
 export type Summarize = RawSummarizer['ofBytes']
 
 /** Returns a function that summarizes encoded requests, including malformed ones. */
@@ -58,7 +67,7 @@ export function summarizing<Name extends MessageName>(name: Name, summarizer: Su
   }
 }
 
-const cut = (name: string): string => name.slice(0, textMax)
+const truncate = (name: string): string => name.slice(0, textLengthMax)
 
 /** The method's name says everything about the request that a log needs. */
 export const methodOnly: RawSummarizer = { ofBytes: () => ({}) }
@@ -79,13 +88,14 @@ export function ofWatch({ createRequest }: Decoded<'WatchRequest'>): Summary {
 }
 
 export function ofLease({ id }: { id: bigint }): Summary {
+  // An ID of 0 names no lease. In a grant, it asks the server to choose the ID.
   return { fields: { lease: id === 0n ? undefined : hexadecimal(id) } }
 }
 
 export function ofMember({ id, peerUrls }: { id?: bigint; peerUrls?: readonly string[] }): Summary {
   const fields: Record<string, string> = {}
   if (id !== undefined) fields['targetMember'] = hexadecimal(id)
-  if (peerUrls !== undefined) fields['peerUrls'] = cut(peerUrls.join())
+  if (peerUrls !== undefined) fields['peerUrls'] = truncate(peerUrls.join())
   return { fields }
 }
 
@@ -100,26 +110,28 @@ export function ofAlarm({ action, alarm }: Decoded<'AlarmRequest'>): Summary {
 }
 
 export function ofUser({ name, role }: { name: string; role?: string }): Summary {
-  return { fields: { targetUser: cut(name), role: role?.slice(0, textMax) } }
+  return { fields: { targetUser: truncate(name), role: role?.slice(0, textLengthMax) } }
 }
 
 export function ofRole({ role }: { role: string }): Summary {
-  return { fields: { role: cut(role) } }
+  return { fields: { role: truncate(role) } }
 }
 
 export function ofGrantedPermission({ name, perm }: Decoded<'AuthRoleGrantPermissionRequest'>): Summary {
   const granted = perm && { permission: permissionNames[perm.type], ...keyFields(perm) }
-  return { fields: { role: cut(name), ...granted } }
+  return { fields: { role: truncate(name), ...granted } }
 }
 
 export function ofRevokedPermission(request: Decoded<'AuthRoleRevokePermissionRequest'>): Summary {
-  return { fields: { role: cut(request.role), ...keyFields(request) } }
+  return { fields: { role: truncate(request.role), ...keyFields(request) } }
 }
 
-/** The keys of a lock or an election begin with its name and a slash. */
+/** Summarizes a lock or an election. Its waiters queue up as keys that begin with its name and a slash. */
 export function ofQueue({ name }: { name: Uint8Array }): Summary {
-  // '0' is the byte after '/'.
-  return ofKeys({ key: Buffer.concat([name, Buffer.from('/')]), rangeEnd: Buffer.concat([name, Buffer.from('0')]) })
+  const key = Buffer.concat([name, Buffer.from('/')])
+  // '0' is the byte after '/', so the range covers exactly the keys with that prefix.
+  const rangeEnd = Buffer.concat([name, Buffer.from('0')])
+  return ofKeys({ key, rangeEnd })
 }
 
 export function ofLeaderKey({ leader }: Decoded<'v3electionpb.ResignRequest'>): Summary {
@@ -132,6 +144,10 @@ export function isWrite({ type }: TxnOperation): boolean {
 
 const operationTypes = { range: 'get', put: 'put', deleteRange: 'delete' } as const
 
+/**
+ * Lists a transaction's comparisons and the operations of the branch that has run. If the outcome is not known, as for
+ * every nested transaction, both branches are listed.
+ */
 function operationsOf({ compare, success, failure }: TxnRequest, succeeded?: boolean): TxnOperation[] {
   const successRequests = succeeded === false ? [] : success
   const failureRequests = succeeded === true ? [] : failure
@@ -171,12 +187,12 @@ function keyFields({ key, rangeEnd }: Keys): Fields {
 
 /** Shows bytes as text if they are UTF-8, and otherwise in base64 under another name, such as `keyBase64`. */
 function bytesField(name: string, bytes: Uint8Array): Fields {
-  const shown = Buffer.from(bytes.subarray(0, textMax))
+  const shown = Buffer.from(bytes.subarray(0, textLengthMax))
   const field = isUtf8(shown) ? { [name]: shown.toString() } : { [`${name}Base64`]: shown.toString('base64') }
-  return bytes.length > textMax ? { ...field, truncated: true } : field
+  return bytes.length > textLengthMax ? { ...field, truncated: true } : field
 }
 
-/** The method as logs show it, such as KV/Put. */
+/** The method as logs show it: KV/Put for the path /etcdserverpb.KV/Put. */
 export function methodOf({ path }: { readonly path: string }): string {
   return path.slice(path.lastIndexOf('.') + 1)
 }

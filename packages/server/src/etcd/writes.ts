@@ -26,18 +26,20 @@ export function propose(
   access.submitFor(call, operation, new WriteCall(responses, call))
 }
 
-/** Returns why a write is refused for lack of space, or because of an alarm. */
+/** Returns why a write must be refused for lack of space or because of an alarm, or undefined if it may proceed. */
 export function refuseSpace(
   { access, space }: Needs<'access' | 'space'>,
   call: Unary,
   request: PutRequest | TxnRequest,
 ): Status | undefined {
-  return space.refuse(request, () => access.forbidden(call, request) === undefined)
+  // A write that its user may not make will take no space, so it must not raise the alarm that blocks all writes.
+  const isPermitted = (): boolean => access.forbidden(call, request) === undefined
+  return space.refuse(request, isPermitted)
 }
 
 /**
- * A write that waits to be committed and applied. The member calls `applied` or `failed`, and this class responds to
- * the client. It does not keep its request.
+ * A write that waits to be committed and applied. The member then calls `applied` or `failed`, and this class responds
+ * to the client. The request itself is not kept. If `onResult` is given, it sees the result before the client does.
  */
 export class WriteCall implements StoreContext {
   protected readonly responses: Responses
@@ -71,13 +73,13 @@ export class WriteCall implements StoreContext {
     if (result.type === 'error') return refuse(this.call, result)
 
     try {
-      this.answer(result)
+      this.sendResult(result)
     } catch (error) {
       failTooLong(this.call, error, 'write')
     }
   }
 
-  private answer(result: Exclude<OperationResult, StoreError>): void {
+  private sendResult(result: Exclude<OperationResult, StoreError>): void {
     const out = this.responses.begin()
     switch (result.type) {
       case 'put':
@@ -108,6 +110,7 @@ export class WriteCall implements StoreContext {
     this.call.respond(this.responses.finish(result.revision))
   }
 
+  /** Reads and writes share the interface `StoreContext`, and this method is only for reads. */
   readable(): void {
     assert(false, 'a write is never completed as a read')
   }

@@ -38,11 +38,13 @@ export type Asking = Pick<Unary, 'metadata' | 'certificateName'>
  */
 export type Right = 'anybody' | 'user' | 'keys' | 'root'
 
-/** The properties of a unary RPC that decide whether its handler is called. rpc-row.ts explains them. */
+/** The properties of a unary RPC that decide whether its handler is called. They come from its row in rpcs.ts. */
 interface Admission {
   readonly right: Right
   readonly kind: 'read' | 'write'
+  /** If this member sees authentication as disabled: whether it trusts that, or has the leader confirm it first. */
   readonly check: 'local' | 'confirmed'
+  /** Set if operators use the call to follow a repair. See `showsRepairToAnybody`. */
   readonly reportsRepair?: true | undefined
 }
 
@@ -50,10 +52,14 @@ type Handler = (call: Unary, message: Uint8Array) => void
 
 /**
  * Authenticates callers and authorizes their calls. The routes pass every unary call through `admit` before its handler
- * runs. Handlers then propose writes with `submitFor`, and check reads with `forbidden` or `refusal`.
+ * runs, and handlers propose writes with `submitFor`.
+ *
+ * Three methods check a permission. Each returns the error for the client, or undefined if the caller is allowed:
+ * `refusal` applies any `Rule`, `forbidden` applies the rule for a request's keys, and `refusalOf` that for a `Right`.
  *
  * A caller is identified by a token or by the name in its TLS certificate. A login returns a JWT if those are
- * configured, and otherwise a simple token (`SessionTokens`). A login without a quorum returns a read-only local token.
+ * configured, and otherwise a random "simple token" (`SessionTokens`). A login without a quorum returns a read-only
+ * token that only this member accepts (`LocalTokens`).
  */
 export class Access {
   private readonly member: Member
@@ -62,7 +68,7 @@ export class Access {
   /** The tokens of logins without a quorum. */
   readonly localTokens: LocalTokens
   /** Whether a call without a token is identified by the name in its TLS certificate. */
-  private readonly byCertificate: boolean
+  private readonly identifiesByCertificate: boolean
   /** The wall clock, in milliseconds. */
   private readonly now: () => number
 
@@ -76,12 +82,15 @@ export class Access {
     this.jwt = jwt === undefined ? undefined : new Jwt(jwt)
     this.sessions = new SessionTokens(member, tokenTtlMs, now)
     this.localTokens = new LocalTokens(member, tokenTtlMs, now)
-    this.byCertificate = usersByCertificate
+    this.identifiesByCertificate = usersByCertificate
   }
 
   /**
-   * Returns the caller, or an error if its token is invalid. Only the error has a `type`. Returns undefined if the call
-   * has no credentials, or authentication is disabled.
+   * Identifies a call's user. There are three kinds of result:
+   *
+   * - A `Caller`: the user's name, and the revision of the users and roles at which its credentials were checked.
+   * - An error, if the token is invalid. Test for it with `'type' in result`, because a `Caller` has no `type`.
+   * - Undefined, if the call has no credentials or authentication is disabled.
    */
   callerOf(call: Asking): Caller | StoreError | undefined {
     const { users } = this.member.store
@@ -91,7 +100,7 @@ export class Access {
     if (token !== undefined) return this.callerOfToken(token) ?? errors.invalidToken
 
     const { certificateName: user } = call
-    return this.byCertificate && user !== undefined ? { user, revision: users.revision } : undefined
+    return this.identifiesByCertificate && user !== undefined ? { user, revision: users.revision } : undefined
   }
 
   /** Returns undefined if the token is unknown, forged or expired. */
@@ -116,14 +125,18 @@ export class Access {
     this.sessions.stop()
   }
 
-  /** Proposes a validated operation with the caller's name, so that the members check the permissions when they apply it. */
+  /** Proposes a validated operation in the caller's name. The members check the permissions when they apply it. */
   submitFor(call: Asking, operation: BareOperation, context: StoreContext): void {
     const caller = this.callerOf(call)
 
-    // A `type` marks the error for an invalid token. Like any other result, it is delivered in a later tick.
-    if (caller === undefined) this.member.submit(operation, context)
-    else if ('type' in caller) setImmediate(() => context.applied(caller))
-    else this.member.submit({ type: 'caller', ...caller, operation }, context)
+    if (caller === undefined) {
+      this.member.submit(operation, context)
+    } else if ('type' in caller) {
+      // The token is invalid. Like any other result, the error is delivered in a later tick.
+      setImmediate(() => context.applied(caller))
+    } else {
+      this.member.submit({ type: 'caller', ...caller, operation }, context)
+    }
   }
 
   /** Returns the reason if the caller's current permissions forbid this request. */
@@ -136,7 +149,8 @@ export class Access {
     if (!this.member.knowsPermissions) return this.unknownPermissions()
 
     const caller = this.callerOf(call)
-    if (caller !== undefined && 'type' in caller) return caller
+    const hasInvalidToken = caller !== undefined && 'type' in caller
+    if (hasInvalidToken) return caller
     return rule(this.member.store, caller)
   }
 
@@ -148,6 +162,7 @@ export class Access {
     return this.refusal(call, (store, caller) => {
       if (right === 'root') return refuseRoot(store, caller)
 
+      // `refuseCaller` checks that the call comes from a user at all.
       const refused = refuseCaller(store, caller)
       if (refused !== undefined || caller === undefined) return refused
 
@@ -158,7 +173,10 @@ export class Access {
     })
   }
 
-  /** The refusal of a member that may have forgotten a change to the permissions. Clients then try another member. */
+  /**
+   * The error for every caller while this member cannot check permissions, because a restart or a repair may have cost
+   * it a change to them. Clients react to this error by trying another member.
+   */
   unknownPermissions(): StoreError {
     const status = this.member.replica.status.repairing ? beingRepaired : { ...noLeader, reason: catchUpRefusal }
     return { type: 'error', ...status }
@@ -174,37 +192,54 @@ export class Access {
   }
 
   /**
-   * Passes an authorized call to its handler. This member may not yet know that a user, token or role was added or
-   * removed. So it catches up with a linearizable read before it refuses a call or allows a root-only one. A member
-   * that has just started does not even know whether authentication is enabled.
+   * Passes a call to its handler if the caller has the required right, and refuses it otherwise.
+   *
+   * This member's state may be behind: it may not know yet that a user, token or role was added or removed, and just
+   * after a start, not even whether authentication is enabled. So only the common, harmless cases are decided at once.
+   * Before the member refuses a call, or allows one that needs root, it catches up.
    */
   admit(call: Unary, message: Uint8Array, { right, kind, check, reportsRepair }: Admission, handle: Handler): void {
     const { member } = this
     if (right === 'anybody' || (reportsRepair === true && this.showsRepairToAnybody)) return handle(call, message)
 
     const isWriteWithLocalToken = kind === 'write' && member.store.users.enabled && isLocalToken(tokenOf(call))
-    if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyToken)
+    if (isWriteWithLocalToken) return refuse(call, errors.invalidToken, readOnlyTokenReason)
 
-    // The fast path: the local state is enough to admit the call. That holds for a permitted call that does not need
-    // root, or, without authentication, for a method whose row trusts the local state.
+    // With authentication, the local state may admit a permitted call that does not need root. Without authentication,
+    // it may admit the RPCs that are marked as trusting it.
     const isCertain = member.store.users.enabled
       ? right !== 'root' && this.refusalOf(call, right) === undefined
       : check === 'local'
     if (isCertain && member.knowsPermissions) return handle(call, message)
 
+    this.admitAfterCatchingUp(call, message, right, kind, handle)
+  }
+
+  /** Brings the store up to date with a linearizable read, and then checks the caller's right. */
+  private admitAfterCatchingUp(
+    call: Unary,
+    message: Uint8Array,
+    right: Right,
+    kind: Admission['kind'],
+    handle: Handler,
+  ): void {
+    const { member } = this
+
     // The message is only valid until this function returns.
-    const kept = message.slice()
+    const messageCopy = message.slice()
     const admitOrRefuse = (): void => {
       if (call.cancelled) return
 
       const refused = this.refusalOf(call, right)
-      if (refused === undefined) handle(call, kept)
-      else refuse(call, refused, refused === errors.noUser ? needsUser : undefined)
+      if (refused === undefined) handle(call, messageCopy)
+      else refuse(call, refused, refused === errors.noUser ? needsUserReason : undefined)
     }
 
+    // A client that accepts stale data should not wait long for a leader.
     if (kind === 'read' && acceptsStale(call)) return tryToCatchUp(member, admitOrRefuse)
 
-    // Without a leader, reads are checked against local state, so that the member can still report its status.
+    // If catching up fails, a write fails too. A read is then checked against the local state, so that a member without
+    // a leader can still report its status.
     member.read(admitOrRefuse, (failure) => (kind === 'read' ? admitOrRefuse() : failCall(call, failure, 'write')))
   }
 
@@ -213,24 +248,29 @@ export class Access {
    * valid on all members.
    */
   logIn(call: Unary, user: User, onToken: (token: string) => void): void {
-    const { member } = this
-    if (this.jwt !== undefined) {
-      // The password may have changed during the comparison. For a simple token, the store makes this check.
-      const { users } = member.store
-      if (!users.enabled) return refuse(call, errors.authOff)
+    if (this.jwt === undefined) this.issueSimpleToken(call, user, onToken)
+    else this.issueJwt(this.jwt, call, user, onToken)
+  }
 
-      if (users.users.get(user.name)?.since !== user.since) return refuse(call, errors.wrongPassword)
+  private issueJwt(jwt: Jwt, call: Unary, user: User, onToken: (token: string) => void): void {
+    // Comparing a password takes a while. Meanwhile, authentication may have been disabled, or the password may have
+    // changed, which changes the user's `since`. For a simple token, the store makes these checks.
+    const { users } = this.member.store
+    if (!users.enabled) return refuse(call, errors.authOff)
+    if (users.users.get(user.name)?.since !== user.since) return refuse(call, errors.wrongPassword)
 
-      const token = this.jwt.make(user.name, users.revision, this.now())
-      if (token === undefined) refuse(call, noSigningKey)
-      else onToken(token)
-      return
-    }
+    const token = jwt.make(user.name, users.revision, this.now())
+    if (token === undefined) refuse(call, noSigningKey)
+    else onToken(token)
+  }
 
+  /** A simple token becomes valid through an operation in the log. */
+  private issueSimpleToken(call: Unary, user: User, onToken: (token: string) => void): void {
     const { token, operation } = this.sessions.make(user)
-    member.submit(operation, {
+    this.member.submit(operation, {
       applied: (result) => (result.type === 'error' ? refuse(call, result) : onToken(token)),
       readable: () => {},
+      // A login is always safe to repeat, so its failure is reported like that of a read.
       failed: (failure) => failCall(call, failure, 'read'),
     })
   }
@@ -244,6 +284,6 @@ function tokenOf(call: Asking): string | undefined {
   return value?.replace(bearer, '')
 }
 
-const readOnlyToken = 'a token from a login without a quorum is only valid for reads'
-const needsUser = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
+const readOnlyTokenReason = 'a token from a login without a quorum is only valid for reads'
+const needsUserReason = 'authentication is enabled: log in, for example with --user NAME:PASSWORD'
 const noSigningKey = { code: Code.unknown, message: 'auth: token signing attempted with verify-only key' }

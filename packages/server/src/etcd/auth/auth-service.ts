@@ -14,6 +14,9 @@ import type { Rule } from './access.ts'
 
 // The handlers of etcdserverpb.Auth: logins, users, roles and permissions. rpcs.ts lists the permission that each call
 // requires. Changes go through the log (`proposeChange`), and queries are linearizable reads (`readUsers`).
+//
+// `store.users` is the whole state of authentication. Within it, `users` and `roles` are maps by name. A handler whose
+// request has no fields still decodes it, so that a malformed request is refused.
 
 type Parts = Needs<'member' | 'responses' | 'access' | 'passwords'>
 
@@ -51,6 +54,7 @@ export function authenticate(etcd: Parts, call: Unary, message: Uint8Array): voi
     if (user?.noPassword === true) return refuse(call, errors.noPasswordUser)
     if (etcd.passwords.isBusy) return refuse(call, tooManyRequests)
 
+    // An unknown user is not refused yet, so that the response does not show which names exist.
     const comparison = etcd.passwords.isRight(name, password, user?.password, call)
     void awaitHashing(call, comparison, (isRight) => {
       if (!isRight || user === undefined) return refuse(call, errors.wrongPassword)
@@ -72,12 +76,12 @@ async function awaitHashing<Result>(
   result: Promise<Result>,
   then: (result: Result) => void,
 ): Promise<void> {
-  const value = await result.catch((cause: Error) => cause)
+  const outcome = await result.catch((cause: Error) => cause)
   if (call.cancelled) return
 
-  if (value instanceof PasswordsClosed) refuse(call, serverStopped)
-  else if (isError(value)) refuse(call, hashingFailed(value))
-  else then(value)
+  if (outcome instanceof PasswordsClosed) refuse(call, serverStopped)
+  else if (isError(outcome)) refuse(call, hashingFailed(outcome))
+  else then(outcome)
 }
 
 /** Reports whether authentication is enabled. As in etcd 3.7, it needs no token, but an invalid one is refused. */
@@ -110,10 +114,12 @@ export function userAdd(etcd: Parts, call: Unary, message: Uint8Array): void {
   const add = (hash: Uint8Array): void =>
     proposeChange(etcd, call, { type: 'userAdd', name, password: hash, noPassword })
 
-  if (noPassword) add(noBytes)
-  // As in etcd, a new user's password may be empty. Changing a password to an empty one disables logins instead.
-  else if (hashedPassword === '') hashPassword(etcd, call, password, add)
-  else resolveHash(etcd, call, password, hashedPassword, add)
+  if (noPassword) return add(noBytes)
+
+  // As in etcd, a new user's password may be empty, so `password` is hashed even then. `resolveHash` would instead
+  // store an empty hash, with which no login succeeds.
+  if (hashedPassword === '') return hashPassword(etcd, call, password, add)
+  resolveHash(etcd, call, password, hashedPassword, add)
 }
 
 export function userChangePassword(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -124,8 +130,9 @@ export function userChangePassword(etcd: Parts, call: Unary, message: Uint8Array
 }
 
 /**
- * Calls `then` with the hash to store: that of `password`, or else the one that the client has computed. This happens
- * before the change is proposed, because hashing during apply would block every member.
+ * Calls `then` with the hash to store. A client sends either a plain `password`, which is hashed here, or a hash that
+ * it has computed itself. Hashing is slow, so it is done before the change is proposed. If it were done when the change
+ * is applied, it would block every member.
  */
 function resolveHash(
   etcd: Parts,
@@ -137,8 +144,8 @@ function resolveHash(
   if (password !== '') return hashPassword(etcd, call, password, then)
 
   // With neither a password nor a hash, the stored hash is empty, and no login succeeds.
-  const given = Buffer.from(hashedPassword, 'base64')
-  if (given.length === 0 || isPasswordHash(given)) then(given)
+  const clientHash = Buffer.from(hashedPassword, 'base64')
+  if (clientHash.length === 0 || isPasswordHash(clientHash)) then(clientHash)
   else refuse(call, notAHash)
 }
 
@@ -198,12 +205,13 @@ export function roleDelete(etcd: Parts, call: Unary, message: Uint8Array): void 
 }
 
 export function roleGrantPermission(etcd: Parts, call: Unary, message: Uint8Array): void {
+  // The decoded keys point into the message, whose buffer will be reused, so a copy is decoded.
   const { name: role, perm: permission } = decode('AuthRoleGrantPermissionRequest', message.slice())
   if (permission === undefined) return refuse(call, errors.noPermission)
   const { type, key, rangeEnd } = permission
 
   const isKnownType = type >= 0 && type <= permissionTypes.readWrite
-  if (!isKnownType || !isRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
+  if (!isKnownType || !isValidKeyRange(key, rangeEnd)) return refuse(call, errors.invalidManagement)
 
   proposeChange(etcd, call, { type: 'permissionAdd', role, permission: type, key, rangeEnd })
 }
@@ -213,8 +221,10 @@ export function roleRevokePermission(etcd: Parts, call: Unary, message: Uint8Arr
   proposeChange(etcd, call, { type: 'permissionRemove', ...request })
 }
 
-/** The permission that etcd reports for the role `root`, whatever it was granted. */
-const everything: Permission = { type: permissionTypes.readWrite, key: noBytes, rangeEnd: Uint8Array.of(0) }
+/**
+ * etcd reports this permission for the role `root`, whatever it was granted. A `rangeEnd` of one zero byte has no end.
+ */
+const allKeysPermission: Permission = { type: permissionTypes.readWrite, key: noBytes, rangeEnd: Uint8Array.of(0) }
 
 /** Users may read the roles that they have. */
 export function roleGet(etcd: Parts, call: Unary, message: Uint8Array): void {
@@ -229,7 +239,7 @@ export function roleGet(etcd: Parts, call: Unary, message: Uint8Array): void {
     const role = roles.get(name)
     if (role === undefined) return refuse(call, errors.roleNotFound)
 
-    const perm = name === rootName ? [everything] : role.permissions
+    const perm = name === rootName ? [allKeysPermission] : role.permissions
     call.respond(etcd.responses.encode('AuthRoleGetResponse', { perm }))
   })
 }
@@ -250,7 +260,8 @@ export function roleList(etcd: Parts, call: Unary, message: Uint8Array): void {
 function proposeChange(etcd: Parts, call: Unary, change: UsersChange): void {
   const write = new WriteCall(etcd.responses, call)
 
-  // An error waits too: "permission is not granted" tells a client that its earlier revocation has taken effect.
+  // An error waits for that record too, because a client may rely on an error. For example, if it repeats a revocation,
+  // "permission is not granted" tells it that the first attempt has taken effect.
   const applied = (result: OperationResult): void =>
     etcd.member.replica.recordCommitIndex((failure) => {
       if (failure === undefined) write.applied(result)
@@ -275,9 +286,9 @@ function readUsers(etcd: Parts, call: Unary, rule: Rule, respond: (users: Store[
 }
 
 /** Accepts a single key, all keys from a key onward, or a non-empty range. */
-function isRange(key: Uint8Array, rangeEnd: Uint8Array): boolean {
+function isValidKeyRange(key: Uint8Array, rangeEnd: Uint8Array): boolean {
   if (key.length === 0) return false
 
-  const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return rangeEnd.length === 0 || isOpen || Buffer.compare(key, rangeEnd) < 0
+  const hasNoUpperBound = rangeEnd.length === 1 && rangeEnd[0] === 0
+  return rangeEnd.length === 0 || hasNoUpperBound || Buffer.compare(key, rangeEnd) < 0
 }

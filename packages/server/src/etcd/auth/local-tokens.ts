@@ -5,15 +5,18 @@ import type { LocalMember } from '../local-member.ts'
 const prefix = 'local.'
 
 /**
- * Tokens for logins without a quorum. They are not replicated: only the process that issued one accepts it, and only
- * for reads.
+ * A normal login writes to the log, which needs a quorum. These tokens let a user log in and read without one. They are
+ * not replicated: only the process that issued a token accepts it, and only for reads.
  *
  * The password was checked against this member's state, which may be stale. That is safe because the token gives access
- * to the same state, and stops working as soon as the member applies a change to the user.
+ * only to the same stale state, and stops working as soon as the member applies a change to the user.
  *
- * A token is `local.NAME.SINCE.EXPIRY.SIGNATURE`: the user's name in base64url, the user's `since` at the login, the
- * expiry in Unix milliseconds, and an HMAC of those three. `since` is the version of the user's password: it differs
- * once the password has changed or the user has been created again.
+ * A token has the form `local.NAME.SINCE.EXPIRY.SIGNATURE`:
+ *
+ *   NAME       the user's name, in base64url
+ *   SINCE      the version of the user's password, which changes with the password or if the user is created again
+ *   EXPIRY     a Unix time in milliseconds
+ *   SIGNATURE  an HMAC of the three, with a secret that only this process knows
  */
 export class LocalTokens {
   private readonly member: Pick<LocalMember, 'store'>
@@ -37,15 +40,17 @@ export class LocalTokens {
   callerOf(token: string): Caller | undefined {
     const [, name = '', since, expiry] = token.split('.', 4)
 
+    // Sign the token's claims again. The result is the same token only if this process has issued it.
     const given = Buffer.from(token)
     const expected = Buffer.from(this.sign(`${name}.${since}.${expiry}`))
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) return undefined
 
-    const { users } = this.member.store
-    const user = users.users.get(Buffer.from(name, 'base64url').toString())
+    const { users: usersByName, revision } = this.member.store.users
+    const user = usersByName.get(Buffer.from(name, 'base64url').toString())
     if (user?.since !== Number(since) || this.now() >= Number(expiry)) return undefined
 
-    return { user: user.name, revision: users.revision }
+    // The user is unchanged, so the token counts as issued at the current revision of the users and roles.
+    return { user: user.name, revision }
   }
 
   /** Returns the whole token for `NAME.SINCE.EXPIRY`. */

@@ -10,18 +10,22 @@ import { Operations, withoutCaller } from 'synod/internal/store'
  * missing in only two cases:
  *
  * - The disk has lost records, and the member is being repaired (`isRepairing`).
- * - A release that did not yet make this record confirmed the change. The change is then among `undecided`, the
- *   commands in the member's log that are not known to be committed.
+ * - The change was confirmed by an older release, which did not record commits on disk. The change is then among
+ *   `undecided`, the commands in the member's log that are not known to be committed.
  */
 export function mayLackUsersChange(isRepairing: boolean, undecided: readonly Command[]): boolean {
   return isRepairing || undecided.some((command) => changesUsers(command))
 }
 
+/** Whether any of the operations that are batched in this command changes users or roles. */
 function changesUsers({ bytes }: Command): boolean {
   const operations = new Operations(bytes)
   while (!operations.done) {
     const operation = operations.take()
-    if (!(operation instanceof Malformed) && withoutCaller(operation).type === 'users') return true
+    if (operation instanceof Malformed) continue
+
+    // An operation may be wrapped with the name of the user who sent it.
+    if (withoutCaller(operation).type === 'users') return true
   }
 
   return false

@@ -5,9 +5,11 @@ import type { LocalMember } from '../local-member.ts'
 const ignore = (): void => {}
 
 /**
- * A session's expiry in the log is later than the TTL requires, so that not every use needs a renewal. This slack is a
- * tenth of the TTL, but at most this many milliseconds. The limit makes active tokens renew often, which matters
- * because a store with too many sessions evicts those that were renewed longest ago.
+ * A token must stay valid for the TTL after each use. So that not every use needs a renewal in the log, a renewal
+ * grants the TTL plus some slack. The slack is a tenth of the TTL, but at most this many milliseconds.
+ *
+ * The cap makes active tokens renew often even with a long TTL. That protects them, because a store with too many
+ * sessions evicts those that were renewed longest ago.
  */
 const slackMaxMs = 30_000
 /** The longest interval at which open streams renew their tokens and failed renewals are retried. */
@@ -32,11 +34,12 @@ export class SessionTokens {
   /** Sessions with a renewal in flight. */
   private readonly renewing = new Set<string>()
   /**
-   * The expiry of sessions that were used here but whose renewal is not in the log yet, for example without a quorum.
+   * If a session is used here but its renewal has not reached the log, for example without a quorum, this member still
+   * honors the use. This map has the expiry that it has promised for each such session.
    */
-  private readonly extended = new Map<string, number>()
+  private readonly localExpiries = new Map<string, number>()
   /** The open streams of each session. */
-  private readonly streams = new Map<string, Set<OpenCall>>()
+  private readonly openStreams = new Map<string, Set<OpenCall>>()
   private timer: NodeJS.Timeout | undefined
   private isStopped = false
 
@@ -62,18 +65,21 @@ export class SessionTokens {
     return { type: 'session', id, user, since, until: now + this.ttlMs + this.slackMs, now } as const
   }
 
-  /** Returns the token's user, and renews the token. Returns undefined if the token is unknown or has expired. */
+  /**
+   * Returns the token's user, with the current revision of the users and roles, and renews the token. Returns undefined
+   * if the token is unknown or has expired.
+   */
   callerOf(token: string): Caller | undefined {
-    const user = this.use(idOf(token))
+    const user = this.recordUse(idOf(token))
     return user === undefined ? undefined : { user: user.name, revision: this.member.store.users.revision }
   }
 
   /** Counts the token as used until the call is over. */
   keepAlive(token: string, call: OpenCall): void {
     const id = idOf(token)
-    const calls = this.streams.get(id) ?? new Set<OpenCall>()
+    const calls = this.openStreams.get(id) ?? new Set<OpenCall>()
     calls.add(call)
-    this.streams.set(id, calls)
+    this.openStreams.set(id, calls)
 
     this.startTimer()
   }
@@ -84,18 +90,19 @@ export class SessionTokens {
   }
 
   /** Records a use of the session, and returns its user. Returns undefined if the session is unknown or has expired. */
-  private use(id: string): User | undefined {
+  private recordUse(id: string): User | undefined {
     const { users, sessions } = this.member.store.users
     const session = sessions.get(id)
     if (session === undefined) return undefined
 
     const now = this.now()
+    // Once the slack is used up, the expiry in the log no longer covers a full TTL from now.
     const needsRenewal = session.until < now + this.ttlMs
     if (needsRenewal) {
-      const expiry = Math.max(session.until, this.extended.get(id) ?? 0)
+      const expiry = Math.max(session.until, this.localExpiries.get(id) ?? 0)
       if (expiry <= now) return undefined
 
-      this.extended.set(id, now + this.ttlMs)
+      this.localExpiries.set(id, now + this.ttlMs)
       this.startTimer()
       this.renew(session)
     }
@@ -103,6 +110,7 @@ export class SessionTokens {
     return users.get(session.user)
   }
 
+  /** Proposes a later expiry for the session. The outcome is ignored, because `tick` retries until the log has it. */
   private renew({ id, user: name }: Session): void {
     const user = this.member.store.users.users.get(name)
     if (user === undefined || this.renewing.has(id)) return
@@ -120,21 +128,21 @@ export class SessionTokens {
 
   private tick(): void {
     // An open stream counts as a use of its token.
-    for (const [id, calls] of this.streams) {
-      this.use(id)
+    for (const [id, calls] of this.openStreams) {
+      this.recordUse(id)
       for (const call of calls) if (call.isOver) calls.delete(call)
-      if (calls.size === 0) this.streams.delete(id)
+      if (calls.size === 0) this.openStreams.delete(id)
     }
 
-    // Retry the renewals that have not reached the log.
-    for (const [id, until] of this.extended) {
+    // Retry the renewals that have not reached the log, unless the session is gone or the promised time has passed.
+    for (const [id, until] of this.localExpiries) {
       const session = this.member.store.users.sessions.get(id)
-      const needsNoRetry = session === undefined || session.until >= until || until <= this.now()
-      if (needsNoRetry) this.extended.delete(id)
-      else this.renew(session)
+      const isPending = session !== undefined && session.until < until && this.now() < until
+      if (isPending) this.renew(session)
+      else this.localExpiries.delete(id)
     }
 
-    const hasWorkLeft = this.streams.size + this.extended.size > 0
+    const hasWorkLeft = this.openStreams.size + this.localExpiries.size > 0
     if (hasWorkLeft) return
     clearInterval(this.timer)
     this.timer = undefined

@@ -7,12 +7,13 @@ import { membersLacking, nextAutomaticLevel } from './raise-conditions.ts'
 const tickMs = 100
 
 /**
- * The cluster level says which operations the members may put in the log (see the store's README). Some levels are
- * raised when a request needs them, and the automatic ones are raised by this timer.
+ * The cluster level is a number in the store that says which operations the members may put in the log. It lets members
+ * of different releases run side by side. Some levels are raised when a request needs them. Others are "automatic":
+ * this timer raises the cluster to them as soon as every member supports them.
  *
- * It raises the cluster to each automatic level once every member supports it. Only the leader may do so. From level 2
- * on, the leader must record lease renewals in the log, so it has to know of the raise at once. If another member
- * proposed it, the leader would learn of it only when its own store applied it.
+ * Only the leader proposes such a raise, because the leader must act on it at once: from level 2 on, it has to record
+ * lease renewals in the log. If another member proposed the raise, the leader would learn of it too late, only when its
+ * own store applied it.
  */
 export class AutomaticRaise {
   private readonly member: LocalMember
@@ -35,13 +36,16 @@ export class AutomaticRaise {
   tick(): void {
     const { member } = this
     const level = nextAutomaticLevel(member.store.level)
+    // With no automatic level left, the timer has done its job.
     if (level === undefined) return this.stop()
     if (this.isInFlight || !member.replica.status.leading) return
     if (membersLacking(member, level).length > 0) return
 
-    // If it fails, the next tick tries again.
+    // The outcome does not matter here. If the raise fails, the level stays the same, and the next tick tries again.
     this.isInFlight = true
-    const done = (): void => void (this.isInFlight = false)
+    const done = (): void => {
+      this.isInFlight = false
+    }
     member.submit(raiseTo(level), { applied: done, readable: done, failed: done })
   }
 }

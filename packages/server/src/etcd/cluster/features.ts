@@ -6,9 +6,11 @@ import { synodVersion } from '../../base/version.ts'
 import type { OpenedMember } from '../opened-member.ts'
 
 /**
- * Optional capabilities of the peer connections. Each member publishes the names of those that it has in its metadata
- * (its `contact`), so that members of different releases can run side by side during an upgrade. A change to the
- * replicated state needs a cluster level instead: see the store's README.
+ * Optional capabilities of the connections between members. Each member publishes the names of those that it has in its
+ * `contact`, a string of metadata in the membership. A member uses a capability only with peers that have published it,
+ * so that different releases can run side by side during an upgrade.
+ *
+ * Changes to the replicated state use another mechanism, the numbered "cluster levels" in the store's README.
  */
 export const features = {
   /** The peer messages that renew a lease, or ask for its remaining time, without the log. */
@@ -21,12 +23,16 @@ type Feature = (typeof features)[keyof typeof features]
 
 const releasePrefix = 'release:'
 
-/** The list that this member publishes. Its last entry names the release, which is used only for display. */
+/** The list of features that this member publishes. */
 export function publishedFeatures(): string[] {
-  // Some cluster levels also have a feature name, which older releases look for instead of the level.
-  const forEarlierReleases = levels.flatMap(({ feature }) => feature ?? [])
+  // The highest cluster level that this member supports is published in the same list. Older releases do not understand
+  // that entry, and look for a name for each level instead.
+  const highestLevel = levelSupport.feature
+  const levelNames = levels.flatMap(({ feature }) => feature ?? [])
+
+  // The release is published only so that it can be displayed.
   const release = `${releasePrefix}${synodVersion()}`
-  return [...forEarlierReleases, ...Object.values(features), levelSupport.feature, release]
+  return [...levelNames, ...Object.values(features), highestLevel, release]
 }
 
 /** The Synod version in a member's metadata, or undefined if the member has published none. */
@@ -36,16 +42,16 @@ export function releaseIn(contact: string | undefined): string | undefined {
   return release?.slice(releasePrefix.length)
 }
 
-/** The last leader's metadata, which is parsed once rather than for each request. */
-let leaderMetadata: { readonly text?: string | undefined; readonly features: readonly string[] } = { features: [] }
+/** The leader's contact as `leaderHas` last saw it, with its features, so that it is not parsed for each request. */
+let cachedLeader: { readonly contact?: string | undefined; readonly features: readonly string[] } = { features: [] }
 
 /** Whether there is a leader, and it has published the feature. */
 export function leaderHas({ replica }: Pick<OpenedMember, 'replica'>, feature: Feature): boolean {
   const { leader, membership } = replica.status
-  const text = leader === undefined ? undefined : membership.contacts[leader]
-  if (text !== leaderMetadata.text) leaderMetadata = { text, features: readContact(text).features }
+  const contact = leader === undefined ? undefined : membership.contacts[leader]
+  if (contact !== cachedLeader.contact) cachedLeader = { contact, features: readContact(contact).features }
 
-  return leaderMetadata.features.includes(feature)
+  return cachedLeader.features.includes(feature)
 }
 
 /** The other members that have not published the feature: they run an earlier release, or have never been started. */
@@ -53,6 +59,7 @@ export function membersWithout(
   { identity, replica }: Pick<OpenedMember, 'identity' | 'replica'>,
   feature: Feature,
 ): string[] {
+  // While a membership change is in progress, the members of both the committed and the newest membership count.
   const { committedMembership, membership } = replica.status
   const all = new Set([...membersOf(committedMembership), ...membersOf(membership)])
   const hasFeature = (id: string): boolean =>

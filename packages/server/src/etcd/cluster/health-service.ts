@@ -5,8 +5,8 @@ import { refuse, serverStopped } from '../failures.ts'
 import type { Needs } from '../parts.ts'
 import type { PresenceWatcher } from './leader-presence.ts'
 
-// The handlers of grpc.health.v1, gRPC's standard health check. The only service is the whole server, whose name is
-// empty. Unlike etcd, a member without a leader reports that it is not serving.
+// The handlers of grpc.health.v1, gRPC's standard health check. A client asks about a service by name. Synod knows only
+// the empty name, which stands for the whole server. Unlike etcd, a member without a leader reports "not serving".
 
 type Parts = Needs<'leader'>
 
@@ -48,6 +48,7 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
 
   message(message: Uint8Array): void {
     this.service = decode('grpc.health.v1.HealthCheckRequest', message).service
+    // From now on, `leader` calls `poll` periodically, and `stop` when the member shuts down.
     this.etcd.leader.watchers.add(this)
     this.poll()
   }
@@ -70,7 +71,7 @@ export class HealthWatch implements StreamHandler, PresenceWatcher {
     this.mayWrite = true
   }
 
-  /** An open stream would delay the member's shutdown. */
+  /** Ends the stream when the member shuts down, because an open stream would delay the shutdown. */
   stop(): void {
     this.cancelled()
     refuse(this.call, serverStopped)

@@ -3,7 +3,10 @@ import { startInterval } from 'synod/internal/runtime'
 import { noLeader, refuse } from '../failures.ts'
 import type { LeaderPresence } from './leader-presence.ts'
 
-/** Calls end after this many consecutive failed checks, an election timeout apart. An ordinary election is shorter. */
+/**
+ * Calls are ended after this many failed checks in a row. The checks are one election timeout apart, so an ordinary
+ * election is over before that.
+ */
 const checksMax = 3
 
 /** A call that stays open while it waits for new entries. */
@@ -54,6 +57,7 @@ export class LeaderLoss {
     this.needResponsiveness = needResponsiveness
   }
 
+  /** Watches a call until it is over, or has been aborted. */
   watch(call: WaitingCall): void {
     this.calls.add(call)
     this.needResponsiveness.add(this)
@@ -61,7 +65,8 @@ export class LeaderLoss {
   }
 
   private check(): void {
-    // `problem` says why this member cannot apply entries. It is undefined if only the leader is missing.
+    // A member is not serving if it has no leader, or if it cannot apply entries. Only in the second case is there a
+    // `problem`, which gives the reason.
     const { isServing, problem } = this.leader
     this.failedChecks = isServing ? 0 : this.failedChecks + 1
 

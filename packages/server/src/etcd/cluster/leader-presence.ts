@@ -17,10 +17,12 @@ export interface PresenceWatcher {
  * Tracks whether this member has a leader and applies its entries, for health checks and for clients that require a
  * leader.
  *
- * With Raft and Paxos, that follows from the replica's status. PBFT needs more. A replica that has asked to replace the
- * primary (a view change) names no leader until f other replicas ask too, which may never happen. Meanwhile the others
- * still order its requests, and it learns their decisions. So it proposes empty operations, called probes, and counts
- * as having a leader while they commit. If it was the primary itself, a probe makes the others join the view change.
+ * With Raft and Paxos, the replica's status simply says so. With PBFT, the status can be too pessimistic. A replica
+ * that has asked to replace the leader (a "view change") names no leader until enough other replicas ask too, which may
+ * never happen. Meanwhile the others still order its requests and it learns their decisions, so it can serve clients.
+ *
+ * To find that out, such a replica proposes empty operations, called probes, and counts as having a leader while they
+ * commit. If the replica was the leader itself, a probe also makes the others join the view change.
  */
 export class LeaderPresence {
   readonly watchers: Set<PresenceWatcher> = new Set()
@@ -37,6 +39,7 @@ export class LeaderPresence {
     this.probe = new Probe(member)
   }
 
+  /** Whether this member knows a leader, or a recent probe has shown that there is one. */
   get isPresent(): boolean {
     return this.member.replica.status.leader !== undefined || this.ticksSinceProbe < ticksTrusted
   }
@@ -47,7 +50,7 @@ export class LeaderPresence {
     return problem === undefined ? undefined : cannotApplyError + problem
   }
 
-  /** A leader is of no use to clients if its entries are not applied here. */
+  /** Whether there is a leader, and this member can apply its entries. Otherwise the leader is of no use to clients. */
   get isServing(): boolean {
     return this.isPresent && this.member.replica.problem === undefined
   }
@@ -64,13 +67,16 @@ export class LeaderPresence {
     for (const watcher of this.watchers) watcher.stop()
   }
 
-  /** Sends a probe if this PBFT replica has no primary, or is repairing its data. */
+  /** Sends a probe if this PBFT replica names no leader, or is repairing its data. */
   tick(): void {
     this.ticksSinceProbe++
 
     const { leader, repairing } = this.member.replica.status
-    // A replica asks for a view change at the end of its repair, and so will need a recent probe then.
-    if (leader !== undefined && !repairing) return
+    // At the end of a repair, a replica asks for a view change, and so stops naming a leader. Probing during the repair
+    // means that a recent probe covers that moment.
+    const needsProbe = leader === undefined || repairing
+    if (!needsProbe) return
+
     this.probe.send(() => {
       this.ticksSinceProbe = 0
     })

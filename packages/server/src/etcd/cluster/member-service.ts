@@ -33,13 +33,15 @@ type Parts = Needs<'config' | 'member' | 'responses'>
 /** How often a waiting call checks whether its change has taken effect. */
 const pollMs = 20
 /**
- * MemberAdd metadata. With the value `decided`, the response is sent when the change commits, even with `--strict-add`.
- * The command that prints how to start the new member cannot wait for that member to vote.
+ * With `--strict-add`, MemberAdd normally responds only when the new member votes. A client that sets this metadata to
+ * `decided` gets the response as soon as the change commits. `synod member add` needs that: it prints how to start the
+ * new member, so it cannot wait for that member to run.
  */
 const answerWhenHeader = 'synod-answer'
 /** MemberAdd metadata with the new member's public key, for engines that sign messages. */
 const signerHeader = 'synod-signer'
-const noKey = 'members of this cluster sign their messages: add one with `synod member add … --signers-file …`'
+const missingKeyReason =
+  'members of this cluster sign their messages: add one with `synod member add … --signers-file …`'
 const urlsMax = 8
 const urlLengthMax = 256
 /** As in etcd, the header of a response about members has no revision. */
@@ -48,18 +50,19 @@ const noRevision = 0
 const transferTimeoutInElections = 3
 
 /**
- * Returns the committed membership for a linearizable request, and otherwise the newest one in the local log. A
- * restarted member does not know which part of its log is committed, and cannot find out without a quorum.
+ * Lists the members. A linearizable request gets the committed membership. Any other gets the newest membership in the
+ * local log, committed or not, because a restarted member without a quorum cannot tell which entries are committed.
  */
 export function list(etcd: Parts, call: Unary, message: Uint8Array): void {
   const { linearizable } = decode('MemberListRequest', message)
-  if (linearizable) readLinearizable(etcd.member, call, () => respond(etcd, call))
-  else respond(etcd, call, etcd.member.replica.status.membership)
+  if (linearizable) readLinearizable(etcd.member, call, () => respondWithMembers(etcd, call))
+  else respondWithMembers(etcd, call, etcd.member.replica.status.membership)
 }
 
 /**
- * Adds a member under a new ID, so that no earlier vote or acknowledgement can count as its own. A new voter is a
- * learner until it has caught up. With `--strict-add`, the response waits until it votes.
+ * Adds a member. It always gets a new ID, so that no vote or acknowledgement of an earlier member can count as its own.
+ * A new voter starts as a learner, without a vote, until it has caught up. With `--strict-add`, the response waits
+ * until it votes.
  */
 export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
   const request = decode('MemberAddRequest', message)
@@ -83,8 +86,9 @@ export function add(etcd: Parts, call: Unary, message: Uint8Array): void {
 }
 
 /**
- * Chooses the new member's ID and metadata, or refuses the call and returns undefined. If members sign messages, the ID
- * is derived from the key, so that all members consent to the same ID.
+ * Chooses the new member's ID and metadata, or refuses the call and returns undefined. The ID is normally random. In
+ * Byzantine mode, members sign their messages, and the ID is derived from the new member's public key. The members
+ * there must each consent to the change, and this way they all consent to the same ID.
  */
 function identifyNewMember(
   etcd: Parts,
@@ -100,7 +104,8 @@ function identifyNewMember(
   const key = call.metadata(signerHeader)
   const { replica } = etcd.member
   const configuredKeys = Object.values(etcd.config.signing?.publicKeys ?? {})
-  const problem = key === undefined ? noKey : addedKeyProblem(key, replica.status.membership.contacts, configuredKeys)
+  const problem =
+    key === undefined ? missingKeyReason : addedKeyProblem(key, replica.status.membership.contacts, configuredKeys)
 
   if (key !== undefined && problem === undefined)
     return { id: memberWithKey(key), contact: writeContactWithKey(peerUrls, key) }
@@ -145,7 +150,7 @@ function reconfigure(
   etcd: Parts,
   call: Unary,
   change: MembershipChange,
-  done: (membership: Membership) => void = (membership) => respond(etcd, call, membership),
+  done: (membership: Membership) => void = (membership) => respondWithMembers(etcd, call, membership),
 ): void {
   etcd.member.replica.change([change], (outcome) => {
     if ('membership' in outcome) done(outcome.membership)
@@ -155,7 +160,7 @@ function reconfigure(
 }
 
 /** Responds with the members. The responses of all methods except MemberAdd have the same fields as MemberList's. */
-function respond(etcd: Parts, call: Unary, membership?: Membership): void {
+function respondWithMembers(etcd: Parts, call: Unary, membership?: Membership): void {
   call.respond(etcd.responses.encode('MemberListResponse', { members: etcd.member.members(membership) }, noRevision))
 }
 
@@ -176,7 +181,8 @@ export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void 
     if (call.cancelled) return
     // The response is empty, without even a header, as in etcd.
     if (replica.status.leader === target) return call.respond(noBytes)
-    // The target may still take over: the request cannot be withdrawn.
+
+    // `refuse` would tell the client that nothing has happened, but the target may still take over later.
     if (performance.now() > deadline) return call.fail(slowTransfer.code, slowTransfer.message)
 
     setTimeout(poll, pollMs).unref()
@@ -185,8 +191,9 @@ export function moveLeader(etcd: Parts, call: Unary, message: Uint8Array): void 
 }
 
 /**
- * Tells a duplicate URL from a duplicate ID, which has the same code `exists`. kubeadm needs the difference: it treats
- * a taken URL as success when it retries an add.
+ * Whether a change was rejected because another member has the same URL. The engine uses the code `exists` for both a
+ * duplicate URL and a duplicate ID, so only its message tells them apart. kubeadm needs the difference: when it retries
+ * adding a member, it treats a taken URL as success.
  */
 function isUrlTaken(failure: Failure): boolean {
   return (
@@ -194,6 +201,7 @@ function isUrlTaken(failure: Failure): boolean {
   )
 }
 
+/** Says why leadership cannot move to `target`, or returns undefined if no reason is known. */
 function explainFailedTransfer({ member: { replica, faultModel } }: Parts, target: string): string | undefined {
   const condition = replica.health.view().members.find(({ id }) => id === target)?.condition
   if (condition !== undefined && !isHealthy(condition)) {
@@ -204,8 +212,11 @@ function explainFailedTransfer({ member: { replica, faultModel } }: Parts, targe
   return faultModel.isByzantine ? describeNextPrimary(replica.status) : undefined
 }
 
+/** In PBFT, the leader (the "primary") cannot be chosen: each new term passes the role to the next replica in order. */
 function describeNextPrimary({ term, membership }: EngineStatus): string {
-  const next = primaryOf({ replicas: isJoint(membership) ? membership.outgoing : membership.voters }, term + 1)
+  // During a membership change, which is when a membership is "joint", the order is still that of the old voters.
+  const replicas = isJoint(membership) ? membership.outgoing : membership.voters
+  const next = primaryOf({ replicas }, term + 1)
   const { name } = readContact(membership.contacts[next])
   const nameSuffix = name === '' ? '' : ` (${name})`
   return `with PBFT, leadership rotates, and the next one is ${next}${nameSuffix}`
@@ -218,6 +229,7 @@ function readUrls(texts: readonly string[]): readonly string[] | undefined {
 
   try {
     const addresses = texts.map((text) => parseAddress(text, 'peerURLs'))
+    // Each URL must have an `explicit` scheme, `http://` or `https://`, and a port that peers can connect to.
     if (addresses.some(({ explicit, port }) => !explicit || port === 0)) return undefined
     return [...new Set(addresses.map(({ url }) => url))]
   } catch (error) {

@@ -11,31 +11,32 @@ import { membersOf, type EngineStatus, type Membership, type NodeId } from 'syno
 interface PeerArrivals {
   /** The failure detector's history of intervals. */
   arrivals: Arrivals
-  /** When an interval was last recorded. */
-  sampled: number
-  /** When the last frame arrived. */
-  last: number
+  /** When the last interval was recorded in `arrivals`. */
+  lastSampledAt: number
+  /** When the last frame arrived. This can be later than `lastSampledAt`, because not every frame is recorded. */
+  lastFrameAt: number
 }
 
 /** An interval longer than this many heartbeats was an outage, and says nothing about the usual intervals. */
 const outageHeartbeats = 10
 
 /**
- * Computes each peer's φ suspicion level from the arrival times of its frames, assuming a normal distribution. The
- * longer a peer is silent compared with its usual intervals, the higher its φ. It is only reported, never acted on.
+ * Estimates how likely it is that each peer has failed, with a φ (phi) accrual failure detector. The detector learns
+ * the usual intervals between a peer's frames, assuming a normal distribution. The longer the peer is then silent
+ * compared with those intervals, the higher its φ. The value is only reported to operators, and never acted on.
  */
 export class PeerWatch {
   private readonly options: ArrivalOptions
   private readonly clock: () => number
   private readonly peers = new Map<NodeId, PeerArrivals>()
-  private readonly began: number
+  private readonly startedAt: number
 
   /** `clock` is monotonic, in milliseconds. */
   constructor(heartbeatInterval: number, clock: () => number) {
     // The detector keeps the last `samples` intervals, and assumes a standard deviation of at least `deviationMin`.
     this.options = { expected: heartbeatInterval, samples: 100, deviationMin: heartbeatInterval / 4 }
     this.clock = clock
-    this.began = clock()
+    this.startedAt = clock()
   }
 
   /**
@@ -47,22 +48,25 @@ export class PeerWatch {
     const now = this.clock()
     const peer = this.peers.get(from)
     if (peer === undefined) {
-      this.peers.set(from, { arrivals: noArrivals(now, this.options), sampled: now, last: now })
+      this.peers.set(from, { arrivals: noArrivals(now, this.options), lastSampledAt: now, lastFrameAt: now })
       return
     }
 
-    peer.last = now
+    peer.lastFrameAt = now
 
     const { expected } = this.options
-    const interval = now - peer.sampled
+    const interval = now - peer.lastSampledAt
     if (interval < expected / 2) return
 
-    // Shift the history in time, so that the detector sees an interval of at most `outageHeartbeats`.
+    // The detector takes the interval to be the time since `arrivals.last`. To have it record the capped interval,
+    // first move `arrivals.last` forward, to `cappedInterval` before now.
     const cappedInterval = Math.min(interval, outageHeartbeats * expected)
     const shifted = later(peer.arrivals, now - cappedInterval - peer.arrivals.last)
-    peer.arrivals = arrived(shifted, now, false, this.options)
+    // A gap would make the detector ignore the interval.
+    const isGap = false
+    peer.arrivals = arrived(shifted, now, isGap, this.options)
 
-    peer.sampled = now
+    peer.lastSampledAt = now
   }
 
   /** Forgets the peers that are not in this membership. */
@@ -71,12 +75,12 @@ export class PeerWatch {
     for (const id of this.peers.keys()) if (!members.includes(id)) this.peers.delete(id)
   }
 
-  /** Milliseconds since the peer's last frame. */
+  /** Milliseconds since the peer's last frame, or since this object was created if the peer has sent none. */
   silence(id: NodeId): number {
-    return this.clock() - (this.peers.get(id)?.last ?? this.began)
+    return this.clock() - (this.peers.get(id)?.lastFrameAt ?? this.startedAt)
   }
 
-  /** The φ of each peer that sends heartbeats to this member: every peer if it leads, otherwise only the leader. */
+  /** The φ of each peer from which this member expects heartbeats. A leader hears from all, a follower only from it. */
   phis(
     status: Pick<EngineStatus, 'leading' | 'leader' | 'membership'>,
     self: NodeId,
@@ -90,10 +94,12 @@ export class PeerWatch {
     return senders.filter((id) => id !== self).map((id) => ({ id, phi: phi(this.arrivalsOf(id), now, 'normal') }))
   }
 
-  /** The peer's history, shifted to end at its last frame, whose interval may not have been recorded. */
+  /**
+   * The peer's history, moved forward to end at its last frame, so that the detector measures the silence from there.
+   */
   private arrivalsOf(id: NodeId): Arrivals {
     const peer = this.peers.get(id)
-    if (peer === undefined) return noArrivals(this.began, this.options)
-    return later(peer.arrivals, peer.last - peer.arrivals.last)
+    if (peer === undefined) return noArrivals(this.startedAt, this.options)
+    return later(peer.arrivals, peer.lastFrameAt - peer.arrivals.last)
   }
 }

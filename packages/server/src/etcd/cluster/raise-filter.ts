@@ -2,13 +2,15 @@ import type { Index, Membership } from 'synod/internal/core'
 import { admitsRaise } from '../../base/level-support.ts'
 
 /**
- * The cluster level says which operations the members may put in the log. This class tells the store whether an entry
- * that raises the level may take effect. That depends on the levels that the members support, according to the
- * membership at the entry's index.
+ * Tells the store whether a log entry that raises the cluster level may take effect. The cluster level says which
+ * operations the members may put in the log, so it may be raised only to a level that the members support.
  *
- * It remembers that membership until the entry is applied, because the engine may discard the entry earlier.
+ * In Byzantine mode, a faulty member can propose any level, so every member checks the raise when it applies it. All
+ * must reach the same verdict, and therefore use the membership at the entry's index. The consensus engine may have
+ * discarded that membership by the time the store applies the entry, so this class keeps it until then.
  */
 export class RaiseFilter {
+  /** The membership at each decided index, in ascending order. Where the engine knew none, no raise is admitted. */
   private readonly memberships = new Map<Index, Membership | undefined>()
 
   /**

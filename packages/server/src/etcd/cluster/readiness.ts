@@ -7,8 +7,9 @@ const pollMs = 50
  * Tells a starting member when it is ready: `ready` resolves once it has a leader, and the cluster has committed its
  * client URLs.
  *
- * It then makes one linearizable read, which brings the store up to date. Otherwise the first client would have to
- * cause that, and if the quorum were lost before, the member could not even serve serializable reads.
+ * The member then also makes one linearizable read, which brings its store up to date. Without that read, the store
+ * would catch up only when the first client reads. If the cluster lost its quorum before then, this member could not
+ * serve even serializable reads, which are meant to work without a quorum.
  */
 export class Readiness {
   private readonly etcd: Needs<'member' | 'leader'>
@@ -34,12 +35,15 @@ export class Readiness {
     if (!leader.isServing || !this.hasPublishedClientUrls()) return
     this.resolvers.resolve()
 
+    // The member is ready. Polling continues only until the store has caught up.
     if (member.machine.hasCaughtUp) return this.stop()
     if (this.isReading) return
 
     this.isReading = true
     // A failed read is repeated at the next poll.
-    const ended = (): void => void (this.isReading = false)
+    const ended = (): void => {
+      this.isReading = false
+    }
     member.read(ended, ended)
   }
 

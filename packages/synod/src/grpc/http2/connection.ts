@@ -1,6 +1,22 @@
 import type { Socket } from 'node:net'
 import type { Logger } from '../../core/index.ts'
 import { limitIdleTime } from '../../platform/index.ts'
+import {
+  connectionStreamId,
+  goawayHeadLength,
+  pingLength,
+  rstStreamLength,
+  settingLength,
+  windowUpdateLength,
+  writeGoaway,
+  writePing,
+  writePingAck,
+  writeRstStream,
+  writeSettings,
+  writeSettingsAck,
+  writeWindowUpdate,
+  type Settings,
+} from './control-frames.ts'
 import { FrameKind, FrameRateLimit, type FrameRates } from './frame-rate-limit.ts'
 import type { Counts, LimitName } from '../counters.ts'
 import { FrameProgress } from './frame-progress.ts'
@@ -14,7 +30,6 @@ import {
   Flag,
   frameHeaderLength,
   FrameType,
-  maxStreamId,
   protocolError,
   readUint31,
   readUint32,
@@ -41,39 +56,35 @@ export interface ConnectionLimits extends FrameRates {
   readonly headerTimeoutMs: number
 }
 
-/** The connection's receive window in bytes. It is larger than any one read from the socket. */
-const receiveWindow = 4 * 1024 * 1024
+/** The size of the connection's receive window in bytes. It is larger than any one read from the socket. */
+const connectionWindowSize = 4 * 1024 * 1024
 /** A stream starts with HTTP/2's default receive window, which the first WINDOW_UPDATE raises to this size. */
 export const receiveStreamWindow: number = 1024 * 1024
-/** A WINDOW_UPDATE for fewer bytes than this counts toward the peer's rate limit. */
+/** A WINDOW_UPDATE for fewer bytes than this is of little use, so it counts toward the peer's rate limit. */
 const smallIncrement = 1024
 /** How long the peer has to read a GOAWAY and close the connection. */
 const goawayGraceMs = 1000
-/** Frames that concern the whole connection have this stream ID. */
-const connectionStreamId = 0
-const noFlags = 0
-/** The payload lengths of the frames that have a fixed size. */
-const pingLength = 8
-const rstStreamLength = 4
-const windowUpdateLength = 4
-/** A setting is an ID of two bytes and a value of four. */
-const settingLength = 6
 /** A priority is a stream dependency of four bytes and a weight of one. */
 const priorityLength = 5
-/** A GOAWAY starts with the last stream ID and an error code. The reason follows. */
-const goawayHeadLength = 8
+/** The reason in a peer's GOAWAY is cut to this length. */
 const goawayReasonLengthMax = 200
 
 /**
- * One HTTP/2 connection, for both client and server. It reads frames, applies flow control in both directions, decodes
- * header blocks, and closes the connection on a protocol error. All frames from one read are handled in one loop, and
- * all resulting output leaves in one write.
+ * One HTTP/2 connection. This base class has the protocol, and its subclasses `ClientConnection` and
+ * `ServerConnection` implement gRPC on top of it, in the abstract `on…` methods.
  *
- * Input goes from the socket through `receive` and `frame` to one method for each frame type. These call the abstract
- * `on…` methods, in which `ClientConnection` and `ServerConnection` implement gRPC. Output collects in `output` until
- * `flush`. Bytes are passed as a buffer and a range `[from, to)`, so that no slice is allocated for a frame.
+ * Input: `receive` gets the socket's bytes, and `frame` passes each frame to the `handle…` method for its type. A
+ * handler that finds a protocol error throws `ConnectionError`, and `receive` then closes the connection. Bytes are
+ * passed as a buffer and a range `[from, to)`, so that no slice is allocated for a frame.
  *
- * `S` is the subclass's type of stream, and `Meaning` is what it caches for each distinct header list.
+ * Output: frames collect in `output` until `flush`, so that the responses to one read leave in one write.
+ *
+ * Flow control: each side grants the other a "window", the number of DATA bytes that it will still accept, and
+ * replenishes it with WINDOW_UPDATE frames. There is one window for the connection and one for each stream. This class
+ * keeps the windows that it grants, and `sender` obeys those that the peer grants.
+ *
+ * `S` is the subclass's type of stream. `Meaning` is the type into which the subclass parses a header list. The parsed
+ * value is cached on the list, because peers often repeat their headers.
  */
 export abstract class Connection<S extends Stream, Meaning> implements FrameSink {
   readonly socket: Socket
@@ -103,13 +114,13 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** Whether the peer's SETTINGS frame has arrived. */
   protected hasPeerSettings = false
 
-  /** The header block that is waiting for CONTINUATION frames. Its `streamId` is 0 while there is none. */
-  private readonly block: HeaderBlock
+  /** Collects a header block that spans several frames. Its `streamId` is 0 while no such block is open. */
+  private readonly headerBlock: HeaderBlock
   /** Measures for how long the peer has left one frame or header block incomplete. */
   private readonly frameProgress: FrameProgress
 
   /** How many more DATA bytes the connection's window allows the peer to send. */
-  private receiveCredit = receiveWindow
+  private receiveCredit = connectionWindowSize
   /** When bytes last arrived. */
   lastReceivedAt: number = performance.now()
 
@@ -129,7 +140,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.output = new Output(socket, counts)
     this.sender = new Sender(this.output, limits.backlogBytesMax, counts)
     this.decoder = new HeaderDecoder(limits.headerListBytesMax)
-    this.block = new HeaderBlock(2 * limits.headerListBytesMax)
+    // This limit is on the encoded block, and exceeding it ends the connection. It is more generous than the limit on
+    // the decoded list, for which only the one request is refused.
+    this.headerBlock = new HeaderBlock(2 * limits.headerListBytesMax)
     this.frameProgress = new FrameProgress(this.lastReceivedAt)
     this.reader = new FrameReader(this)
     this.frameRateLimit = new FrameRateLimit(limits, this.lastReceivedAt)
@@ -152,7 +165,10 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   protected abstract onData(stream: S, bytes: Buffer, from: number, to: number, endStream: boolean): void
   /** The peer has reset the stream or caused a stream error, so the stream must be removed. */
   protected abstract onReset(stream: S, code: number): void
-  /** Whether the peer may reset the stream without that counting toward its rate limit. */
+  /**
+   * Whether the stream has been open for a while, so that resetting it is an ordinary cancellation. Resets of younger
+   * streams count toward the peer's rate limit.
+   */
   protected abstract isLongLived(stream: S): boolean
   /** The peer has sent GOAWAY. It has not acted on the streams after `lastStreamId`. */
   protected abstract onGoaway(lastStreamId: number, code: number, reason: string): void
@@ -170,14 +186,10 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   /** The highest ID of a stream that the peer opened and this side has acted on. */
   protected abstract get lastStreamId(): number
 
-  /** Sends SETTINGS, and a WINDOW_UPDATE for the connection's window, which has no setting. */
-  protected sendSettings(settings: readonly (readonly [id: number, value: number])[]): void {
-    this.output.frame(FrameType.settings, noFlags, connectionStreamId, settings.length * settingLength)
-    for (const [id, value] of settings) {
-      this.output.uint16(id)
-      this.output.uint32(value)
-    }
-    this.sendWindowUpdate(connectionStreamId, receiveWindow - defaultWindow)
+  /** Sends this side's SETTINGS. No setting enlarges the connection's window, so a WINDOW_UPDATE follows for that. */
+  protected sendSettings(settings: Settings): void {
+    writeSettings(this.output, settings)
+    writeWindowUpdate(this.output, connectionStreamId, connectionWindowSize - defaultWindow)
   }
 
   /** Whether the connection has ended, so that the frame reader must stop. */
@@ -192,7 +204,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.scheduler.add(this)
   }
 
-  /** The write scheduler calls this once per tick. */
+  /** Called by the write scheduler at the end of a tick in which `scheduleFlush` was called. */
   endOfTick(): void {
     this.isFlushScheduled = false
     this.sender.beginTick()
@@ -204,20 +216,22 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
    * tick of the event loop, and what exceeds it is written in the next tick.
    */
   protected flush(): void {
+    // Writing to the socket makes room for more, and `onSendProgress` may queue more, so repeat while that helps.
     do {
       this.sender.pump()
       this.onSendProgress()
       this.output.flush()
-    } while (this.sender.pending && !this.sender.isTickQuotaUsed)
+    } while (this.sender.canSendMore && !this.sender.isTickQuotaUsed)
     if (this.sender.isTickQuotaUsed) this.scheduleFlush()
 
     this.applySocketBackPressure()
   }
 
-  /** Runs the stall timeout while the socket is full, and stops reading from a peer that is far behind in reading. */
+  /** Reacts to the number of bytes that the socket has not been able to send yet. */
   private applySocketBackPressure(): void {
     const { backlog } = this.output
 
+    // While the socket is full, the stall timeout runs.
     const isFull = backlog >= this.limits.backlogBytesMax
     if (isFull !== this.isSocketFull) {
       this.isSocketFull = isFull
@@ -225,10 +239,11 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       limitIdleTime(this.socket, isFull ? this.limits.stallTimeoutMs : 0)
     }
 
-    const congested = backlog >= this.limits.unsentBytesMax
-    if (congested === this.isReadingPaused) return
-    this.isReadingPaused = congested
-    if (congested) {
+    // If the peer is even further behind, stop reading from it, because more requests would cause more output.
+    const mustPause = backlog >= this.limits.unsentBytesMax
+    if (mustPause === this.isReadingPaused) return
+    this.isReadingPaused = mustPause
+    if (mustPause) {
       this.countLimitHit('unsent_answers')
       this.socket.pause()
     } else {
@@ -236,6 +251,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     }
   }
 
+  /** Resumes a socket that the subclass has paused, unless `applySocketBackPressure` wants it paused too. */
   protected resumeUnlessCongested(): void {
     if (!this.isReadingPaused) this.socket.resume()
   }
@@ -277,8 +293,9 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     const streamId = readUint31(bytes, at + 5)
     const from = at + frameHeaderLength
 
-    // Nothing may come between the frames of a header block (RFC 9113 §6.10).
-    const blockStreamId = this.block.streamId
+    // Nothing may come between the frames of a header block (RFC 9113 §6.10). Any frame outside a block counts as
+    // progress for `checkProgress`.
+    const blockStreamId = this.headerBlock.streamId
     if (blockStreamId === 0) this.frameProgress.begun++
     else if (type !== FrameType.continuation || streamId !== blockStreamId) {
       throw protocolError(`a header block of stream ${blockStreamId} is interrupted by a frame of type ${type}`)
@@ -334,11 +351,11 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       if (length === 0 || end < start) throw protocolError('a DATA frame consists of more padding than it has bytes')
     }
 
-    // Replenish the connection's window immediately. Memory is limited per request instead, so that one request cannot
-    // block the others.
-    if (this.receiveCredit < receiveWindow / 2) {
-      this.sendWindowUpdate(connectionStreamId, receiveWindow - this.receiveCredit)
-      this.receiveCredit = receiveWindow
+    // Replenish the connection's window without waiting for the bytes to be consumed. All streams share this window, so
+    // one slow request could otherwise block the others. Memory is limited for each request instead.
+    if (this.receiveCredit < connectionWindowSize / 2) {
+      writeWindowUpdate(this.output, connectionStreamId, connectionWindowSize - this.receiveCredit)
+      this.receiveCredit = connectionWindowSize
     }
 
     const endStream = (flags & Flag.endStream) !== 0
@@ -348,6 +365,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (stream === undefined) return this.handleLateData(streamId, endStream)
     if (stream.remoteClosed) return this.failStream(stream, ErrorCode.streamClosed)
 
+    // `arrived` counts the stream's bytes since its last window update.
     stream.arrived += length
     if (stream.arrived > stream.receiveWindow) return this.failStream(stream, ErrorCode.flowControlError)
 
@@ -357,15 +375,15 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   /**
-   * Lets the peer send more on a stream, once the handler has consumed half of the window. Of the bytes that have
-   * `arrived` since the last update, those that are still `held` for the handler do not count. The first update also
-   * grows the window to `receiveStreamWindow`.
+   * Sends a WINDOW_UPDATE for a stream, once the application has consumed half of the stream's window. Bytes that have
+   * `arrived` but are still `held` for the application are not given back, which is what slows a fast peer down.
    */
   replenishWindow(stream: S): void {
     const consumed = stream.arrived - stream.held
     if (consumed < stream.receiveWindow / 2 || stream.remoteClosed || stream.isOver) return
 
-    this.sendWindowUpdate(stream.id, consumed + receiveStreamWindow - stream.receiveWindow)
+    // The first update also grows the window from HTTP/2's default to `receiveStreamWindow`. Later, the two are equal.
+    writeWindowUpdate(this.output, stream.id, consumed + receiveStreamWindow - stream.receiveWindow)
     stream.receiveWindow = receiveStreamWindow
     stream.arrived -= consumed
   }
@@ -375,8 +393,14 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     if (this.isIdle(streamId)) throw protocolError(`DATA on stream ${streamId}, which was not opened`)
 
     this.countFrame(FrameKind.control)
-    if (!this.recentlyClosed.has(streamId)) this.sendRstStream(streamId, ErrorCode.streamClosed)
-    else if (endStream) this.recentlyClosed.delete(streamId)
+    if (!this.recentlyClosed.has(streamId)) {
+      this.sendRstStream(streamId, ErrorCode.streamClosed)
+      return
+    }
+
+    // The peer sent this frame before it learned that this side had closed the stream, so the frame is ignored. After
+    // END_STREAM no more will come, and the stream can be forgotten.
+    if (endStream) this.recentlyClosed.delete(streamId)
   }
 
   private handleHeaders(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
@@ -401,23 +425,25 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       return
     }
 
+    // The block continues in CONTINUATION frames.
     if (end === start) this.countFrame(FrameKind.empty)
-    this.block.begin(streamId, endStream, bytes, start, end)
+    this.headerBlock.begin(streamId, endStream, bytes, start, end)
   }
 
   private handleContinuation(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
-    if (this.block.streamId === 0) throw protocolError('CONTINUATION without a header block to continue')
+    if (this.headerBlock.streamId === 0) throw protocolError('CONTINUATION without a header block to continue')
 
     this.countFrame(to === from ? FrameKind.empty : FrameKind.control)
-    this.block.append(bytes, from, to)
+    this.headerBlock.append(bytes, from, to)
     if ((flags & Flag.endHeaders) === 0) return
 
-    const block = this.block.take()
-    this.handleHeaderBlock(streamId, block, 0, block.length, this.block.endsStream)
+    const block = this.headerBlock.take()
+    this.handleHeaderBlock(streamId, block, 0, block.length, this.headerBlock.endsStream)
   }
 
   private handleHeaderBlock(streamId: number, bytes: Buffer, from: number, to: number, endStream: boolean): void {
-    // Even the block of a closed stream is decoded, because it may change HPACK's table.
+    // Even the block of a closed stream is decoded. Header compression (HPACK) keeps a table of recent fields, which
+    // any block may change, and later blocks refer to that table.
     const list = this.decoder.decode(bytes, from, to)
     if (this.recentlyClosed.has(streamId)) {
       if (endStream) this.recentlyClosed.delete(streamId)
@@ -431,12 +457,14 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   private handleWindowUpdate(bytes: Buffer, from: number, to: number, streamId: number): void {
     expectLength('WINDOW_UPDATE', from, to, windowUpdateLength)
     const increment = readUint31(bytes, from)
+
+    // An update is rate limited if it is tiny, or if this side has nothing that waits for a larger window.
     const isNeedless = increment < smallIncrement || this.sender.queuedBytes === 0
     if (isNeedless) this.countFrame(FrameKind.control)
 
     if (streamId === 0) {
       if (increment === 0) throw protocolError('WINDOW_UPDATE with an increment of 0')
-      this.sender.widen(increment)
+      this.sender.growConnectionWindow(increment)
       return
     }
 
@@ -446,11 +474,12 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       return
     }
 
+    // On a stream, an increment of 0 and a window that overflows end only that stream.
     if (increment === 0) {
       this.failStream(stream, ErrorCode.protocolError)
       return
     }
-    const isWindowValid = this.sender.widenStream(stream, increment)
+    const isWindowValid = this.sender.growStreamWindow(stream, increment)
     if (!isWindowValid) this.failStream(stream, ErrorCode.flowControlError)
   }
 
@@ -461,6 +490,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     const stream = this.streams.get(streamId)
     if (stream === undefined || !this.isLongLived(stream)) this.countFrame(FrameKind.reset)
 
+    // The peer sends nothing on a stream after resetting it, so there are no more late frames to ignore.
     this.recentlyClosed.delete(streamId)
     if (stream !== undefined) this.onReset(stream, readUint32(bytes, from))
     else if (this.isIdle(streamId)) throw protocolError(`RST_STREAM of stream ${streamId}, which was not opened`)
@@ -476,8 +506,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
       return
     }
 
-    this.output.frame(FrameType.ping, Flag.ack, connectionStreamId, pingLength)
-    this.output.bytes(bytes, from, to)
+    writePingAck(this.output, bytes, from, to)
   }
 
   private handleSettings(bytes: Buffer, from: number, to: number, flags: number, streamId: number): void {
@@ -501,7 +530,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
 
     // The frame counts in addition to its settings, so that empty frames are limited too.
     this.countFrame(FrameKind.setting)
-    this.output.frame(FrameType.settings, Flag.ack, connectionStreamId, 0)
+    writeSettingsAck(this.output)
     this.onSettingsApplied()
   }
 
@@ -550,27 +579,15 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
   }
 
   sendRstStream(streamId: number, code: number): void {
-    this.output.frame(FrameType.rstStream, noFlags, streamId, rstStreamLength)
-    this.output.uint32(code)
+    writeRstStream(this.output, streamId, code)
   }
 
   protected sendPing(): void {
-    this.output.frame(FrameType.ping, noFlags, connectionStreamId, pingLength)
-    this.output.uint32(0)
-    this.output.uint32(0)
-  }
-
-  private sendWindowUpdate(streamId: number, increment: number): void {
-    this.output.frame(FrameType.windowUpdate, noFlags, streamId, windowUpdateLength)
-    this.output.uint32(increment)
+    writePing(this.output)
   }
 
   protected sendGoaway(lastStreamId: number, code: number, reason: string): void {
-    const debug = Buffer.from(reason, 'latin1')
-    this.output.frame(FrameType.goaway, noFlags, connectionStreamId, goawayHeadLength + debug.length)
-    this.output.uint32(lastStreamId & maxStreamId)
-    this.output.uint32(code)
-    this.output.bytes(debug, 0, debug.length)
+    writeGoaway(this.output, lastStreamId, code, reason)
   }
 
   /** Counts a frame toward the peer's rate limit. Throws `ConnectionError` if that is exceeded. */
@@ -582,16 +599,19 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.counts.limitHits[limit]++
   }
 
-  /** Called several times a second. Closes the connection if a frame or header block stays incomplete for too long. */
+  /**
+   * Closes the connection if a frame or header block stays incomplete for too long. The subclass calls this several
+   * times a second.
+   */
   protected checkProgress(now: number): void {
     // While this side does not read, an incomplete frame is not the peer's fault.
-    const unfinished = (this.reader.isPartial || this.block.streamId !== 0) && !this.isReadingPaused
-    if (this.frameProgress.unfinishedFor(now, unfinished) < this.limits.headerTimeoutMs) return
+    const unfinished = (this.reader.isPartial || this.headerBlock.streamId !== 0) && !this.isReadingPaused
+    if (this.frameProgress.measureUnfinished(now, unfinished) < this.limits.headerTimeoutMs) return
     this.countLimitHit('header_timeout')
     this.end(ErrorCode.enhanceYourCalm, 'timed out waiting for the rest of a frame or header block')
   }
 
-  /** Raises the peer's rate limits, because well-behaved clients send a few control frames for each response. */
+  /** Counts a response. Each raises the peer's rate limits, because clients send a few control frames per call. */
   countResponse(): void {
     this.frameRateLimit.requestAnswered()
   }
@@ -620,7 +640,7 @@ export abstract class Connection<S extends Stream, Meaning> implements FrameSink
     this.onLost()
   }
 
-  /** Flushes the output and ends the socket. */
+  /** Sends the remaining output and ends the socket. Input is still read and discarded, to notice the peer's close. */
   protected hangUp(): void {
     this.output.flush()
     this.ended = true

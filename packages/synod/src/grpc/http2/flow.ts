@@ -1,7 +1,9 @@
 import { ConnectionError, defaultMaxFrameSize, defaultWindow, ErrorCode, Flag, FrameType, maxWindow } from './frames.ts'
 import type { Output } from './output.ts'
 
-/** A message's prefix has one byte for the compressed flag and four for the length. */
+/**
+ * On the wire, each gRPC message has a prefix: one byte that says whether it is compressed, and four for its length.
+ */
 export const messagePrefixLength = 5
 
 /**
@@ -16,13 +18,16 @@ const noBytes = new Uint8Array(0)
  * One stream of an HTTP/2 connection, with its flow control state in both directions. It is the base class of every
  * call, on the client and on the server. `Connection` updates the receiving fields, and `Sender` the sending ones.
  *
- * A window is the number of DATA bytes that the receiver still accepts. Messages that do not fit into it wait in the
- * stream's queue. A message may have a tail: bytes that follow it on the wire, but are shared instead of copied.
+ * A window is the number of DATA bytes that the receiver still accepts. Outgoing messages that do not fit into the
+ * window wait in the stream's queue.
+ *
+ * An outgoing message may have a "tail": bytes that follow the message on the wire as part of it. A tail is never
+ * copied into the queue, so many streams can send the same large payload, each behind a small message of its own.
  */
 export abstract class Stream {
   /** 0 for a client's stream that is not open yet. */
   id: number
-  /** Whether this is a streaming call, whose messages flow at the receiver's pace. */
+  /** True for a streaming call, and false for a unary call, which has one message in each direction. */
   abstract readonly isStreaming: boolean
   /** How many DATA bytes the peer still accepts. It can be negative after the window shrinks (RFC 9113 §6.9.2). */
   sendWindow: number
@@ -38,24 +43,30 @@ export abstract class Stream {
   isOver = false
 
   /**
-   * The first message in the queue, or undefined if the queue is empty. `queuedTail` follows it on the wire, and
-   * `queuedAt` bytes of the two have already been written. The rest of the queue is in `laterMessages`.
+   * The first message in the queue, or undefined if the queue is empty. Most streams never queue a second message, so
+   * the first has fields of its own and needs no array.
    */
   queued: Uint8Array | undefined = undefined
+  /** The tail of `queued`. */
   queuedTail: Uint8Array = noBytes
-  queuedAt = 0
-  /** A flat list of pairs: message, tail, message, tail. Those before `laterMessagesAt` have left the queue. */
+  /** How many bytes of `queued` followed by `queuedTail` have already been written. */
+  queuedOffset = 0
+  /** The rest of the queue, with two elements for each message: `[message, tail, message, tail, …]`. */
   private laterMessages: Uint8Array[] | undefined = undefined
-  private laterMessagesAt = 0
+  /** The index of the next message in `laterMessages`. The elements before it have already left the queue. */
+  private nextLaterIndex = 0
   /** The total length of the queued messages. */
   unsentBytes = 0
   /** Total bytes of queued messages that have been written. */
   sentBytes = 0
 
   /**
-   * What keeps the unsent bytes of a single response bounded: 'budget' if the response has reserved memory in the
-   * server's budget, and 'writer' if its producer waits between parts. If undefined, the bytes count in
-   * `Sender.answerBytes`, which makes the connection delay further requests. Set this before queuing anything.
+   * What keeps the queued bytes of this stream's response from growing without bound. Set it before queuing anything.
+   *
+   * - 'budget': the response has reserved its memory in the server's memory budget.
+   * - 'writer': the response is written in parts, and its writer waits while too much is unsent.
+   * - undefined: nothing does. A unary response then counts in `Sender.unaryResponseBytes`, and the connection delays
+   *   further requests while that count is high.
    */
   pacedBy: 'budget' | 'writer' | undefined = undefined
   /** The flags for the frame that empties the queue: END_STREAM if nothing, not even trailers, will follow it. */
@@ -67,8 +78,8 @@ export abstract class Stream {
   }
 
   /**
-   * Called when all messages have been written, so that trailers may follow. For a streaming call, it is called after
-   * each frame from the queue.
+   * Called by `Sender` after it has written bytes of this stream. A unary call hears of it once, when its queue is
+   * empty and trailers may follow. A streaming call hears of it after every frame.
    */
   abstract sent(): void
 
@@ -77,7 +88,7 @@ export abstract class Stream {
     if (this.queued === undefined) {
       this.queued = message
       this.queuedTail = tail
-      this.queuedAt = 0
+      this.queuedOffset = 0
     } else {
       this.laterMessages ??= []
       this.laterMessages.push(message, tail)
@@ -86,33 +97,33 @@ export abstract class Stream {
 
   /** Advances to the next message once the first queued one has been written. */
   dequeue(): void {
-    this.queuedAt = 0
-    this.queued = this.laterMessages?.[this.laterMessagesAt]
-    this.queuedTail = this.laterMessages?.[this.laterMessagesAt + 1] ?? noBytes
+    this.queuedOffset = 0
+    this.queued = this.laterMessages?.[this.nextLaterIndex]
+    this.queuedTail = this.laterMessages?.[this.nextLaterIndex + 1] ?? noBytes
     if (this.queued === undefined || this.laterMessages === undefined) return
 
-    this.laterMessagesAt += 2
+    this.nextLaterIndex += 2
     // Remove sent messages in bulk, once they make up most of the array.
-    if (this.laterMessagesAt * 2 <= this.laterMessages.length) return
-    this.laterMessages.splice(0, this.laterMessagesAt)
-    this.laterMessagesAt = 0
+    if (this.nextLaterIndex * 2 <= this.laterMessages.length) return
+    this.laterMessages.splice(0, this.nextLaterIndex)
+    this.nextLaterIndex = 0
   }
 
   dropQueue(): void {
     this.queued = undefined
     this.queuedTail = noBytes
     this.laterMessages = undefined
-    this.laterMessagesAt = 0
+    this.nextLaterIndex = 0
     this.unsentBytes = 0
   }
 
   /** Whether no other message is queued behind `queued`. */
   get isLastQueued(): boolean {
-    return this.laterMessages === undefined || this.laterMessagesAt === this.laterMessages.length
+    return this.laterMessages === undefined || this.nextLaterIndex === this.laterMessages.length
   }
 }
 
-/** Copies the message behind its prefix. The length in the prefix includes a tail that is sent separately. */
+/** Returns a copy of the message with gRPC's prefix before it. The length in the prefix includes the message's tail. */
 export function framed(message: Uint8Array, tailLength = 0): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(messagePrefixLength + message.length)
   bytes[0] = 0 // Not compressed.
@@ -129,27 +140,29 @@ export class Sender {
   readonly output: Output
   /** Above this many buffered bytes, no more DATA is written to the socket until it drains. */
   readonly backlogBytesMax: number
-  /** How many DATA bytes the connection's window still allows. It and the next two fields are set by the peer. */
+  /** How many more DATA bytes the peer accepts on the connection as a whole. */
   window: number = defaultWindow
+  /** The peer's setting for the window with which a new stream starts. */
   initialStreamWindow: number = defaultWindow
+  /** The peer's setting for the largest frame that it accepts. */
   maxFrameSize: number = defaultMaxFrameSize
   /** The message bytes that are waiting for a window or the socket, except responses that the memory budget covers. */
   queuedBytes = 0
   /** The part of `queuedBytes` that belongs to complete unary responses, whose handlers cannot be asked to wait. */
-  answerBytes = 0
+  unaryResponseBytes = 0
   /** Total bytes of queued messages that have been written. */
   sentBytes = 0
   /** The value of `sentBytes` at which queued messages have to wait for the next tick. */
   private sentBytesMax = queuedBytesPerTick
   /** The streams that have queued bytes and an open window of their own. They take turns, one frame each. */
-  private readonly ready = new Set<Stream>()
-  /** The sum of `queuedBytes` over all connections. */
-  private readonly totals: { queuedBytes: number }
+  private readonly readyStreams = new Set<Stream>()
+  /** Shared with the other connections, to hold the sum of their `queuedBytes`. */
+  private readonly serverTotals: { queuedBytes: number }
 
-  constructor(output: Output, backlogBytesMax: number, totals: { queuedBytes: number }) {
+  constructor(output: Output, backlogBytesMax: number, serverTotals: { queuedBytes: number }) {
     this.output = output
     this.backlogBytesMax = backlogBytesMax
-    this.totals = totals
+    this.serverTotals = serverTotals
   }
 
   /** Writes HEADERS, and CONTINUATION if one frame cannot hold the block. Flow control does not apply to them. */
@@ -165,8 +178,8 @@ export class Sender {
   }
 
   /**
-   * Writes or copies the message before it returns, and calls `stream.sent()` now or later. `tail` is appended to the
-   * message. It is not copied if it has to be queued, so that many streams can share it.
+   * Sends one gRPC message, which consists of `message` followed by `tail`, and calls `stream.sent()` now or later. The
+   * caller may reuse the bytes of `message` afterward, but not those of `tail`, which is queued without a copy.
    */
   message(stream: Stream, message: Uint8Array, tail: Uint8Array = noBytes): void {
     const length = message.length + tail.length
@@ -174,7 +187,7 @@ export class Sender {
 
     // Most messages fit into one frame that can be written at once, without a copy for the queue.
     const fitsOneFrame = total <= this.maxFrameSize && total <= stream.sendWindow && total <= this.window
-    if (stream.queued === undefined && fitsOneFrame && !this.congested) {
+    if (stream.queued === undefined && fitsOneFrame && !this.isSocketFull) {
       const output = this.output
       output.frame(FrameType.data, stream.lastFlags, stream.id, total)
       output.uint8(0) // The prefix: not compressed, and the length.
@@ -190,10 +203,10 @@ export class Sender {
     this.bytes(stream, framed(message, tail.length), tail)
   }
 
-  /** Starts sending the messages that were queued before the stream was opened. */
+  /** Starts sending the messages that a client has queued on a stream before the stream could be opened. */
   begin(stream: Stream): void {
     this.countQueued(stream, stream.unsentBytes)
-    if (stream.sendWindow > 0) this.ready.add(stream)
+    if (stream.sendWindow > 0) this.readyStreams.add(stream)
     this.pump()
   }
 
@@ -201,28 +214,29 @@ export class Sender {
   bytes(stream: Stream, bytes: Uint8Array, tail: Uint8Array = noBytes): void {
     stream.enqueue(bytes, tail)
     this.countQueued(stream, bytes.length + tail.length)
-    if (stream.sendWindow > 0) this.ready.add(stream)
+    if (stream.sendWindow > 0) this.readyStreams.add(stream)
     this.pump()
   }
 
   /** Like `message`, with a tail in several parts. */
   parts(stream: Stream, message: Uint8Array, tail: readonly Uint8Array[]): void {
-    const before = stream.unsentBytes
+    const unsentBefore = stream.unsentBytes
     const tailLength = tail.reduce((sum, part) => sum + part.length, 0)
     stream.enqueue(framed(message, tailLength))
     for (const part of tail) if (part.length > 0) stream.enqueue(part)
 
-    this.countQueued(stream, stream.unsentBytes - before)
-    if (stream.sendWindow > 0) this.ready.add(stream)
+    this.countQueued(stream, stream.unsentBytes - unsentBefore)
+    if (stream.sendWindow > 0) this.readyStreams.add(stream)
     this.pump()
   }
 
   /** Adds bytes to the counts of queued bytes, or removes them if `bytes` is negative. */
   private countQueued(stream: Stream, bytes: number): void {
+    // The memory budget already limits such a response, so it must not count toward a second limit.
     if (stream.pacedBy === 'budget') return
     this.queuedBytes += bytes
-    this.totals.queuedBytes += bytes
-    if (!stream.isStreaming && stream.pacedBy === undefined) this.answerBytes += bytes
+    this.serverTotals.queuedBytes += bytes
+    if (!stream.isStreaming && stream.pacedBy === undefined) this.unaryResponseBytes += bytes
   }
 
   /** Drops the queued messages of a stream that has ended. */
@@ -230,32 +244,35 @@ export class Sender {
     if (stream.queued === undefined) return
     this.countQueued(stream, -stream.unsentBytes)
     stream.dropQueue()
-    this.ready.delete(stream)
+    this.readyStreams.delete(stream)
   }
 
   /**
-   * Writes one frame per stream, round-robin, while the windows and the socket allow it. Every iteration sends
-   * something, so no time is spent on blocked streams.
+   * Writes queued messages for as long as the windows, the socket and this tick's quota allow. The ready streams take
+   * turns, one frame each. A stream whose own window is used up is not among them, so it costs no time here.
    */
   pump(): void {
-    for (const stream of this.ready) {
+    for (const stream of this.readyStreams) {
       const queued = stream.queued
       if (queued === undefined) throw new Error('a stream that is ready to send has something to send')
 
-      const { queuedAt, queuedTail } = stream
+      const { queuedOffset, queuedTail } = stream
       const total = queued.length + queuedTail.length
-      const length = Math.min(total - queuedAt, stream.sendWindow, this.window, this.maxFrameSize)
-      if (length <= 0 || this.congested || this.isTickQuotaUsed) return
+      const length = Math.min(total - queuedOffset, stream.sendWindow, this.window, this.maxFrameSize)
+      // A ready stream has bytes and a window of its own. So whatever stops it here stops all other streams too.
+      if (length <= 0 || this.isSocketFull || this.isTickQuotaUsed) return
 
-      // The frame holds `[queuedAt, to)` of the message followed by its tail, so it may have a part of each.
-      const to = queuedAt + length
+      // Think of the message and its tail as one sequence of bytes. The frame holds the range `[queuedOffset, to)` of
+      // that sequence, which may lie in the message, in the tail, or in both.
+      const to = queuedOffset + length
       const endsMessage = to === total
       const endsQueue = endsMessage && stream.isLastQueued
       this.output.frame(FrameType.data, endsQueue ? stream.lastFlags : 0, stream.id, length)
-      if (queuedAt < queued.length) this.output.bytes(queued, queuedAt, Math.min(to, queued.length))
-      if (to > queued.length) this.output.bytes(queuedTail, Math.max(0, queuedAt - queued.length), to - queued.length)
+      if (queuedOffset < queued.length) this.output.bytes(queued, queuedOffset, Math.min(to, queued.length))
+      if (to > queued.length)
+        this.output.bytes(queuedTail, Math.max(0, queuedOffset - queued.length), to - queued.length)
 
-      stream.queuedAt = to
+      stream.queuedOffset = to
       stream.sendWindow -= length
       stream.unsentBytes -= length
       stream.sentBytes += length
@@ -264,19 +281,19 @@ export class Sender {
       this.countQueued(stream, -length)
 
       // Deleting and adding moves the stream to the end of the set, where this loop reaches it again.
-      this.ready.delete(stream)
+      this.readyStreams.delete(stream)
       if (endsMessage) stream.dequeue()
-      if (!endsQueue && stream.sendWindow > 0) this.ready.add(stream)
+      if (!endsQueue && stream.sendWindow > 0) this.readyStreams.add(stream)
       if (endsQueue || stream.isStreaming) stream.sent()
     }
   }
 
   /** Whether any queued bytes could be sent now. */
-  get pending(): boolean {
-    return this.ready.size > 0 && this.window > 0 && !this.congested
+  get canSendMore(): boolean {
+    return this.readyStreams.size > 0 && this.window > 0 && !this.isSocketFull
   }
 
-  /** Whether this tick's share of the queued messages has been written. */
+  /** Whether the quota of `queuedBytesPerTick` has been written since `beginTick`. */
   get isTickQuotaUsed(): boolean {
     return this.sentBytes >= this.sentBytesMax
   }
@@ -286,12 +303,12 @@ export class Sender {
   }
 
   /** Whether the socket has so many unsent bytes that no more DATA may be written. */
-  private get congested(): boolean {
+  private get isSocketFull(): boolean {
     return this.output.backlog >= this.backlogBytesMax
   }
 
   /** Applies the peer's WINDOW_UPDATE for the connection. */
-  widen(increment: number): void {
+  growConnectionWindow(increment: number): void {
     this.window += increment
     if (this.window > maxWindow) {
       throw new ConnectionError(ErrorCode.flowControlError, `the connection's window grows beyond ${maxWindow} bytes`)
@@ -299,10 +316,10 @@ export class Sender {
   }
 
   /** Applies the peer's WINDOW_UPDATE for a stream. Returns false if the window now exceeds HTTP/2's maximum. */
-  widenStream(stream: Stream, increment: number): boolean {
+  growStreamWindow(stream: Stream, increment: number): boolean {
     stream.sendWindow += increment
     if (stream.sendWindow > maxWindow) return false
-    if (stream.queued !== undefined && stream.sendWindow > 0) this.ready.add(stream)
+    if (stream.queued !== undefined && stream.sendWindow > 0) this.readyStreams.add(stream)
     return true
   }
 
@@ -312,13 +329,13 @@ export class Sender {
     this.initialStreamWindow = size
 
     for (const stream of streams) {
-      if (!this.widenStream(stream, difference)) {
+      if (!this.growStreamWindow(stream, difference)) {
         throw new ConnectionError(
           ErrorCode.flowControlError,
           `the window of stream ${stream.id} grows beyond ${maxWindow} bytes`,
         )
       }
-      if (stream.sendWindow <= 0) this.ready.delete(stream)
+      if (stream.sendWindow <= 0) this.readyStreams.delete(stream)
     }
   }
 }

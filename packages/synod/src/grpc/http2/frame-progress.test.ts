@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { FrameProgress } from './frame-progress.ts'
 
-// A connection closes if one frame takes too long to arrive. It regularly calls `unfinishedFor(now, isUnfinished)`,
+// A connection closes if one frame takes too long to arrive. It regularly calls `measureUnfinished(now, isUnfinished)`,
 // which returns for how many milliseconds the current frame has been incomplete.
 
 test('the first frame is timed from the start of the connection, and later ones from when they are first seen', () => {
@@ -9,14 +9,14 @@ test('the first frame is timed from the start of the connection, and later ones 
   const progress = new FrameProgress(openedAt)
   const unfinished = true
 
-  expect(progress.unfinishedFor(5100, unfinished)).toBe(100)
-  expect(progress.unfinishedFor(5300, unfinished)).toBe(300)
+  expect(progress.measureUnfinished(5100, unfinished)).toBe(100)
+  expect(progress.measureUnfinished(5300, unfinished)).toBe(300)
 
   // Another frame has begun.
   progress.begun++
-  expect(progress.unfinishedFor(5400, unfinished)).toBe(0)
-  expect(progress.unfinishedFor(5600, unfinished)).toBe(200)
+  expect(progress.measureUnfinished(5400, unfinished)).toBe(0)
+  expect(progress.measureUnfinished(5600, unfinished)).toBe(200)
 
   // That frame is complete.
-  expect(progress.unfinishedFor(5700, !unfinished)).toBe(0)
+  expect(progress.measureUnfinished(5700, !unfinished)).toBe(0)
 })

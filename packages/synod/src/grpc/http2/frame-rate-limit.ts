@@ -22,17 +22,32 @@ export interface FrameRates {
   readonly controlFramesPerSecondMax: number
 }
 
-/** The kinds of limited frames. Each value is an index into the arrays below. */
+/** The kinds of limited frames. They are small integers, so that each can serve as an index into an array. */
 export const FrameKind = { reset: 0, ping: 1, setting: 2, empty: 3, control: 4 } as const
 type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 
-const limitNames: readonly LimitName[] = ['resets', 'pings', 'settings', 'empty_frames', 'control_frames']
+/** The name under which each kind's limit appears in the counters. */
+const limitNames: Readonly<Record<FrameKind, LimitName>> = {
+  [FrameKind.reset]: 'resets',
+  [FrameKind.ping]: 'pings',
+  [FrameKind.setting]: 'settings',
+  [FrameKind.empty]: 'empty_frames',
+  [FrameKind.control]: 'control_frames',
+}
+
 /**
- * The extra frames that each response allows the peer, indexed by `FrameKind`: reset, ping, setting, empty, control.
- * Well-behaved clients send PINGs, window updates and resets along with their calls.
+ * Well-behaved clients send PINGs, window updates and resets along with their calls, so a busy client needs higher
+ * limits. Each response allows the peer this many extra frames.
  */
-const allowancePerResponse: readonly number[] = [1, 4, 0, 4, 4]
-/** A long response counts as one more response for each this many bytes, which is the size of a DATA frame. */
+const allowancePerResponse: Readonly<Record<FrameKind, number>> = {
+  [FrameKind.reset]: 1,
+  [FrameKind.ping]: 4,
+  [FrameKind.setting]: 0,
+  [FrameKind.empty]: 4,
+  [FrameKind.control]: 4,
+}
+
+/** A long response counts as several: one more for every 16 KiB, which is the size of a DATA frame. */
 const bytesPerResponse = 16 * 1024
 
 /**
@@ -40,22 +55,23 @@ const bytesPerResponse = 16 * 1024
  * CVE-2024-27316). Each kind of frame has an allowance per second, which grows with every response.
  */
 export class FrameRateLimit {
-  private readonly maxima: readonly number[]
-  /** The frames of each kind in the current period. */
+  /** The limit of each `FrameKind` before the allowance for responses is added. */
+  private readonly baseLimits: readonly number[]
+  /** The number of frames of each `FrameKind` in the current period. */
   private readonly counts: number[] = [0, 0, 0, 0, 0]
   /** The total number of responses. */
   private responses = 0
+  private responsesBeforeCurrentPeriod = 0
   /**
-   * The number of responses when the current period began, and when the previous one began. Responses of the previous
-   * period still raise the limits, because a client may react to a burst of responses after the period has ended.
+   * The responses since this count raise the limits. That includes those of the previous period, because a client may
+   * react to a burst of responses only after the period has ended.
    */
-  private earnedBeforeCurrent = 0
-  private earnedBeforePrevious = 0
+  private responsesBeforePreviousPeriod = 0
   private periodStart: number
 
   constructor(rates: FrameRates, now: number) {
     this.periodStart = now
-    this.maxima = [
+    this.baseLimits = [
       rates.resetsPerSecondMax,
       rates.pingsPerSecondMax,
       rates.settingsPerSecondMax,
@@ -72,26 +88,27 @@ export class FrameRateLimit {
     const totalResponses = this.responses + sentBytes / bytesPerResponse
     if (now - this.periodStart >= periodMs) {
       this.periodStart = now
-      this.earnedBeforePrevious = this.earnedBeforeCurrent
-      this.earnedBeforeCurrent = totalResponses
+      this.responsesBeforePreviousPeriod = this.responsesBeforeCurrentPeriod
+      this.responsesBeforeCurrentPeriod = totalResponses
       this.counts.fill(0)
     }
 
     const counted = (this.counts[kind] ?? 0) + 1
     this.counts[kind] = counted
 
-    const recentResponses = totalResponses - this.earnedBeforePrevious
-    const allowed = (this.maxima[kind] ?? 0) + recentResponses * (allowancePerResponse[kind] ?? 0)
+    const recentResponses = totalResponses - this.responsesBeforePreviousPeriod
+    const allowed = (this.baseLimits[kind] ?? 0) + recentResponses * allowancePerResponse[kind]
     if (counted <= allowed) return
 
     const name = limitNames[kind]
     throw new ConnectionError(
       ErrorCode.enhanceYourCalm,
-      `too many ${name?.replace('_', ' ')} a second: ${counted}, at most ${this.maxima[kind]} are allowed`,
+      `too many ${name.replace('_', ' ')} a second: ${counted}, at most ${this.baseLimits[kind]} are allowed`,
       name,
     )
   }
 
+  /** Counts a response, which raises the limits. */
   requestAnswered(): void {
     this.responses++
   }

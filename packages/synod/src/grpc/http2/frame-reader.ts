@@ -14,8 +14,9 @@ export interface FrameSink {
  */
 export class FrameReader {
   private readonly sink: FrameSink
-  /** The first `partialLength` bytes of a frame whose rest has not arrived. The buffer is allocated on first use. */
+  /** Holds the start of a frame whose rest has not arrived yet. It is allocated on first use, and then reused. */
   private partial: Buffer = Buffer.alloc(0)
+  /** The number of bytes in `partial`, or 0 if the last chunk ended between two frames. */
   private partialLength = 0
 
   constructor(sink: FrameSink) {
@@ -27,7 +28,10 @@ export class FrameReader {
     return this.partialLength > 0
   }
 
-  /** Throws `ConnectionError` for a frame that is too large, and passes on the sink's errors. */
+  /**
+   * Passes every frame that `chunk` completes to the sink. Throws `ConnectionError` for a frame that is too large, and
+   * does not catch the sink's errors.
+   */
   read(chunk: Buffer): void {
     const end = chunk.length
     let at = this.partialLength > 0 ? this.completePartial(chunk) : 0
@@ -51,6 +55,7 @@ export class FrameReader {
    * offset of the first byte in `chunk` that it has not used.
    */
   private completePartial(chunk: Buffer): number {
+    // Complete the header first, because the header says how long the frame is.
     let at = 0
     if (this.partialLength < frameHeaderLength) {
       at = this.fillPartial(chunk, at, frameHeaderLength)

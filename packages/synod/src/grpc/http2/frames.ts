@@ -1,6 +1,6 @@
 import type { LimitName } from '../counters.ts'
 
-/* HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC, and helpers for reading and checking frames. */
+// HTTP/2's constants (RFC 9113 §6 and §7), named as in the RFC, and helpers for reading and checking frames.
 
 /** The first bytes that a client sends on every connection. */
 export const preface: Uint8Array = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
@@ -15,6 +15,8 @@ export const defaultMaxFrameSize = 16_384
 export const defaultWindow = 65_535
 export const maxWindow = 0x7fff_ffff
 export const maxStreamId = 0x7fff_ffff
+
+/** The initial size in bytes of the table of recent fields that header compression (HPACK) keeps. */
 export const defaultHeaderTableSize = 4096
 
 export const FrameType = {
@@ -66,7 +68,7 @@ export const ErrorCode = {
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError'
   readonly code: number
-  /** The limit that was reached, if there was one. */
+  /** The name of the limit that the peer has exceeded, for the counters. Undefined for other errors. */
   readonly limit: LimitName | undefined
 
   constructor(code: number, message: string, limit?: LimitName) {
@@ -78,9 +80,9 @@ export class ConnectionError extends Error {
 
 /** Reads an unsigned big-endian integer. */
 export function readUint32(bytes: Uint8Array, at: number): number {
-  return (
-    (((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)) >>> 0
-  )
+  const signed =
+    ((bytes[at] ?? 0) << 24) | ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0)
+  return signed >>> 0
 }
 
 /** Reads a stream ID or a window increment, ignoring the reserved highest bit. */
@@ -98,7 +100,10 @@ export function protocolError(message: string): ConnectionError {
   return new ConnectionError(ErrorCode.protocolError, message)
 }
 
-/** Checks that a stream does not depend on itself. Priority fields are otherwise ignored. */
+/**
+ * Checks the priority field at `at`, which starts with the ID of the stream on which `streamId` depends. A stream must
+ * not depend on itself. Synod otherwise ignores priorities.
+ */
 export function checkDependency(bytes: Uint8Array, at: number, streamId: number): void {
   if (readUint31(bytes, at) === streamId) throw protocolError(`stream ${streamId} depends on itself`)
 }

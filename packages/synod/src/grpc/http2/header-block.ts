@@ -1,8 +1,9 @@
 import { ConnectionError, ErrorCode } from './frames.ts'
 
 /**
- * Collects a header block that spans a HEADERS frame and CONTINUATION frames, until its `Connection` can decode it. The
- * frames must be consecutive (RFC 9113 §6.10), so a connection needs only one of these.
+ * A header block is the compressed form of a request's or response's headers. A long one is split over a HEADERS frame
+ * and CONTINUATION frames, and this class collects the pieces until the block can be decoded. No other frame may come
+ * between them (RFC 9113 §6.10), so a connection needs only one instance.
  */
 export class HeaderBlock {
   /** The block's stream, or 0 while no block is open. */
@@ -26,8 +27,8 @@ export class HeaderBlock {
   /**
    * Adds a copy of `bytes[from, to)`. Throws `ConnectionError` if the block grows beyond `bytesMax`.
    *
-   * Refusing only the request is not possible. Decoding a block updates HPACK's table of recent fields, so after a
-   * skipped block, this side's table would differ from the peer's.
+   * That error ends the whole connection, because skipping just this block is not possible. Both sides keep a table of
+   * recent header fields, which every block may update. After a skipped block, the two tables would differ.
    */
   append(bytes: Buffer, from: number, to: number): void {
     this.length += to - from
@@ -39,7 +40,7 @@ export class HeaderBlock {
     if (to > from) this.pieces.push(Buffer.from(bytes.subarray(from, to)))
   }
 
-  /** Returns the complete block, and resets for the next one. */
+  /** Returns the complete block, and resets for the next one. `endsStream` keeps its value until the next `begin`. */
   take(): Buffer {
     const block = Buffer.concat(this.pieces)
     this.pieces = []

@@ -14,7 +14,7 @@ import { decodeHuffman } from './huffman.ts'
  *   000?xxxx  a literal that is not added
  */
 
-/** For each form: the high bits of its first byte, and the mask for the low bits, which start the integer. */
+// Each form has a pattern, which is the high bits of its first byte, and a mask, which selects the remaining low bits.
 const indexedPattern = 0x80
 const indexedMask = 0x7f
 const addedLiteralPattern = 0x40
@@ -24,7 +24,7 @@ const sizeUpdateMask = 0x1f
 const plainLiteralPattern = 0x00
 const plainLiteralMask = 0x0f
 
-/** A string starts with a bit that says whether it is Huffman-coded, and its length. */
+// A string starts with a bit that says whether it is Huffman-coded. The other seven bits start its length.
 const huffmanPattern = 0x80
 const plainStringPattern = 0x00
 const stringLengthMask = 0x7f
@@ -114,18 +114,26 @@ const staticTable: readonly Field[] = [
 
 const firstDynamicIndex = staticTable.length + 1
 
-/** The newest entry has the lowest index; the oldest entries are dropped first (RFC 7541 §2.3.2). */
+/**
+ * The table of recent fields, as a ring buffer. The newest entry has the lowest index, and the oldest entries are
+ * dropped when the table is full (RFC 7541 §2.3.2).
+ */
 class DynamicTable {
   private readonly ring: (Field | undefined)[]
   /** The ring's length is a power of two, so `& mask` wraps a position around. */
   private readonly mask: number
+  /** The position of the newest entry in the ring. */
   private newest = 0
+  /** The number of entries. */
   count = 0
+  /** The sum of the entries' sizes, in bytes. */
   private size = 0
+  /** The most that `size` may be. */
   private capacity: number
 
   /** `limit` is the initial capacity in bytes. The ring is sized for it, so no later `resize` may exceed it. */
   constructor(limit: number) {
+    // Every field takes at least `fieldOverhead` bytes, which bounds the number of entries.
     let slots = 1
     while (slots < limit / fieldOverhead) slots *= 2
 
@@ -199,6 +207,7 @@ export class HeaderDecoder<Meaning = unknown> {
   private bytes: Uint8Array = new Uint8Array(0)
   private at = 0
   private end = 0
+  /** Whether the block that is being decoded has changed the dynamic table. */
   private tableChanged = false
 
   constructor(listBytesMax: number) {
@@ -218,12 +227,17 @@ export class HeaderDecoder<Meaning = unknown> {
     this.tableChanged = false
     const list = this.readList()
 
+    // After a change to the table, the indexes in the cached blocks may stand for other fields.
     if (this.tableChanged) this.clearCache()
-    else if (to - from <= cachedBlockBytesMax) {
-      this.cache[this.nextCacheSlot] = { block: Uint8Array.prototype.slice.call(bytes, from, to), list }
-      this.nextCacheSlot = (this.nextCacheSlot + 1) % cachedBlocksMax
-    }
+    else if (to - from <= cachedBlockBytesMax) this.addToCache(bytes, from, to, list)
     return list
+  }
+
+  /** Caches a block with its list. Once the cache is full, this replaces the oldest entry. */
+  private addToCache(bytes: Uint8Array, from: number, to: number, list: HeaderList<Meaning>): void {
+    // The caller reuses `bytes`, so the block is copied. A Buffer's own `slice` would not copy.
+    this.cache[this.nextCacheSlot] = { block: Uint8Array.prototype.slice.call(bytes, from, to), list }
+    this.nextCacheSlot = (this.nextCacheSlot + 1) % cachedBlocksMax
   }
 
   private clearCache(): void {
@@ -235,8 +249,8 @@ export class HeaderDecoder<Meaning = unknown> {
     const fields: Field[] = []
     let size = 0
     while (this.at < this.end) {
-      const first = this.bytes[this.at] ?? 0
-      const isSizeUpdate = (first & ~sizeUpdateMask) === sizeUpdatePattern
+      const firstByte = this.bytes[this.at] ?? 0
+      const isSizeUpdate = (firstByte & ~sizeUpdateMask) === sizeUpdatePattern
       if (isSizeUpdate) {
         // The table's size may only change before the first field (RFC 7541 §4.2).
         if (size > 0) throw compressionError('the table size changes inside a header block')
@@ -244,21 +258,22 @@ export class HeaderDecoder<Meaning = unknown> {
         continue
       }
 
-      const isIndexed = (first & indexedPattern) !== 0
-      const field = isIndexed ? this.fieldAt(this.readInteger(indexedMask)) : this.readLiteral(first)
+      const isIndexed = (firstByte & indexedPattern) !== 0
+      const field = isIndexed ? this.fieldAt(this.readInteger(indexedMask)) : this.readLiteral(firstByte)
       size += field.size
+      // A list that is too large is still read to its end, because its remaining fields may change the table.
       if (size <= this.listBytesMax) fields.push(field)
     }
     return { fields, tooLarge: size > this.listBytesMax, meaning: undefined }
   }
 
-  /** Reads a literal field (§6.2). The two forms that are not added to the table differ only for proxies. */
-  private readLiteral(first: number): Field {
-    const indexing = (first & ~addedLiteralMask) === addedLiteralPattern
-    const nameIndex = this.readInteger(indexing ? addedLiteralMask : plainLiteralMask)
+  /** Reads a literal field (§6.2). The `?` bit of the form `000?xxxx` matters only to proxies, and is ignored. */
+  private readLiteral(firstByte: number): Field {
+    const isAddedToTable = (firstByte & ~addedLiteralMask) === addedLiteralPattern
+    const nameIndex = this.readInteger(isAddedToTable ? addedLiteralMask : plainLiteralMask)
     const name = nameIndex === 0 ? this.readString() : this.fieldAt(nameIndex).name
     const field = new Field(name, this.readString())
-    if (indexing) {
+    if (isAddedToTable) {
       this.table.add(field)
       this.tableChanged = true
     }
@@ -299,14 +314,14 @@ export class HeaderDecoder<Meaning = unknown> {
   private readString(): string {
     if (this.at >= this.end) throw compressionError('a header block ends where a string begins')
 
-    const huffman = ((this.bytes[this.at] ?? 0) & huffmanPattern) !== 0
+    const isHuffmanCoded = ((this.bytes[this.at] ?? 0) & huffmanPattern) !== 0
     const length = this.readInteger(stringLengthMask)
     const from = this.at
     if (length > this.end - from)
       throw compressionError(`a string of ${length} bytes, ${this.end - from} are left in the header block`)
     this.at = from + length
 
-    if (huffman) return decodeHuffman(this.bytes, from, this.at)
+    if (isHuffmanCoded) return decodeHuffman(this.bytes, from, this.at)
     let text = ''
     for (let i = from; i < this.at; i++) text += String.fromCharCode(this.bytes[i] ?? 0)
     return text
@@ -324,14 +339,17 @@ function equals(block: Uint8Array, bytes: Uint8Array, from: number, to: number):
 }
 
 /**
- * The sending side of HPACK: plain strings, and an index for fields that repeat. A block stays valid as long as
- * `generation` does not change, so callers may keep it.
+ * The sending side of HPACK. It writes repeated fields as indexes, and never uses Huffman coding. To encode a block,
+ * call `begin`, and then `indexed` or `literal` for each field. They append the block's bytes to the array `out`.
+ *
+ * A caller may keep an encoded block and send it again, for as long as `generation` does not change.
  */
 export class HeaderEncoder {
   private readonly table = new DynamicTable(defaultHeaderTableSize)
-  /** The table size that the peer allows, and the smallest that it has allowed since the last block. */
-  private limit = defaultHeaderTableSize
-  private smallestLimit = defaultHeaderTableSize
+  /** The table size that the peer's settings allow. */
+  private allowedSize = defaultHeaderTableSize
+  /** The lowest `allowedSize` since the last block. The peer may have lowered the size and then raised it again. */
+  private smallestAllowedSize = defaultHeaderTableSize
   /** The table size that the peer's decoder is using. */
   private announcedSize = defaultHeaderTableSize
   /** Increases with every change to the dynamic table. */
@@ -342,19 +360,24 @@ export class HeaderEncoder {
    * §4.2).
    */
   limitTable(size: number): void {
-    this.limit = Math.min(size, defaultHeaderTableSize)
-    this.smallestLimit = Math.min(this.smallestLimit, this.limit)
-    if (this.limit !== this.announcedSize || this.smallestLimit < this.announcedSize) this.generation++
+    this.allowedSize = Math.min(size, defaultHeaderTableSize)
+    this.smallestAllowedSize = Math.min(this.smallestAllowedSize, this.allowedSize)
+
+    // If the next block has to announce a size, the blocks that callers have kept are no longer valid.
+    if (this.allowedSize !== this.announcedSize || this.smallestAllowedSize < this.announcedSize) this.generation++
   }
 
-  /** Must be called before the first field of each block. It announces changes of the table's size (RFC 7541 §4.2). */
+  /**
+   * Starts a block, by announcing any change of the table's size. If the allowed size went down and up again since the
+   * last block, RFC 7541 §4.2 requires both announcements: first the lowest size, then the final one.
+   */
   begin(out: number[]): void {
-    if (this.smallestLimit < this.announcedSize) this.resize(out, this.smallestLimit)
-    if (this.limit !== this.announcedSize) this.resize(out, this.limit)
-    this.smallestLimit = this.limit
+    if (this.smallestAllowedSize < this.announcedSize) this.announceSize(out, this.smallestAllowedSize)
+    if (this.allowedSize !== this.announcedSize) this.announceSize(out, this.allowedSize)
+    this.smallestAllowedSize = this.allowedSize
   }
 
-  private resize(out: number[], size: number): void {
+  private announceSize(out: number[], size: number): void {
     writeInteger(out, sizeUpdatePattern, sizeUpdateMask, size)
     this.table.resize(size)
     this.announcedSize = size
@@ -416,6 +439,8 @@ function writeInteger(out: number[], pattern: number, mask: number, value: numbe
     return
   }
 
+  // The value does not fit into the first byte. Set all bits of the mask, and write the rest with seven bits in each
+  // byte, the lowest first. The high bit of a byte says that another byte follows.
   out.push(pattern | mask)
   let rest = value - mask
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) out.push((rest % 0x80) | 0x80)

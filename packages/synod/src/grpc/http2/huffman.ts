@@ -26,18 +26,26 @@ const endOfString = 256
 const longestCode = 30
 
 /**
- * The code as a state machine that reads four bits at a time. A state is one of the 256 inner nodes of the code's tree.
- * `steps[state * 16 + bits]` holds the next state in its high 16 bits, the symbol completed on the way in its low byte,
- * and the three flags below. It is built on first use, because a short command may never need it.
+ * Huffman codes form a binary tree: each bit selects a child, a leaf is a symbol, and decoding then restarts at the
+ * root. Walking the tree bit by bit is slow, so the result of every walk of four bits is computed in advance.
+ *
+ * Such a result is a "step", and `steps[state * 16 + bits]` is the step for four `bits` from the inner node `state`.
+ * A step is packed into one integer:
+ *
+ *   bits 16 to 31   the state in which the walk ends
+ *   bits 8 to 10    the three flags below
+ *   bits 0 to 7     the symbol that the walk has completed, if `emitsSymbol` is set
+ *
+ * The table is built on first use, because a short command may never need it.
  */
 let builtSteps: Uint32Array | undefined
 
 /** The step completes a symbol. */
-const emits = 0x100
+const emitsSymbol = 0x100
 /** The step completes EOS, which must not appear in a string. */
 const invalid = 0x200
 /** The string may end here: fewer than eight bits followed the last symbol, all of them ones (RFC 7541 §5.2). */
-const complete = 0x400
+const mayEndHere = 0x400
 const stateShift = 16
 
 /** Decodes `bytes[from, to)` as Latin-1, with one character per byte. Throws COMPRESSION_ERROR for invalid input. */
@@ -47,31 +55,36 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
 
   let text = ''
   // Start at the root, which is state 0. The flag is set because an empty string is valid.
-  let step = complete
+  let step = mayEndHere
   for (let at = from; at < to; at++) {
     const byte = bytes[at] ?? 0
 
+    // One step for the byte's high four bits, and one for its low four bits.
     step = steps[(step >>> stateShift) * 16 + (byte >>> 4)] ?? invalid
-    if ((step & emits) !== 0) text += String.fromCharCode(step & 0xff)
+    if ((step & emitsSymbol) !== 0) text += String.fromCharCode(step & 0xff)
     if ((step & invalid) !== 0) break
 
     step = steps[(step >>> stateShift) * 16 + (byte & 0xf)] ?? invalid
-    if ((step & emits) !== 0) text += String.fromCharCode(step & 0xff)
+    if ((step & emitsSymbol) !== 0) text += String.fromCharCode(step & 0xff)
     if ((step & invalid) !== 0) break
   }
 
-  if ((step & complete) === 0) {
+  // This also catches an `invalid` step, which has no other flag.
+  if ((step & mayEndHere) === 0) {
     throw new ConnectionError(ErrorCode.compressionError, 'a Huffman-coded string is invalid')
   }
   return text
 }
 
 /**
- * Builds the code's tree, whose root is node 0. `children[node * 2 + bit]` is the number of an inner node if positive,
- * the bitwise complement of a symbol if negative, and 0 while it is not assigned.
+ * Builds the code's tree. Inner nodes are numbered, and the root is node 0. `children[node * 2 + bit]` is the child
+ * that `bit` selects: a positive number is an inner node, a negative one is the leaf `~symbol`, and 0 is not assigned
+ * yet.
  */
 function buildTree(): number[] {
   const children: number[] = [0, 0]
+
+  // Assign consecutive codes, the shortest first. For each longer length, the next code gets a zero bit appended.
   let code = 0
   for (let length = 1; length <= longestCode; length++) {
     code *= 2
@@ -100,21 +113,21 @@ function buildSteps(): Uint32Array {
   const nodes = children.length / 2
 
   // A string is padded to whole bytes with up to seven one bits. These are the nodes to which such padding leads.
-  const padding = new Set<number>()
+  const paddingNodes = new Set<number>()
   for (let node = 0, depth = 0; depth < 8; depth++) {
-    padding.add(node)
+    paddingNodes.add(node)
     node = children[node * 2 + 1] ?? 0
   }
 
   const table = new Uint32Array(nodes * 16)
   for (let node = 0; node < nodes; node++) {
-    for (let bits = 0; bits < 16; bits++) table[node * 16 + bits] = stepFrom(children, padding, node, bits)
+    for (let bits = 0; bits < 16; bits++) table[node * 16 + bits] = stepFrom(children, paddingNodes, node, bits)
   }
   return table
 }
 
 /** The step for four `bits` from the node `from`. The shortest code has five bits, so it emits at most one symbol. */
-function stepFrom(children: readonly number[], padding: ReadonlySet<number>, from: number, bits: number): number {
+function stepFrom(children: readonly number[], paddingNodes: ReadonlySet<number>, from: number, bits: number): number {
   let node = from
   let step = 0
   for (let bit = 3; bit >= 0; bit--) {
@@ -122,8 +135,8 @@ function stepFrom(children: readonly number[], padding: ReadonlySet<number>, fro
     if (~next === endOfString) return invalid
 
     const isSymbol = next < 0
-    if (isSymbol) step = emits | ~next
+    if (isSymbol) step = emitsSymbol | ~next
     node = isSymbol ? 0 : next
   }
-  return (node << stateShift) | step | (padding.has(node) ? complete : 0)
+  return (node << stateShift) | step | (paddingNodes.has(node) ? mayEndHere : 0)
 }

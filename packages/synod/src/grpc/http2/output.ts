@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import { frameHeaderLength } from './frames.ts'
 
 const initialCapacity = 4096
-/** The buffer is written out before it outgrows this size. If one frame makes it larger, it is not reused. */
-const keptCapacity = 256 * 1024
+/** The buffer is written out before it outgrows this size. Only a single larger frame can make it exceed the size. */
+const capacityMax = 256 * 1024
 /** Up to this many bytes, a loop copies faster than a native call. */
 const loopCopyBytesMax = 48
 
@@ -19,7 +19,7 @@ export class Output {
   private passedBytes = 0
   private readonly socket: Socket
   /** Whether the socket could not send the last write at once, and so still refers to its bytes. */
-  private socketKeeps = false
+  private isSocketHoldingBytes = false
   private readonly counts: { bytesSent: number }
 
   constructor(socket: Socket, counts: { bytesSent: number } = { bytesSent: 0 }) {
@@ -76,8 +76,8 @@ export class Output {
     this.length = at + to - from
   }
 
-  /** Writes a whole frame that was encoded earlier, and sets the stream ID, which is at offset 5 of its header. */
-  template(frame: Uint8Array, streamId: number): void {
+  /** Writes a whole frame that was encoded earlier, with `streamId` in place of the ID at offset 5 of its header. */
+  encodedFrame(frame: Uint8Array, streamId: number): void {
     const at = this.reserve(frame.length)
     this.bytes(frame, 0, frame.length)
     putUint32(this.buffer, at + 5, streamId)
@@ -90,9 +90,11 @@ export class Output {
   }
 
   /**
-   * Writes the buffer to the socket. If the socket sends all of it immediately, the buffer is reused. If the socket
-   * keeps it, as a TLS socket always does, a new buffer is needed. To avoid replacing the buffer after every write,
-   * such a socket gets a copy of just the used bytes from then on.
+   * Writes the buffer to the socket, if possible without a copy.
+   *
+   * A socket that cannot send everything at once holds on to the bytes, which must then not be overwritten. The first
+   * time that happens, the buffer is left to the socket and replaced. The next write will probably be held too (a TLS
+   * socket always does that), so the socket then gets a copy of just the used bytes, and the buffer can stay.
    */
   private passToSocket(): void {
     const length = this.length
@@ -105,13 +107,13 @@ export class Output {
 
     const buffer = this.buffer
     const bytes = length === buffer.length ? buffer : buffer.subarray(0, length)
-    const keptBefore = this.socketKeeps
-    this.socket.write(keptBefore ? Buffer.from(bytes) : bytes)
-    this.socketKeeps = this.socket.writableLength > 0
+    const writesCopy = this.isSocketHoldingBytes
+    this.socket.write(writesCopy ? Buffer.from(bytes) : bytes)
+    this.isSocketHoldingBytes = this.socket.writableLength > 0
 
-    // Start a new buffer if the socket now holds this one, or if it has grown too large to keep.
-    if ((this.socketKeeps && !keptBefore) || buffer.length > keptCapacity)
-      this.buffer = Buffer.allocUnsafeSlow(initialCapacity)
+    const socketHoldsBuffer = this.isSocketHoldingBytes && !writesCopy
+    const isOversized = buffer.length > capacityMax
+    if (socketHoldsBuffer || isOversized) this.buffer = Buffer.allocUnsafeSlow(initialCapacity)
   }
 
   /**
@@ -119,11 +121,12 @@ export class Output {
    * point, so it may be passed to the socket.
    */
   private reserve(bytes: number): number {
-    if (this.length + bytes > keptCapacity) this.passToSocket()
+    if (this.length + bytes > capacityMax) this.passToSocket()
 
     const at = this.length
     if (at + bytes > this.buffer.length) {
-      const larger = Buffer.allocUnsafeSlow(Math.max(Math.min(this.buffer.length * 2, keptCapacity), at + bytes))
+      const doubled = Math.min(this.buffer.length * 2, capacityMax)
+      const larger = Buffer.allocUnsafeSlow(Math.max(doubled, at + bytes))
       this.buffer.copy(larger, 0, 0, at)
       this.buffer = larger
     }

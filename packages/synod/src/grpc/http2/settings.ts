@@ -2,8 +2,10 @@ import type { Sender, Stream } from './flow.ts'
 import { ConnectionError, defaultMaxFrameSize, ErrorCode, maxWindow, protocolError, Setting } from './frames.ts'
 import type { HeaderEncoder } from './hpack.ts'
 
-/** A frame's length has 24 bits. */
+/** The highest maximum frame size that a peer may announce, because a frame's length has 24 bits. */
 const largestFrameSize = 0xff_ffff
+/** This side sends no larger frames even if the peer allows them. They bring no gain, and would delay other streams. */
+const sentFrameSizeMax = 4 * defaultMaxFrameSize
 
 /**
  * Applies one entry of the peer's SETTINGS frame, if it is a setting that client and server treat alike (RFC 9113
@@ -30,8 +32,7 @@ export function applySetting(
       if (value < defaultMaxFrameSize || value > largestFrameSize) {
         throw protocolError(`a maximum frame size of ${value} bytes`)
       }
-      // Larger frames bring no gain, and would delay other streams.
-      sender.maxFrameSize = Math.min(value, 4 * defaultMaxFrameSize)
+      sender.maxFrameSize = Math.min(value, sentFrameSizeMax)
       return true
     case Setting.enablePush:
       // Synod never pushes, so the value is only checked.

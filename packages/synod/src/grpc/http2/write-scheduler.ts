@@ -8,11 +8,13 @@ export interface ScheduledWriter {
  */
 export class WriteScheduler {
   private waiting: ScheduledWriter[] = []
-  private scheduled = false
+  private isScheduled = false
   private readonly schedule: (run: () => void) => void
 
-  private readonly run = (): void => {
-    this.scheduled = false
+  private readonly flushWaiting = (): void => {
+    this.isScheduled = false
+
+    // A writer may add itself again while it flushes. It then goes into the new list, for the next tick.
     const waiting = this.waiting
     this.waiting = []
     for (const writer of waiting) writer.endOfTick()
@@ -23,11 +25,12 @@ export class WriteScheduler {
     this.schedule = schedule
   }
 
+  /** Has the writer's `endOfTick` called once, at the end of this tick. */
   add(writer: ScheduledWriter): void {
     this.waiting.push(writer)
-    if (this.scheduled) return
+    if (this.isScheduled) return
 
-    this.scheduled = true
-    this.schedule(this.run)
+    this.isScheduled = true
+    this.schedule(this.flushWaiting)
   }
 }

@@ -3,19 +3,20 @@ import { defaultMaxFrameSize, Flag, frameHeaderLength, FrameType } from '../http
 import type { HeaderEncoder } from '../http2/hpack.ts'
 import { checkMetadata, encodeMessage } from '../status.ts'
 
-/** Differs from every generation of an encoder, so a frame that is cached under it is encoded again. */
+/** No encoder ever has this generation, so a frame that is cached under it is encoded again the next time. */
 const noGeneration = -1
 
 /** The trailers that accompany a call's status. */
 export type Trailers = Readonly<Record<string, string>> | undefined
 
-/** An encoded status, which is valid while the encoder stays in its `generation`. */
+/** The arguments of a call of `Answers.status`, and the frame that was encoded for them. */
 interface EncodedStatus {
   readonly httpStatus: number | undefined
   readonly code: number
   readonly message: string
   readonly trailers: Trailers
   readonly frame: Uint8Array
+  /** The encoder's generation before the frame was encoded. The frame is valid only in that generation. */
   readonly generation: number
 }
 
@@ -23,8 +24,9 @@ interface EncodedStatus {
  * Writes the header lists of one connection's responses, for `OpenCalls`. A gRPC response is a list of headers, its
  * messages, and a list of trailers with the status.
  *
- * Encoded frames are cached. A frame may refer to HPACK's dynamic table, so it is valid only while the encoder's
- * `generation`, which counts the changes to that table, stays the same.
+ * Most responses have the same headers, so encoded frames are cached. Header compression (HPACK) complicates that: a
+ * frame may refer to entries in a "dynamic table" of recent fields, and means something else once the table changes.
+ * The encoder's `generation` counts those changes, so a cached frame is reused only while the generation is the same.
  */
 export class Answers {
   private readonly sender: Sender
@@ -34,7 +36,7 @@ export class Answers {
     ['content-type', 'application/grpc'],
   ])
   private readonly okTrailers = new CachedHeadersFrame(Flag.endHeaders | Flag.endStream, [['grpc-status', '0']])
-  /** Under overload or without a leader, thousands of calls in a row fail in the same way. */
+  /** The last status is cached, because under overload or without a leader, thousands of calls in a row fail alike. */
   private lastStatus: EncodedStatus | undefined = undefined
 
   constructor(sender: Sender, encoder: HeaderEncoder) {
@@ -44,12 +46,12 @@ export class Answers {
 
   /** Writes the headers before the first message. */
   headers(streamId: number): void {
-    this.sender.output.template(this.okHeaders.frame(this.encoder), streamId)
+    this.sender.output.encodedFrame(this.okHeaders.frame(this.encoder), streamId)
   }
 
   /** Writes the status OK after the last message. */
   okStatus(streamId: number): void {
-    this.sender.output.template(this.okTrailers.frame(this.encoder), streamId)
+    this.sender.output.encodedFrame(this.okTrailers.frame(this.encoder), streamId)
   }
 
   /** Writes the headers of a plain HTTP response (a "page"). `hasNoBody` makes them end the stream. */
@@ -75,10 +77,12 @@ export class Answers {
       last.message === message &&
       areEqual(last.trailers, trailers)
     if (isRepeated) {
-      this.sender.output.template(last.frame, streamId)
+      this.sender.output.encodedFrame(last.frame, streamId)
       return
     }
 
+    // Throws if a trailer has an invalid name or value. Below, `indexed` is for fields that will be sent again, and
+    // `literal` for those that are not worth a place in the dynamic table.
     checkMetadata(trailers)
     const block: number[] = []
     this.encoder.begin(block)
@@ -126,13 +130,13 @@ class CachedHeadersFrame {
     for (const [name, value] of this.fields) encoder.indexed(block, name, value)
     this.encoded = frameOf(this.flags, block)
 
-    // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
+    // A block that has changed the dynamic table must not be sent twice, because the peer would repeat the change.
     this.generation = encoder.generation === generation ? generation : noGeneration
     return this.encoded
   }
 }
 
-/** Builds a HEADERS frame for `Output.template`, which fills in the stream ID. */
+/** Builds a HEADERS frame for `Output.encodedFrame`, which fills in the stream ID. */
 function frameOf(flags: number, block: readonly number[]): Uint8Array {
   const frame = Buffer.alloc(frameHeaderLength + block.length)
   // The frame's header starts with the payload's length (3 bytes), the type and the flags.

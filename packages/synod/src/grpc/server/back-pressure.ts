@@ -23,13 +23,19 @@ interface CallAborter {
 const streamsShare = 7 / 8
 
 /**
- * Bounds the memory that one client can occupy with open calls, partly received requests and unread responses. A client
- * that reads and sends slowly is only delayed. Its calls are ended if it exceeds a hard limit, or stalls while other
- * calls need its memory.
+ * Bounds the memory that one client can occupy. Each server connection has an instance, which is told whenever the
+ * memory of a call changes. A slow client is only delayed. Its calls are ended if it exceeds a hard limit, or if it
+ * stalls while other calls need its memory.
  *
- * Each server connection has one, which `RequestReceiver` and `OpenCalls` inform whenever a call's memory changes. Most
- * counts exist twice, for this connection and in `shared` for the whole server. `Limits` describes their maxima. Large
- * messages also reserve memory in the server's `MemoryBudget`, and wait if there is none.
+ * Three things take memory, and each is counted both for this connection and, in `shared`, for the whole server:
+ *
+ * - Open calls. Above the limit, new calls are refused.
+ * - Partial requests, which are buffered until they are complete and handled. Above the limit, the call that has just
+ *   grown is ended.
+ * - Responses that the client has not read. Above a first limit, complete requests are deferred instead of run. Above
+ *   a second one, the stream or the connection is ended.
+ *
+ * In addition, a large message must reserve its memory in the server's `MemoryBudget`, and waits if there is none.
  */
 export class BackPressure {
   private readonly connection: CallConnection
@@ -41,7 +47,7 @@ export class BackPressure {
   /** The estimated memory of the open calls themselves. */
   private openCallBytes = 0
   /** Requests that wait until the client has read responses, the oldest first. */
-  private deferred: Call[] = []
+  private deferredCalls: Call[] = []
 
   constructor(connection: CallConnection, shared: ServerContext, calls: CallAborter) {
     this.connection = connection
@@ -54,16 +60,20 @@ export class BackPressure {
   admit({ callBytes, route }: RequestHead): boolean {
     this.countOpenCallBytes(callBytes)
 
-    // The shared count already includes this connection's bytes. Adding them again means that a connection may use only
-    // half of what the other connections leave free.
-    const share = route?.stream === undefined ? 1 : streamsShare
-    const allowed = this.shared.limits.openCallBytesMax * share
+    // Streams get a lower limit than unary calls.
+    const allowedFraction = route?.stream === undefined ? 1 : streamsShare
+    const allowed = this.shared.limits.openCallBytesMax * allowedFraction
+
+    // This connection's bytes are counted twice on purpose, since the shared count includes them too. As a result, a
+    // connection can take at most half of what the other connections leave free.
     return this.openCallBytes + this.shared.openCallBytes <= allowed
   }
 
   /** Stops counting the memory of a call that has ended. */
   release(call: AnyCall): void {
     this.countOpenCallBytes(-call.head.callBytes)
+
+    // A stream's receive buffer is counted by `recountReceiveBuffer`, and a unary call's body by `collect`.
     const bufferedBytes = call.isStreaming ? call.countedBytes : (call.body?.length ?? 0)
     this.countPartialBytes(-bufferedBytes)
   }
@@ -76,59 +86,68 @@ export class BackPressure {
   }
 
   /** Whether a deferred request could run now. */
-  get canResume(): boolean {
-    return this.deferred.length > 0 && this.hasCapacity
+  get canRunDeferred(): boolean {
+    return this.deferredCalls.length > 0 && this.hasCapacity
   }
 
   /** Takes the oldest deferred request that is still open. Returns undefined if there is none, or none may run yet. */
-  resume(): Call | undefined {
-    while (this.canResume) {
-      const call = this.deferred.shift()
+  takeDeferred(): Call | undefined {
+    while (this.canRunDeferred) {
+      const call = this.deferredCalls.shift()
       if (call !== undefined && !call.isOver && !call.isAnswered) return call
     }
     return undefined
   }
 
   dropDeferred(): void {
-    this.deferred = []
+    this.deferredCalls = []
   }
 
   /**
-   * A request that does not fit into the initial window gets no larger one until its memory is reserved. The
-   * reservation lasts until the call ends, so large requests arrive no faster than they are handled.
+   * Holds back a large request until its memory is reserved. The client can send only as much as HTTP/2's initial flow
+   * control window allows, and gets a larger window once the reservation is granted. The reservation lasts until the
+   * call ends, so large requests arrive no faster than they are handled.
    */
   paceRequest(call: Call, expectedBytes: number): void {
     // Nothing needs reserving if the request fits into its window, is complete, or already has a claim.
     if (expectedBytes <= call.receiveWindow || call.remoteClosed || call.requestClaim !== undefined) return
 
-    call.requestClaim = this.account.claim({
-      get movedBytes() {
-        return call.dataLength
-      },
-      waitsForClient: true,
-      delayed: () => this.connection.countLimitHit('unsent_answers'),
-      abort: () => {
-        // A complete request, such as one that waits for a lock, only loses its reservation.
-        if (call.remoteClosed) return
-        this.connection.countLimitHit('partial_requests')
-        call.fail(Code.resourceExhausted, 'the request has stalled, and other requests need its memory')
-      },
-    })
+    call.requestClaim = this.claimRequest(call)
 
-    // The connection sends no window update for bytes that count as `held`. Setting that to infinity therefore stops
-    // the client until the memory is granted.
     const granted = (): void => {
       call.held = 0
       this.connection.replenishWindow(call)
       this.connection.scheduleFlush()
     }
     const isReserved = call.requestClaim.reserveRequest(expectedBytes, granted)
+
+    // The connection gives no window back for bytes that count as `held`. With infinity, it sends no window update at
+    // all, which stops the client until `granted` resets the field.
     if (!isReserved) call.held = Number.POSITIVE_INFINITY
   }
 
+  /** Creates the claim on the memory budget for a call's request. The budget aborts it if the client stops sending. */
+  private claimRequest(call: Call): MemoryClaim {
+    return this.account.claim({
+      get movedBytes() {
+        return call.dataLength
+      },
+      waitsForClient: true,
+      delayed: () => this.connection.countLimitHit('unsent_answers'),
+      abort: () => {
+        // A complete request, such as one that waits for a lock, has nothing more to send. It only loses its
+        // reservation.
+        if (call.remoteClosed) return
+        this.connection.countLimitHit('partial_requests')
+        call.fail(Code.resourceExhausted, 'the request has stalled, and other requests need its memory')
+      },
+    })
+  }
+
   /** Counts the change in the size of a stream's receive buffer, after bytes have arrived or been consumed. */
-  recount(call: StreamCall): void {
+  recountReceiveBuffer(call: StreamCall): void {
     if (call.isOver) return
+    // `reservedBytes` is the buffer's size now, and `countedBytes` is its size when it was last counted.
     this.countPartialBytes(call.reservedBytes - call.countedBytes)
     call.countedBytes = call.reservedBytes
   }
@@ -146,18 +165,24 @@ export class BackPressure {
     return true
   }
 
-  /** Whether the unsent responses, from this tick and earlier ones, are small enough for another request to run. */
+  /** Whether the client has few enough responses outstanding for another request to run. */
   get hasCapacity(): boolean {
-    return this.connection.output.tickBytes + this.connection.sender.answerBytes < this.shared.limits.unsentBytesMax
+    const { output, sender } = this.connection
+    // The outstanding bytes are those written in this tick, plus the unary responses that are still queued.
+    return output.tickBytes + sender.unaryResponseBytes < this.shared.limits.unsentBytesMax
   }
 
   /** Defers the request until the client has read its responses. */
   defer(call: Call): void {
-    if (this.deferred.length === 0) this.connection.countLimitHit('unsent_answers')
-    this.deferred.push(call)
+    // The limit is counted as hit once for each series of deferred requests.
+    if (this.deferredCalls.length === 0) this.connection.countLimitHit('unsent_answers')
+    this.deferredCalls.push(call)
   }
 
-  /** Creates the claim on the memory budget for a call's response or outgoing messages. */
+  /**
+   * Creates the claim on the memory budget for a call's response or outgoing messages. The budget aborts it if the
+   * client stops reading.
+   */
   claimResponse(call: AnyCall): MemoryClaim {
     return this.account.claim({
       get movedBytes() {
@@ -181,19 +206,19 @@ export class BackPressure {
   }
 
   /**
-   * Charges a whole response to the memory budget, if its handler has made a claim for it. Returns true if the response
-   * may be sent, and false if the budget has aborted the call.
+   * Charges a response's actual size to the memory budget. Returns true if the response may be sent, and false if the
+   * budget has aborted the call. A response whose handler has never asked for a reservation is not charged.
    */
   holdResponse(call: Call, bytes: number): boolean {
     if (call.responseClaim === undefined) return true
-    // The budget bounds this response, so the sender must not also count it as queued.
+    // The budget bounds a large response. The mark keeps the sender from counting it toward its own limits as well.
     if (needsReservation(bytes)) call.pacedBy = 'budget'
     return call.responseClaim.holdResponse(bytes)
   }
 
-  /** Called after a unary response was sent or queued. */
-  answersGrew(): void {
-    if (this.connection.sender.answerBytes > this.shared.limits.unreadBytesMax) {
+  /** Enforces the limits on unread bytes after a unary response was sent or queued, and schedules a flush. */
+  afterUnaryResponse(): void {
+    if (this.connection.sender.unaryResponseBytes > this.shared.limits.unreadBytesMax) {
       this.closeForUnreadResponses()
       return
     }
@@ -201,8 +226,11 @@ export class BackPressure {
     this.connection.scheduleFlush()
   }
 
-  /** Called after a stream's message, or a part of a streamed page, was sent or queued. */
-  messagesGrew(call: AnyCall): void {
+  /**
+   * Does the same after a stream's message, or a part of a streamed HTTP response. Here, exceeding the connection's
+   * limit ends only that call, and not the connection.
+   */
+  afterStreamOutput(call: AnyCall): void {
     if (this.connection.sender.queuedBytes > this.shared.limits.unreadBytesMax) this.dropUnread(call)
     this.enforceTotalUnreadLimit()
     this.connection.scheduleFlush()
@@ -210,7 +238,7 @@ export class BackPressure {
 
   /** If all clients together have too many unread bytes, the server closes the connections with the most. */
   private enforceTotalUnreadLimit(): void {
-    if (this.shared.counts.queuedBytes > this.shared.limits.unreadBytesInAllMax) this.shared.relieve()
+    if (this.shared.counts.queuedBytes > this.shared.limits.unreadBytesInAllMax) this.shared.closeLargestBacklogs()
   }
 
   /** Closes the connection because its unread responses use more than their share of memory. */
@@ -220,8 +248,8 @@ export class BackPressure {
   }
 
   /**
-   * Whether the writer of a streamed plain HTTP response (a "page") must wait. On a congested connection, it waits
-   * until all of its bytes have been sent.
+   * Whether the writer of a streamed HTTP response must wait before it writes more. Normally it may be ahead of the
+   * client by `streamUnsentBytesMax`. On a congested connection, it waits until all of its bytes have been sent.
    */
   isBacklogged({ unsentBytes }: Call): boolean {
     const { streamUnsentBytesMax, unsentBytesMax } = this.shared.limits

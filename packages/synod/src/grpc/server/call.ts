@@ -5,27 +5,30 @@ import type { Unary } from './handler.ts'
 import { needsReservation, type MemoryClaim } from './memory-budget.ts'
 import type { RequestHead } from './request.ts'
 
-/** What a call needs from its connection. */
-export interface Answering {
+/** What a call needs from its connection. `OpenCalls` implements it. */
+export interface CallOwner {
   readonly peer: string
   readonly certificateName: string | undefined
   /** Sends the response, or queues it. */
-  answer(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void
+  sendResponse(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void
   /** Ends the call with an error status. */
-  refuseCall(call: Call, code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void
+  failCall(call: Call, code: number, message: string, trailers: Readonly<Record<string, string>> | undefined): void
   /** Called when the whole response has been written. */
-  answered(call: Call): void
+  responseWritten(call: Call): void
   /** A streamed response can be written again. Its writer is notified later, not from within this call. */
   becameWritable(call: Call): void
   /** Creates the object through which the response is charged to the server's memory budget. */
   claimResponse(call: Call): MemoryClaim
   /** Called when the handler, or one of its listeners, has thrown. */
-  failed(call: Call, error: unknown): void
+  handlerThrew(call: Call, error: unknown): void
 }
 
 /**
- * The server's side of a unary call: its stream, the part of the request received so far, and its response's state.
- * `RequestReceiver` creates it, and a handler sees it as a `Unary`. It also carries a plain HTTP request (a "page").
+ * The server's side of a unary call: its HTTP/2 stream, the part of the request received so far, and the state of its
+ * response. A handler sees it as a `Unary`. This class also carries plain HTTP requests, which are called "pages".
+ *
+ * A call normally becomes `isAnswered` when its handler responds, and then `isOver`, a field of `Stream`, when the
+ * response has been written and the stream is closed. A call that is over without being answered was canceled.
  */
 export class Call extends Stream implements Unary {
   /** The parsed request headers. */
@@ -33,26 +36,31 @@ export class Call extends Stream implements Unary {
   /** The deadline, as a `performance.now()` time. */
   readonly expiresAt: number | undefined
   override readonly isStreaming = false
-  private readonly connection: Answering
+  private readonly owner: CallOwner
   /** When the call arrived, in tenths of a millisecond. */
   readonly began: number
   /** Whether the call has a response, which may not have been sent completely yet. */
   isAnswered = false
   /** Whether the handler has received the call. */
-  isTaken = false
-  /** For a call that got a plain HTTP response, the gRPC code under which it is counted. */
-  plainCode: number | undefined = undefined
+  hasReachedHandler = false
+  /** Set only for a plain HTTP response. The counters know only gRPC status codes, so it is counted under this one. */
+  pageGrpcCode: number | undefined = undefined
   /** Called once, when the stream is closed. */
   onClose: (() => void) | undefined = undefined
   /** Called once, when the stream is closed, unless the handler has responded. */
   private cancelListener: (() => void) | undefined = undefined
-  /**
-   * Set while a page's response is being written in parts. `isWaiting` says that the writer was told to wait, and
-   * `writable` tells it to continue.
-   */
-  parts: { isWaiting: boolean; readonly writable: () => void } | undefined = undefined
-  /** The call's claims on the server's memory budget. A request needs one only if it exceeds the initial window. */
+  /** Set while a page's response is being written in parts. */
+  streamedPage:
+    | {
+        /** Whether the writer was told to wait. */
+        isWaiting: boolean
+        /** Tells the writer to continue. */
+        readonly writable: () => void
+      }
+    | undefined = undefined
+  /** The request's claim on the server's memory budget. Only a large request has one. */
   requestClaim: MemoryClaim | undefined = undefined
+  /** The response's claim on the server's memory budget. See `memory`. */
   responseClaim: MemoryClaim | undefined = undefined
 
   /**
@@ -64,12 +72,12 @@ export class Call extends Stream implements Unary {
   /** The length of all DATA so far, to be compared with `content-length`. */
   dataLength = 0
 
-  constructor(id: number, sendWindow: number, head: RequestHead, arrivedAt: number, connection: Answering) {
+  constructor(id: number, sendWindow: number, head: RequestHead, arrivedAt: number, owner: CallOwner) {
     super(id, sendWindow)
     this.head = head
     this.began = tenthsOf(arrivedAt)
     this.expiresAt = head.timeoutMs === undefined ? undefined : arrivedAt + head.timeoutMs
-    this.connection = connection
+    this.owner = owner
   }
 
   get path(): string {
@@ -77,11 +85,11 @@ export class Call extends Stream implements Unary {
   }
 
   get peer(): string {
-    return this.connection.peer
+    return this.owner.peer
   }
 
   get certificateName(): string | undefined {
-    return this.connection.certificateName
+    return this.owner.certificateName
   }
 
   metadata(name: string): string | undefined {
@@ -109,7 +117,7 @@ export class Call extends Stream implements Unary {
     this.cancelListener = listener
   }
 
-  /** Called when the stream is closed. */
+  /** Frees the call's memory and notifies its listeners. The owner calls this when the stream is closed. */
   closed(): void {
     this.requestClaim?.release()
     this.responseClaim?.release()
@@ -117,14 +125,14 @@ export class Call extends Stream implements Unary {
       this.onClose?.()
       this.cancelListener?.()
     } catch (error) {
-      this.connection.failed(this, error)
+      this.owner.handlerThrew(this, error)
     }
   }
 
   /** The response's claim, created on first use. If the call has already ended, the claim comes back released. */
   get memory(): MemoryClaim {
     if (this.responseClaim === undefined) {
-      this.responseClaim = this.connection.claimResponse(this)
+      this.responseClaim = this.owner.claimResponse(this)
       if (this.isOver) this.responseClaim.release()
     }
     return this.responseClaim
@@ -137,7 +145,7 @@ export class Call extends Stream implements Unary {
       try {
         granted()
       } catch (error) {
-        this.connection.failed(this, error)
+        this.owner.handlerThrew(this, error)
       }
     })
   }
@@ -147,57 +155,68 @@ export class Call extends Stream implements Unary {
     if (this.isAnswered || this.isOver || this.isExpired) return
     this.isAnswered = true
     this.cancelListener = undefined
-    this.connection.answer(this, message, tail)
+    this.owner.sendResponse(this, message, tail)
   }
 
   fail(code: number, message: string, trailers?: Readonly<Record<string, string>>): void {
     if (this.isAnswered || this.isOver || this.isExpired) return
     this.cancelListener = undefined
-    this.connection.refuseCall(this, code, message, trailers)
+    this.owner.failCall(this, code, message, trailers)
   }
 
   /** The connection's `Sender` calls this when it has written all queued bytes of the response. */
   override sent(): void {
-    const { parts } = this
+    const { streamedPage } = this
 
-    if (parts === undefined) {
-      this.connection.answered(this)
+    if (streamedPage === undefined) {
+      this.owner.responseWritten(this)
       return
     }
 
     // A streamed response is not complete yet, but its writer may continue.
-    if (!parts.isWaiting) return
-    parts.isWaiting = false
-    this.connection.becameWritable(this)
+    if (!streamedPage.isWaiting) return
+    streamedPage.isWaiting = false
+    this.owner.becameWritable(this)
   }
 
+  /** Tells the writer of a streamed response to continue. The owner calls this some time after `becameWritable`. */
   notifyWritable(): void {
-    if (!this.isOver) this.parts?.writable()
+    if (!this.isOver) this.streamedPage?.writable()
   }
 
-  /**
-   * Buffers part of the body, and returns how much the buffer grew. It grows with the bytes received, not with the
-   * announced length, so a client cannot make the server allocate more than about twice what it sends. The exception
-   * is a request that has outgrown the initial window, which it can do only once its memory is reserved.
-   */
+  /** Appends `bytes[from, to)` to the body, and returns by how many bytes the body's buffer grew. */
   collect(bytes: Buffer, from: number, to: number): number {
     const length = this.bodyLength + to - from
     const capacity = this.body?.length ?? 0
-    if (length > capacity) {
-      const isReserved = length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
-      const capacityMax = isReserved ? Infinity : capacity * 2
-      const wanted = Math.min(capacityMax, this.announcedLength ?? length)
-      const larger = Buffer.allocUnsafeSlow(Math.max(length, wanted))
-      this.body?.copy(larger, 0, 0, this.bodyLength)
-      this.body = larger
-    }
+    if (length > capacity) this.growBody(capacity, length)
 
     if (this.body !== undefined) bytes.copy(this.body, this.bodyLength, from, to)
     this.bodyLength = length
     return (this.body?.length ?? 0) - capacity
   }
 
-  /** The length of the prefix and the message, or undefined until the prefix has arrived. */
+  /**
+   * Replaces the body's buffer, which has `capacity` bytes, with one that has at least `length`.
+   *
+   * Allocating the announced length at once would save copies, but a client could then announce much and send little.
+   * So the buffer at most doubles, unless the message's memory is reserved in the budget.
+   */
+  private growBody(capacity: number, length: number): void {
+    // A client can send more than the initial window only after its claim has been granted. A page has no gRPC prefix,
+    // so its `announcedLength` cannot be relied on.
+    const isReserved = length > defaultWindow && this.requestClaim !== undefined && !this.head.isPage
+    const capacityMax = isReserved ? Infinity : capacity * 2
+    const wanted = Math.min(capacityMax, this.announcedLength ?? length)
+
+    const larger = Buffer.allocUnsafeSlow(Math.max(length, wanted))
+    this.body?.copy(larger, 0, 0, this.bodyLength)
+    this.body = larger
+  }
+
+  /**
+   * The length that the whole body will have, or undefined until the message's prefix has arrived. The prefix is one
+   * byte for compression, followed by the message's length.
+   */
   get announcedLength(): number | undefined {
     if (this.body === undefined || this.bodyLength < messagePrefixLength) return undefined
     return messagePrefixLength + this.body.readUInt32BE(1)

@@ -22,15 +22,19 @@ export interface MemoryBudgetOptions {
   readonly stallTimeoutMs?: number
 }
 
-/** A transfer is one direction of a call. 'medium' and 'large' are unary responses, by size. */
+/**
+ * A transfer is one direction of a call. Each class of transfers has a pool of its own, so that one class cannot starve
+ * another. 'medium' and 'large' are unary responses up to and above `mediumResponseBytes`.
+ */
 type TransferClass = 'request' | 'medium' | 'large' | 'stream'
 
 /**
  * Bounds the memory for messages in transit by back-pressure: a call waits until its message fits. Several servers of
  * one process may share a budget.
  *
- * The budget has one `MemoryPool` for each class of transfer. Each connection opens a `MemoryAccount`, which has a
- * `Share` of each pool. Each request or response gets a `MemoryClaim` from the account, and reserves memory through it.
+ * The budget has one `MemoryPool` for each class of transfer. Each connection opens a `MemoryAccount`, and gets from
+ * that account a `MemoryClaim` for each request or response. Inside a pool, a connection's memory is tracked by a
+ * `Share`, and a claim's memory by a `Holder`.
  */
 export class MemoryBudget {
   private readonly pools: Readonly<Record<TransferClass, MemoryPool>>
@@ -51,7 +55,10 @@ export class MemoryBudget {
   account(): MemoryAccount {
     // A share is created when the connection first uses its pool.
     const shares: Partial<Record<TransferClass, Share>> = {}
-    const shareOf = (name: TransferClass): Share => (shares[name] ??= new Share(this.pools[name]))
+    const shareOf = (name: TransferClass): Share => {
+      shares[name] ??= new Share(this.pools[name])
+      return shares[name]
+    }
     return { claim: (transfer) => new MemoryClaim(shareOf, transfer) }
   }
 }
@@ -66,7 +73,13 @@ export function needsReservation(bytes: number): boolean {
   return bytes > smallResponseBytes
 }
 
-/** The memory of one request, one response, or the outgoing messages of one stream. */
+/**
+ * The memory of one transfer. Which methods are used depends on the transfer, and every claim ends with `release`:
+ *
+ * - A request calls `reserveRequest` before it is read.
+ * - A response calls `reserveResponse` with an estimate before it is built, and `holdResponse` with its actual size.
+ * - A stream asks `admitsMessage` before it builds a message, and reports its unsent bytes with `holdMessages`.
+ */
 export class MemoryClaim {
   private readonly shareOf: (name: TransferClass) => Share
   private readonly transfer: Transfer
@@ -91,8 +104,9 @@ export class MemoryClaim {
 
   /**
    * Replaces the reservation with the actual size of the response, and returns true if the response may be sent.
-   * Returns false, and aborts the transfer, if the response is more than twice as large as reserved while the pool
-   * already holds twice its limit.
+   *
+   * The response already exists, so it is normally accepted even beyond the limits. It is aborted, and the result is
+   * false, only if it is more than twice as large as reserved while the pool already holds twice its limit.
    */
   holdResponse(bytes: number): boolean {
     // There is nothing to charge if the call has ended, or if the response is small and has reserved nothing.
@@ -100,8 +114,9 @@ export class MemoryClaim {
 
     const holder = this.holderIn(classOf(bytes))
     const { pool } = holder.share
-    const exceedsReservation = bytes > 2 * holder.bytes
-    if (exceedsReservation && pool.usedBytes >= 2 * pool.totalBytesMax) {
+    const farExceedsReservation = bytes > 2 * holder.bytes
+    const isPoolFarOverLimit = pool.usedBytes >= 2 * pool.totalBytesMax
+    if (farExceedsReservation && isPoolFarOverLimit) {
       this.release()
       this.transfer.abort()
       return false
@@ -111,7 +126,7 @@ export class MemoryClaim {
     return true
   }
 
-  /** Whether a stream may send another message. If not, `ready` is called when it should ask again. */
+  /** Returns true if a stream may send another message. Otherwise it queues `ready`, which tells it to ask again. */
   admitsMessage(ready: () => void): boolean {
     // The stream has ended, so it has nothing to wait for.
     if (this.isReleased) return true
@@ -156,7 +171,7 @@ export class MemoryClaim {
     return false
   }
 
-  /** A claim stays in the class of its first use. */
+  /** Returns the claim's holder. The first call creates it in the given class, and later calls ignore the class. */
   private holderIn(name: TransferClass): Holder {
     this.holder ??= new Holder(this.shareOf(name), this.transfer)
     return this.holder

@@ -1,28 +1,31 @@
 import { startInterval } from '../../platform/index.ts'
 
+// The queues behind `MemoryBudget`, which bounds the memory for messages in transit.
+//
+// A `MemoryPool` has a `Share` for each connection, and a share has a `Holder` for each transfer, that is, for each
+// request or response. A holder has to wait if its share or the whole pool is full.
+//
+// A client that stops reading or sending would keep its memory forever. A timer therefore checks the holders regularly,
+// and aborts the "stalled" ones if others need their memory. Time is counted in these checks and not by the clock, so
+// that a pause of this process does not look like a stall.
+
 /** At most this many waiters are served in one tick of the event loop. */
 const grantsPerTick = 256
 /** A transfer has made progress once its client has read or sent this many more bytes. */
 const progressBytes = 16 * 1024
-/** The stall timeout is counted in timer checks and not by the clock, so a pause of this process is not a stall. */
+/** The timer runs this many checks in one stall timeout. With the default timeout, that is one check a second. */
 const checksPerStallTimeout = 60
 /**
- * A pool that has been full and served no waiter for this many checks aborts the transfers that have been stalled for
- * at least as many.
+ * A pool is "blocked" while it is full and serves none of its waiters. After this many checks in that state, it aborts
+ * the transfers that have been stalled for at least as many checks, without waiting for the full stall timeout.
  */
 const blockedChecksMax = 5
-
-/*
- * The queues behind `MemoryBudget`. A `MemoryPool` has a `Share` for each connection, and a share has a `Holder` for
- * each message in transit. A holder waits if its share or the pool is full. A timer looks for holders whose client has
- * stopped reading or sending ("stalled"), and aborts them if others need their memory.
- */
 
 /** One direction of a call, as seen by the pool that holds its memory. */
 export interface Transfer {
   /** Total bytes that the client has read or sent. */
   readonly movedBytes: number
-  /** False while the server is the one that has to act. */
+  /** Whether the next move is the client's. If it is the server's, a lack of progress is not a stall. */
   readonly waitsForClient: boolean
   /** Called when the transfer has to wait for memory. */
   delayed(): void
@@ -34,7 +37,7 @@ export interface Transfer {
 export class Share {
   readonly pool: MemoryPool
   usedBytes = 0
-  /** In order of arrival, each with the function to call when it is served. */
+  /** The holders that wait for memory, in order of arrival. Each has the function to call when its turn has come. */
   readonly waiters: Map<Holder, () => void> = new Map()
 
   constructor(pool: MemoryPool) {
@@ -51,8 +54,9 @@ export class Holder {
   readonly share: Share
   readonly transfer: Transfer
   bytes = 0
-  /** The transfer's `movedBytes` when it last made progress, and the number of checks since. */
+  /** The transfer's `movedBytes` when it last made progress. */
   progressMark = 0
+  /** The number of checks since the transfer last made progress. */
   stalledChecks = 0
 
   constructor(share: Share, transfer: Transfer) {
@@ -71,11 +75,13 @@ export class MemoryPool {
   readonly totalBytesMax: number
   usedBytes = 0
   private readonly stallTimeoutMs: number
+  /** The holders that have memory now. */
   private readonly holders = new Set<Holder>()
   /** Shares that have waiters and are below their own limit. */
-  private readonly ready = new Set<Share>()
-  /** The number of stall checks in a row at which the pool was full and no waiter had been served. */
+  private readonly readyShares = new Set<Share>()
+  /** The number of checks in a row that found the pool blocked. */
   private blockedChecks = 0
+  /** Whether `serveWaiters` is about to run. */
   private isScheduled = false
   private timer: NodeJS.Timeout | undefined = undefined
 
@@ -91,7 +97,7 @@ export class MemoryPool {
 
   /** Whether a new transfer may start without overtaking one that waits. */
   admits(share: Share): boolean {
-    return !this.isFull && !share.isFull && this.ready.size === 0
+    return !this.isFull && !share.isFull && this.readyShares.size === 0
   }
 
   /** Calls `granted` in a later tick, when there is free capacity. */
@@ -108,7 +114,7 @@ export class MemoryPool {
     if (growth === 0) return
 
     if (bytes === 0) this.holders.delete(holder)
-    else if (holder.bytes === 0) this.track(holder)
+    else if (holder.bytes === 0) this.watchForStalls(holder)
 
     holder.bytes = bytes
     holder.share.usedBytes += growth
@@ -123,38 +129,41 @@ export class MemoryPool {
   }
 
   /** Starts to watch a holder for stalls. */
-  private track(holder: Holder): void {
+  private watchForStalls(holder: Holder): void {
     holder.progressMark = holder.transfer.movedBytes
     holder.stalledChecks = 0
     this.holders.add(holder)
     this.timer ??= startInterval(() => this.checkStalls(), this.stallTimeoutMs / checksPerStallTimeout).unref()
   }
 
-  /** Adds a share to `ready` or removes it, and schedules `serveWaiters` if a waiter can be served. */
+  /** Adds a share to `readyShares` or removes it, and schedules `serveWaiters` if a waiter can be served. */
   private updateReadiness(share: Share): void {
-    if (share.waiters.size > 0 && !share.isFull) this.ready.add(share)
-    else this.ready.delete(share)
+    if (share.waiters.size > 0 && !share.isFull) this.readyShares.add(share)
+    else this.readyShares.delete(share)
 
-    if (this.isScheduled || this.ready.size === 0 || this.isFull) return
+    if (this.isScheduled || this.readyShares.size === 0 || this.isFull) return
     this.isScheduled = true
     setImmediate(() => this.serveWaiters())
   }
 
-  /** Serves one waiter of each share in turn. A share with more waiters goes back to the end of `ready`. */
+  /**
+   * Serves one waiter of each share in turn. A share with more waiters is added to the end of `readyShares` again,
+   * where this loop reaches it once more.
+   */
   private serveWaiters(): void {
     this.isScheduled = false
     let grantsLeft = grantsPerTick
-    for (const share of this.ready) {
+    for (const share of this.readyShares) {
       if (this.isFull) return
       if (grantsLeft === 0) {
-        // This schedules the rest for the next tick.
+        // Leave the rest to the next tick, which `updateReadiness` schedules.
         this.updateReadiness(share)
         return
       }
       grantsLeft--
 
       const [first] = share.waiters
-      this.ready.delete(share)
+      this.readyShares.delete(share)
       if (first === undefined) continue
 
       const [holder, granted] = first
@@ -165,11 +174,26 @@ export class MemoryPool {
     }
   }
 
-  /** A stalled transfer is left alone as long as no other call needs its memory. */
+  /** Runs at each tick of the timer. A stalled transfer is left alone as long as no other call needs its memory. */
   private checkStalls(): void {
-    const isBlocked = this.isFull && this.ready.size > 0
+    const isBlocked = this.isFull && this.readyShares.size > 0
     this.blockedChecks = isBlocked ? this.blockedChecks + 1 : 0
 
+    const stalled = this.countStalledChecks()
+    const largestFirst = stalled.toSorted((a, b) => b.bytes - a.bytes)
+    for (const holder of largestFirst) {
+      if (!this.blocksOthers(holder)) continue
+      this.release(holder)
+      holder.transfer.abort()
+    }
+
+    if (this.holders.size > 0) return
+    clearInterval(this.timer)
+    this.timer = undefined
+  }
+
+  /** Updates every holder's `stalledChecks`, and returns the holders that have been stalled long enough to matter. */
+  private countStalledChecks(): Holder[] {
     const stalled: Holder[] = []
     for (const holder of this.holders) {
       const { movedBytes, waitsForClient } = holder.transfer
@@ -181,17 +205,7 @@ export class MemoryPool {
         if (holder.stalledChecks >= blockedChecksMax) stalled.push(holder)
       }
     }
-
-    const largestFirst = stalled.toSorted((a, b) => b.bytes - a.bytes)
-    for (const holder of largestFirst) {
-      if (!this.blocksOthers(holder)) continue
-      this.release(holder)
-      holder.transfer.abort()
-    }
-
-    if (this.holders.size > 0) return
-    clearInterval(this.timer)
-    this.timer = undefined
+    return stalled
   }
 
   /** Whether a stalled holder must be aborted, because other transfers have waited too long for its memory. */

@@ -6,7 +6,7 @@ import { Code, encodeMessage } from '../status.ts'
 import { addressOf, certificateNameOf } from './address.ts'
 import { Answers, type Trailers } from './answers.ts'
 import { BackPressure, type AnyCall, type CallConnection } from './back-pressure.ts'
-import type { Answering, Call } from './call.ts'
+import type { Call, CallOwner } from './call.ts'
 import type { MemoryClaim } from './memory-budget.ts'
 import type { PageRequestOwner } from './page-request.ts'
 import type { Refusal, RequestHead } from './request.ts'
@@ -16,23 +16,26 @@ import type { StreamCall, StreamCallOwner } from './stream-call.ts'
 /**
  * The open calls of one server connection: writes their responses, and ends and counts them.
  *
- * `RequestReceiver` admits each call here. The call then responds through the interface for its kind: `Answering` for a
- * unary call, `StreamCallOwner` for a stream, and `PageRequestOwner` for a plain HTTP request (a "page"). Every call
- * ends in `close`, or in `cancelAll` if the connection is lost.
+ * A call is counted by `admit`, and then responds through the interface for its kind: `CallOwner` for a unary call,
+ * `StreamCallOwner` for a stream, and `PageRequestOwner` for a plain HTTP request, which is called a "page". A gRPC
+ * response consists of headers, messages, and trailers with the status. Its HTTP status is 200 even for an error.
+ *
+ * Every call ends in `close`, or in `cancelAll` if the connection is lost.
  */
-export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
+export class OpenCalls implements CallOwner, PageRequestOwner, StreamCallOwner {
   readonly peer: string
   readonly certificateName: string | undefined
+  /** Limits the memory that this connection's calls take. */
   readonly pressure: BackPressure
   private readonly connection: CallConnection
   private readonly shared: ServerContext
   private readonly onIdle: () => void
-  private readonly answers: Answers
+  private readonly headerWriter: Answers
   private callsWithDeadline = 0
-  /** The open calls whose route has an `overloadRefusal`. Only such calls are refused during an overload. */
+  /** The number of open calls that an overloaded server could have refused: their route has an `overloadRefusal`. */
   private refusableCalls = 0
-  /** Streams whose handlers may send again. */
-  private readonly writableStreams: AnyCall[] = []
+  /** The calls whose handlers were waiting to send, and have yet to be told that they may continue. */
+  private readonly writableCalls: AnyCall[] = []
 
   /** `onIdle` is called whenever the last open call has ended. */
   constructor(connection: CallConnection, shared: ServerContext, onIdle: () => void) {
@@ -41,7 +44,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.onIdle = onIdle
     this.peer = addressOf(connection.socket)
     this.certificateName = certificateNameOf(connection.socket)
-    this.answers = new Answers(connection.sender, connection.encoder)
+    this.headerWriter = new Answers(connection.sender, connection.encoder)
     this.pressure = new BackPressure(connection, shared, this)
   }
 
@@ -53,9 +56,11 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   refuseIfOverloaded(streamId: number, { route, timeoutMs, counts }: RequestHead, endStream: boolean): boolean {
     const { connection, shared } = this
     const refusal = route?.overloadRefusal
-    // A client that makes one call at a time is never refused. It does not cause the overload, and would rarely win a
-    // place against the clients that do.
-    if (refusal === undefined || this.refusableCalls === 0) return false
+    if (refusal === undefined) return false
+
+    // A client that makes one call at a time has no other call open, and is never refused. It does not cause the
+    // overload, and would rarely win a place against the clients that do.
+    if (this.refusableCalls === 0) return false
     if (!shared.overload.refuses(timeoutMs, connection.lastReceivedAt)) return false
 
     // Count it as a call that started and ended at once.
@@ -64,13 +69,14 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     counts.ended(Code.resourceExhausted, 0)
     connection.countLimitHit('open_calls')
 
-    this.answers.status(streamId, 200, Code.resourceExhausted, refusal.message, refusal.trailers)
+    this.headerWriter.status(streamId, 200, Code.resourceExhausted, refusal.message, refusal.trailers)
+    // Every response raises the client's rate limits for control frames.
     connection.countResponse()
     if (!endStream) this.declineRest(streamId)
     return true
   }
 
-  /** Counts a new call. Returns false if it must be refused for lack of memory. */
+  /** Counts a new call. Returns false if the caller must fail it for lack of memory. It is counted either way. */
   admit(head: RequestHead): boolean {
     this.shared.counts.streamsOpened++
     this.shared.counts.streamsOpen++
@@ -85,36 +91,38 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     return this.pressure.admit(head)
   }
 
-  /** Sends or queues a unary response. `answered` follows once it has been written. */
-  answer(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
+  /** Sends or queues a unary response. `responseWritten` follows once it has been written. */
+  sendResponse(call: Call, message: Uint8Array, tail?: readonly Uint8Array[]): void {
     const tailLength = tail?.reduce((sum, part) => sum + part.length, 0) ?? 0
-    // False means that the memory budget has aborted the call.
-    if (!this.pressure.holdResponse(call, message.length + tailLength)) return
+    const wasAborted = !this.pressure.holdResponse(call, message.length + tailLength)
+    if (wasAborted) return
 
     call.head.counts.messagesSent++
-    this.answers.headers(call.id)
+    this.headerWriter.headers(call.id)
     if (tail === undefined) this.connection.sender.message(call, message)
     else this.connection.sender.parts(call, message, tail)
-    this.pressure.answersGrew()
+    this.pressure.afterUnaryResponse()
   }
 
-  /** Called when the response message has been written. */
-  answered(call: Call): void {
-    // Only a page has a `plainCode`, and a page has no trailers.
-    if (call.plainCode === undefined) this.answers.okStatus(call.id)
+  /** Ends a call whose response has been written completely. */
+  responseWritten(call: Call): void {
+    // A gRPC call still needs its trailers. A plain HTTP response, which is the kind with a `pageGrpcCode`, has none.
+    if (call.pageGrpcCode === undefined) this.headerWriter.okStatus(call.id)
     this.connection.countResponse()
-    this.close(call, call.plainCode ?? Code.ok)
+    this.close(call, call.pageGrpcCode ?? Code.ok)
   }
 
-  /** Fails a unary call. The response is one header list, with HTTP status 200 and the error as its gRPC status. */
-  refuseCall(call: Call, code: number, message: string, trailers: Trailers): void {
+  /** Fails a unary call or a page. A gRPC call gets a single header list, which serves as headers and trailers. */
+  failCall(call: Call, code: number, message: string, trailers: Trailers): void {
     if (call.head.isPage) {
       const httpStatus = code === Code.resourceExhausted ? 429 : 500
-      this.refusePlainly(call, { httpStatus, code, message })
+      this.sendHttpError(call, { httpStatus, code, message })
       return
     }
 
-    this.answers.status(call.id, 200, code, message, trailers ?? call.head.route?.trailers?.(call.isTaken))
+    // Unless the caller gives trailers, the route may supply some, such as whether the request can have had an effect.
+    const statusTrailers = trailers ?? call.head.route?.trailers?.(call.hasReachedHandler)
+    this.headerWriter.status(call.id, 200, code, message, statusTrailers)
     call.isAnswered = true
     this.connection.countResponse()
     this.close(call, code)
@@ -122,16 +130,16 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   }
 
   /** Called when a handler has thrown. */
-  failed(call: AnyCall, error: unknown): void {
+  handlerThrew(call: AnyCall, error: unknown): void {
     this.shared.log.error('a handler failed', { path: call.path, peer: this.peer, error })
     if (call.isStreaming) this.abort(call, Code.internal, 'internal error')
     else call.fail(Code.internal, 'internal error')
   }
 
   /** Refuses a request that is not gRPC with an HTTP status and a line of text. */
-  refusePlainly(call: Call, { httpStatus, code, message }: Refusal): void {
-    const status = { 'grpc-status': String(code), 'grpc-message': encodeMessage(message) }
-    const fields = { 'content-type': 'text/plain; charset=utf-8', ...status }
+  sendHttpError(call: Call, { httpStatus, code, message }: Refusal): void {
+    const statusFields = { 'grpc-status': String(code), 'grpc-message': encodeMessage(message) }
+    const fields = { 'content-type': 'text/plain; charset=utf-8', ...statusFields }
     this.answerPage(call, httpStatus, fields, Buffer.from(`${message}\n`), code)
   }
 
@@ -143,42 +151,45 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     body: Uint8Array,
     code: number = Code.ok,
   ): void {
-    if (!this.pressure.holdResponse(call, body.length)) return
+    const wasAborted = !this.pressure.holdResponse(call, body.length)
+    if (wasAborted) return
 
     call.isAnswered = true
-    call.plainCode = code
+    call.pageGrpcCode = code
     call.lastFlags = Flag.endStream
 
     const hasNoBody = body.length === 0
-    this.answers.page(call.id, httpStatus, fields, hasNoBody)
-    if (hasNoBody) this.answered(call)
+    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
+    if (hasNoBody) this.responseWritten(call)
     else this.connection.sender.bytes(call, body)
-    this.pressure.answersGrew()
+    this.pressure.afterUnaryResponse()
   }
 
   /** Starts a plain HTTP response whose body follows in `writePart`, until `endPage`. */
   beginPage(call: Call, httpStatus: number, fields: Readonly<Record<string, string>>): void {
     call.isAnswered = true
-    call.plainCode = Code.ok
+    call.pageGrpcCode = Code.ok
+    // The response's writer waits while too much is unsent, so the connection need not delay other requests for it.
     call.pacedBy = 'writer'
     const hasNoBody = false
-    this.answers.page(call.id, httpStatus, fields, hasNoBody)
+    this.headerWriter.page(call.id, httpStatus, fields, hasNoBody)
     this.connection.scheduleFlush()
   }
 
+  /** Sends a part of a streamed page. Each part counts as a response, which raises the client's frame rate limits. */
   writePart(call: Call, bytes: Uint8Array): void {
     this.connection.countResponse()
     this.connection.sender.bytes(call, bytes)
-    this.pressure.messagesGrew(call)
+    this.pressure.afterStreamOutput(call)
   }
 
-  /** The last queued frame ends the stream. If nothing is queued, an empty frame does. */
+  /** Ends a streamed page. END_STREAM goes on the last queued frame, or on an empty frame if nothing is queued. */
   endPage(call: Call): void {
-    call.parts = undefined
+    call.streamedPage = undefined
     call.lastFlags = Flag.endStream
     if (call.queued === undefined) {
       this.connection.sender.output.frame(FrameType.data, Flag.endStream, call.id, 0)
-      this.answered(call)
+      this.responseWritten(call)
     }
     this.connection.scheduleFlush()
   }
@@ -188,25 +199,26 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   }
 
   /** Sends a stream's message. The response headers precede the first one. */
-  sendOn(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
+  sendStreamMessage(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     call.head.counts.messagesSent++
     this.connection.countResponse()
 
-    if (!call.headersSent) this.answers.headers(call.id)
+    if (!call.headersSent) this.headerWriter.headers(call.id)
     call.headersSent = true
     if (tail === undefined || isInstance(tail, Uint8Array)) this.connection.sender.message(call, message, tail)
     else this.connection.sender.parts(call, message, tail)
-    this.pressure.messagesGrew(call)
+    this.pressure.afterStreamOutput(call)
   }
 
   /** Sends a stream's status, and closes the stream. */
   finish(call: StreamCall): void {
     const { headersSent, code, trailers } = call
-    if (headersSent && code === Code.ok && trailers === undefined) this.answers.okStatus(call.id)
+    // The usual ending, a plain OK after some messages, has a cached frame.
+    if (headersSent && code === Code.ok && trailers === undefined) this.headerWriter.okStatus(call.id)
     else {
       // If no headers have been sent, the list with the status serves as the headers too.
       const httpStatus = headersSent ? undefined : 200
-      this.answers.status(call.id, httpStatus, code, call.statusMessage, trailers)
+      this.headerWriter.status(call.id, httpStatus, code, call.statusMessage, trailers)
     }
 
     this.connection.countResponse()
@@ -214,16 +226,17 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.connection.scheduleFlush()
   }
 
+  /** Notes that the call's handler may send again. It is told during the next flush, by `notifyWritableCalls`. */
   becameWritable(call: AnyCall): void {
-    this.writableStreams.push(call)
+    this.writableCalls.push(call)
     this.connection.scheduleFlush()
   }
 
   /** Calls the handlers that may send again. It must not run inside a handler. */
   notifyWritableCalls(): void {
     // A handler that sends may add its stream to the list again.
-    while (this.writableStreams.length > 0) {
-      const calls = this.writableStreams.splice(0)
+    while (this.writableCalls.length > 0) {
+      const calls = this.writableCalls.splice(0)
       for (const call of calls) call.notifyWritable()
     }
   }
@@ -236,8 +249,9 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     return this.pressure.isBacklogged(call)
   }
 
+  /** A stream's handler has consumed buffered bytes, so the client may send more. */
   bytesConsumed(call: StreamCall): void {
-    this.pressure.recount(call)
+    this.pressure.recountReceiveBuffer(call)
     this.connection.replenishWindow(call)
     this.connection.scheduleFlush()
   }
@@ -248,12 +262,15 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
     this.abort(call, code, message)
   }
 
-  /** Aborts a stream and drops its queued messages. If a message has been partly sent, no status can follow. */
+  /**
+   * Aborts a stream, drops its queued messages, and tells its handler. The client normally gets the status. If it has
+   * received only part of a message, no status can follow, and the stream is reset instead.
+   */
   abort(call: StreamCall, code: number, message: string): void {
     if (call.isOver) return
 
-    // `queuedAt` is the number of bytes of the first queued message that have been written.
-    const isBetweenMessages = call.queuedAt === 0
+    // `queuedOffset` is the number of bytes of the first queued message that have been written.
+    const isBetweenMessages = call.queuedOffset === 0
     if (isBetweenMessages) {
       this.connection.sender.abandon(call)
       call.isAnswered = true
@@ -271,6 +288,7 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
   /** Ends a call whose response has begun. Only RST_STREAM can tell the client that the rest is missing. */
   resetCall(call: AnyCall, code: number): void {
     this.connection.sendRstStream(call.id, ErrorCode.cancel)
+    // Ignore what the client has already sent, and keep `close` from sending a second RST_STREAM.
     if (!call.remoteClosed) this.connection.rememberClosed(call.id)
     call.remoteClosed = true
     this.close(call, code)
@@ -284,15 +302,17 @@ export class OpenCalls implements Answering, PageRequestOwner, StreamCallOwner {
       if (call.expiresAt !== undefined && call.expiresAt <= now) this.expire(call)
   }
 
+  /** Ends an overdue call with DEADLINE_EXCEEDED. A unary call whose response is partly sent can only be reset. */
   private expire(call: AnyCall): void {
     const message = 'context deadline exceeded'
     if (call.isStreaming) this.abort(call, Code.deadlineExceeded, message)
     else if (call.isAnswered) this.resetCall(call, Code.deadlineExceeded)
-    else this.refuseCall(call, Code.deadlineExceeded, message, undefined)
+    else this.failCall(call, Code.deadlineExceeded, message, undefined)
   }
 
   /** Removes a call from the connection, and counts it under the gRPC status `code`. */
   close(call: AnyCall, code: number): void {
+    // Drop whatever the call still has queued.
     this.connection.sender.abandon(call)
     if (call.isOver) return
 

@@ -7,25 +7,27 @@ const periodLength: Milliseconds = 500
 /** An overload is over after this time without a refusal. */
 const cooldown: Milliseconds = 2000
 /**
- * An overload begins if both of these shares are reached in one period. The first is the share of calls that end
- * unserved: canceled, past their deadline, or rejected for lack of resources. The second is the share of the time that
- * is spent on reading from clients.
+ * The first condition for an overload: at least this share of a period's calls end "unserved", that is, canceled, past
+ * their deadline, or rejected for lack of resources.
  */
 const unservedShare = 0.2
+/** The second condition: at least this share of the period is spent on reading from clients. */
 const readingShare = 0.2
 /** A call is accepted if it is expected to take at most this share of its timeout. */
 const timeoutShare = 0.5
-/** The longest timeout that is assumed for any call. It is also the initial value of `impliedTimeout`. */
+/** A longer timeout is treated as if it had this length. */
 const timeoutMax: Milliseconds = 7000
 /** This many calls may be open even if throughput was low, so that the server finds out when it can serve more. */
-const openMin = 256
+const allowedOpenMin = 256
 
 /**
  * Decides which calls to refuse from their headers alone, because the thread has no time for them.
  *
- * Receiving a small request and rejecting it in its handler costs a third as much as serving it. If clients retry, that
- * can take all the time there is. A long queue alone proves nothing, because a burst also causes one. Refusals
- * therefore begin only once calls end unserved while reading keeps the thread busy.
+ * Receiving a small request and rejecting it in its handler still costs a third as much as serving it. If the rejected
+ * clients retry, rejecting can take up all of the server's time. Refusing a call from its headers is much cheaper.
+ *
+ * A long queue alone does not show an overload, because a harmless burst also causes one. An overload therefore begins
+ * only once calls end unserved while reading keeps the thread busy.
  *
  * During an overload, only as many calls may be open as the server can serve within half of their timeout. A server has
  * one instance, which `OpenCalls` asks about each new call. Only the calls of routes with an `overloadRefusal` count.
@@ -33,70 +35,78 @@ const openMin = 256
 export class Overload {
   private readonly reading: Pick<ReadingTime, 'total' | 'isBehind'>
   /** The number of open calls. */
-  private open = 0
+  private openCalls = 0
   /** The server is overloaded until this time. */
-  private activeUntil: Milliseconds = -Infinity
+  private overloadedUntil: Milliseconds = -Infinity
   /** A moving average of the throughput. */
   private servedPerMs = 0
-  /** How long clients wait for a call without a deadline. */
+  /** The timeout that is assumed for calls without a deadline. `endPeriod` estimates it from canceled calls. */
   private impliedTimeout: Milliseconds = timeoutMax
   /** The first period begins at minus infinity, so the first call ends it. */
-  private current: Period = newPeriod(-Infinity, 0)
+  private period: Period = newPeriod(-Infinity, 0)
 
   constructor(reading: Pick<ReadingTime, 'total' | 'isBehind'>) {
     this.reading = reading
   }
 
-  /** Whether to refuse a call that arrives now. */
+  /**
+   * Decides whether to refuse a call that arrives now with this timeout. Each refusal prolongs the overload. There is
+   * no timer, so this method also ends the current period when that is due.
+   */
   refuses(timeout: Milliseconds | undefined, now: Milliseconds): boolean {
-    if (now - this.current.began >= periodLength) this.endPeriod(now)
-    if (now >= this.activeUntil) return false
+    if (now - this.period.began >= periodLength) this.endPeriod(now)
+    if (now >= this.overloadedUntil) return false
 
-    // `isBehind` means that requests are piling up in the sockets. All calls are then refused: their time in the socket
-    // cannot be measured, and their clients may have given up long ago.
+    // The server can finish about `servedPerMs * allowedDuration` calls in time, so only that many may be open.
     const allowedDuration = timeoutShare * Math.min(timeout ?? this.impliedTimeout, timeoutMax)
-    const openMax = this.reading.isBehind ? 0 : Math.max(openMin, this.servedPerMs * allowedDuration)
-    if (this.open < openMax) return false
 
-    this.activeUntil = now + cooldown
+    // If reading `isBehind`, requests are piling up in the sockets, and all calls are refused. The time that they have
+    // spent in a socket cannot be measured, and their clients may have given up long ago.
+    const openMax = this.reading.isBehind ? 0 : Math.max(allowedOpenMin, this.servedPerMs * allowedDuration)
+    if (this.openCalls < openMax) return false
+
+    this.overloadedUntil = now + cooldown
     return true
   }
 
   opened(): void {
-    this.open++
+    this.openCalls++
   }
 
   /** Called when a call ends for which `opened` was called. `code` is its gRPC status. */
   ended(code: number, hasDeadline: boolean, duration: Milliseconds): void {
-    const { current } = this
-    this.open--
+    const { period } = this
+    this.openCalls--
 
     const isUnserved = code === Code.cancelled || code === Code.deadlineExceeded || code === Code.resourceExhausted
-    if (isUnserved) current.unserved++
-    else current.served++
+    if (isUnserved) period.unserved++
+    else period.served++
 
     // A client that cancels a call without a deadline shows how long it is willing to wait.
-    if (code !== Code.cancelled || hasDeadline) return
-    current.cancelled++
-    current.cancelledAfter += duration
+    if (code === Code.cancelled && !hasDeadline) {
+      period.cancelled++
+      period.cancelledAfter += duration
+    }
   }
 
   /** Updates the throughput, and begins or prolongs an overload if the period that has just ended shows one. */
   private endPeriod(now: Milliseconds): void {
-    const { began, readingBefore, served, unserved, cancelled, cancelledAfter } = this.current
+    const { began, readingBefore, served, unserved, cancelled, cancelledAfter } = this.period
     const length = now - began
-    this.current = newPeriod(now, this.reading.total)
+    this.period = newPeriod(now, this.reading.total)
     this.servedPerMs = (this.servedPerMs + served / length) / 2
 
     const unservedMin = Math.max(1, unservedShare * (served + unserved))
     const isBusy = this.reading.total - readingBefore >= readingShare * length
     if (!isBusy || unserved < unservedMin) return
 
-    // A new overload starts from `timeoutMax`. If many clients have canceled their calls, their average waiting time
-    // serves as the timeout of calls without a deadline.
-    if (now >= this.activeUntil) this.impliedTimeout = timeoutMax
+    // The estimate from an earlier overload does not apply to a new one.
+    const isNewOverload = now >= this.overloadedUntil
+    if (isNewOverload) this.impliedTimeout = timeoutMax
+
+    // If enough clients have canceled calls without a deadline, their average waiting time is the new estimate.
     if (cancelled >= unservedMin) this.impliedTimeout = cancelledAfter / cancelled
-    this.activeUntil = now + cooldown
+    this.overloadedUntil = now + cooldown
   }
 }
 
@@ -107,8 +117,9 @@ interface Period {
   readonly readingBefore: Milliseconds
   served: number
   unserved: number
-  /** The unserved calls that were canceled without a deadline, and the sum of their durations. */
+  /** How many of the unserved calls had no deadline and were canceled by their clients. */
   cancelled: number
+  /** The sum of the durations of those canceled calls. */
   cancelledAfter: Milliseconds
 }
 

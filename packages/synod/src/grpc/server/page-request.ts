@@ -40,7 +40,7 @@ export interface Pages {
   answer(request: PageRequest): void
 }
 
-/** What a request needs from its connection. */
+/** What a request needs from its connection: to send a response whole (`answerPage`), or in parts. */
 export interface PageRequestOwner {
   answerPage(call: Call, status: number, headers: Readonly<Record<string, string>>, body: Uint8Array): void
   beginPage(call: Call, status: number, headers: Readonly<Record<string, string>>): void
@@ -99,7 +99,7 @@ export class ReceivedPageRequest implements PageRequest {
     // The response can no longer be sent, so the caller gets a writer that does nothing.
     if (this.isOver) return { write: () => false, end: () => {} }
 
-    call.parts = { isWaiting: false, writable }
+    call.streamedPage = { isWaiting: false, writable }
     owner.beginPage(call, status, headers)
     return {
       write: (bytes) => {
@@ -108,7 +108,8 @@ export class ReceivedPageRequest implements PageRequest {
         owner.writePart(call, bytes)
         // Writing can end the call, if its client has left too much unread.
         const mustWait = call.isOver || owner.isBacklogged(call)
-        if (call.parts !== undefined) call.parts.isWaiting = mustWait
+        // If `isWaiting` is set, the call invokes `writable` once its queued bytes have been sent.
+        if (call.streamedPage !== undefined) call.streamedPage.isWaiting = mustWait
         return !mustWait
       },
       end: () => {

@@ -9,8 +9,8 @@ const sliceMs: Milliseconds = 100
  * Node.js reads up to 2 MiB from each socket in one tick. Under overload, each tick would handle all that arrived
  * during the previous one. The ticks would grow to seconds, and timers and other sockets would starve.
  *
- * Reading time is therefore divided into slices. Each connection adds its time to `total`. Once the slice is over, it
- * pauses its socket and calls `awaitSlice`.
+ * Reading time is therefore divided into slices. After each read, a connection adds the time that it took to `total`.
+ * If the slice is then over, the connection pauses its socket, and calls `onNextSlice` to be resumed after this tick.
  */
 export class ReadingTime {
   /** The time spent on reading since the server started. */
@@ -28,18 +28,23 @@ export class ReadingTime {
 
   /** Whether the last tick spent a whole slice on reading, so that input is piling up unseen in the sockets. */
   get isBehind(): boolean {
-    // One slice is not enough, because it may have begun many ticks earlier. A second in a row was spent in one tick.
+    // One finished slice proves nothing, because it may have been used up slowly, over many ticks. But if the next tick
+    // finishes a slice too, that second slice was used up within a single tick.
     return this.slicesInRow >= 2
   }
 
   /** Calls `resume` when the next slice begins, at the end of this tick. */
-  awaitSlice(resume: () => void): void {
+  onNextSlice(resume: () => void): void {
+    // `endTick` is already scheduled if another connection is waiting, or if its last run has scheduled it again.
     const isEndOfTickScheduled = this.waiting.length > 0 || this.slicesInRow > 0
     if (!isEndOfTickScheduled) setImmediate(() => this.endTick())
     this.waiting.push(resume)
   }
 
-  /** Begins a new slice if connections are waiting. It runs after every tick, until one passes in which none paused. */
+  /**
+   * Begins a new slice, and resumes the paused connections. It then schedules itself for the next tick, to see whether
+   * that tick uses up a slice too. A tick in which no connection has paused ends the series.
+   */
   private endTick(): void {
     if (this.waiting.length === 0) {
       this.slicesInRow = 0

@@ -1,15 +1,16 @@
 import type { Socket } from 'node:net'
-import { ErrorCode, FrameType, preface } from '../http2/frames.ts'
+import { writeGoaway, writeSettings } from '../http2/control-frames.ts'
+import { ErrorCode, preface } from '../http2/frames.ts'
 import { tooManyClientsAnswer } from '../http2/non-http2-peer.ts'
 import { Output } from '../http2/output.ts'
 
-/** How many refused clients can be sent a reason at the same time. Each needs a file descriptor, and few are left. */
+/**
+ * How many refused clients can be sent a reason at the same time. Each takes a file descriptor meanwhile, and a server
+ * at its connection limit has few to spare.
+ */
 const refusalsMax = 16
 /** How long a refused client may take to send its first bytes and read the response. */
 const closeTimeoutMs = 1000
-
-/** A GOAWAY's payload starts with the last stream ID and an error code, of four bytes each. The reason follows. */
-const goawayHeadLength = 8
 
 const reason = 'the server has reached its connection limit: try another member, or try again later'
 
@@ -36,10 +37,10 @@ export class Refusals {
       this.sockets.delete(socket)
     })
 
-    socket.once('data', (first: Buffer) => {
+    socket.once('data', (firstBytes: Buffer) => {
       // An HTTP/2 client starts with a fixed preface, of which only a part may have arrived.
-      const compared = Math.min(first.length, preface.length)
-      const isHttp2 = first.subarray(0, compared).equals(preface.subarray(0, compared))
+      const comparedLength = Math.min(firstBytes.length, preface.length)
+      const isHttp2 = firstBytes.subarray(0, comparedLength).equals(preface.subarray(0, comparedLength))
       if (isHttp2) sendGoaway(socket)
       else socket.write(tooManyClientsAnswer)
       socket.end()
@@ -61,16 +62,11 @@ export class Refusals {
 /** Sends a GOAWAY that says no stream was processed, so the client may retry any call on another server. */
 function sendGoaway(socket: Socket): void {
   const output = new Output(socket)
-  const debug = Buffer.from(reason)
 
-  // A server's first frame must be SETTINGS. This one is empty.
-  const noFlags = 0
-  const connectionStreamId = 0
-  output.frame(FrameType.settings, noFlags, connectionStreamId, 0)
+  // A server's first frame must be SETTINGS, even if it is empty.
+  writeSettings(output, [])
 
-  output.frame(FrameType.goaway, noFlags, connectionStreamId, goawayHeadLength + debug.length)
-  output.uint32(0) // The last stream that was processed.
-  output.uint32(ErrorCode.enhanceYourCalm)
-  output.bytes(debug, 0, debug.length)
+  const lastProcessedStreamId = 0
+  writeGoaway(output, lastProcessedStreamId, ErrorCode.enhanceYourCalm, reason)
   output.flush()
 }

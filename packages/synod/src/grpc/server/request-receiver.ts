@@ -15,9 +15,15 @@ const noBytes = Buffer.alloc(0)
 /**
  * Assembles the requests of one connection from their frames, checks them, and passes them to their handlers.
  *
- * `ServerConnection` calls `open` for a stream's headers, and then `data` and `trailers`. A stream's messages go to its
- * handler as they arrive. A unary call or a plain HTTP request (a "page") runs once it is complete, or is deferred
- * while its client has too many unread responses.
+ * `ServerConnection` calls `openCall` for the headers of a new HTTP/2 stream, and then `data` and `trailers`. The
+ * parsed headers (`head`) put the request into one of four kinds:
+ *
+ * - A streaming call. Its messages go to its handler as they arrive.
+ * - A unary call. It runs once its message is complete.
+ * - A plain HTTP request, called a "page". It has no `route`, and runs once its body is complete.
+ * - A request that must be refused. It has a `refusal` instead of a `route`, and its body is discarded.
+ *
+ * A complete unary call or page is deferred while its client has too many unread responses.
  */
 export class RequestReceiver {
   private readonly connection: CallConnection
@@ -33,7 +39,7 @@ export class RequestReceiver {
   }
 
   /** Creates the call for a new stream. `endStream` means that the request consists of these headers alone. */
-  open(streamId: number, head: RequestHead, endStream: boolean): void {
+  openCall(streamId: number, head: RequestHead, endStream: boolean): void {
     const { connection, calls } = this
     const { streams, sender, lastReceivedAt } = connection
     const { route, refusal } = head
@@ -51,7 +57,7 @@ export class RequestReceiver {
       return
     }
 
-    // A stream that was not admitted also becomes a `Call`, only to be failed below.
+    // Everything else becomes a `Call`. That includes a streaming call that was not admitted, which is failed below.
     const call = new Call(streamId, sender.initialStreamWindow, head, lastReceivedAt, calls)
     call.remoteClosed = endStream
     streams.set(streamId, call)
@@ -61,7 +67,8 @@ export class RequestReceiver {
       call.fail(Code.resourceExhausted, `too many open calls: this connection has ${streams.size - 1}`)
     } else if (refusal !== undefined) {
       if (refusal.limit !== undefined) connection.countLimitHit(refusal.limit)
-      // HTTP status 200 means a gRPC error, which is sent at once. A plain HTTP error waits for the whole request.
+      // A refusal with HTTP status 200 is a gRPC error, which is sent at once. Any other is a plain HTTP error, which
+      // `finishRequest` sends when the whole request has arrived.
       if (refusal.httpStatus === 200) call.fail(refusal.code, refusal.message)
     }
 
@@ -76,6 +83,7 @@ export class RequestReceiver {
     }
 
     call.remoteClosed = true
+    // For a streaming call, passing no bytes lets it notice that the client has finished sending.
     if (call.isStreaming) this.receiveStreamData(call, noBytes, 0, 0)
     else if (!call.isAnswered) this.finishRequest(call)
   }
@@ -90,30 +98,38 @@ export class RequestReceiver {
 
     call.dataLength += to - from
 
-    // Without a route, the request is a page or will be refused.
-    if (call.head.route === undefined) {
-      if (call.head.refusal === undefined) this.receivePageData(call, bytes, from, to)
-      if (endStream && !call.isAnswered) this.finishRequest(call)
+    if (call.head.route !== undefined) {
+      this.receiveUnaryData(call, bytes, from, to, endStream)
       return
     }
 
+    // Without a route, the request is a page or will be refused. Only a page's body is kept.
+    if (call.head.refusal === undefined) this.receivePageData(call, bytes, from, to)
+    if (endStream && !call.isAnswered) this.finishRequest(call)
+  }
+
+  private receiveUnaryData(call: Call, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     // A request that arrives in a single frame is handled in place, without a copy.
     if (endStream && call.body === undefined && to - from >= messagePrefixLength) {
       this.acceptMessage(call, bytes, from, to)
       return
     }
 
-    // Otherwise buffer the bytes, and check the message's prefix once it is there. If `collect` or `checkPrefix`
-    // returns false, it has already failed the call.
-    if (to > from) {
-      if (!this.pressure.collect(call, bytes, from, to)) return
-      const announced = call.announcedLength
-      if (announced !== undefined) {
-        if (!this.checkPrefix(call, announced, call.bodyLength)) return
-        this.pressure.paceRequest(call, announced)
-      }
-    }
+    if (to > from && !this.bufferUnaryData(call, bytes, from, to)) return
     if (endStream) this.finishRequest(call)
+  }
+
+  /** Buffers a part of a unary request. Returns false if that has failed the call, for a limit or for a bad prefix. */
+  private bufferUnaryData(call: Call, bytes: Buffer, from: number, to: number): boolean {
+    if (!this.pressure.collect(call, bytes, from, to)) return false
+
+    // The message's length is known as soon as its prefix has arrived, so it can be checked before the rest is sent.
+    const { announcedLength } = call
+    if (announcedLength === undefined) return true
+    if (!this.checkPrefix(call, announcedLength, call.bodyLength)) return false
+
+    this.pressure.paceRequest(call, announcedLength)
+    return true
   }
 
   private receivePageData(call: Call, bytes: Buffer, from: number, to: number): void {
@@ -124,11 +140,12 @@ export class RequestReceiver {
     if (call.bodyLength > bodyBytesMax) {
       this.connection.countLimitHit('message_size')
       const message = `the request is larger than max (${call.bodyLength} vs. ${bodyBytesMax} bytes)`
-      this.calls.refusePlainly(call, { httpStatus: 413, code: Code.resourceExhausted, message })
+      this.calls.sendHttpError(call, { httpStatus: 413, code: Code.resourceExhausted, message })
       return
     }
 
-    // A body of unknown length is assumed to be as large as allowed, once it has used half of its window.
+    // A large body must reserve its memory, for which its length is needed. Without `content-length`, a body counts as
+    // small until it has used half of its flow control window, and from then on as the largest that is allowed.
     const assumedLength = call.arrived >= call.receiveWindow / 2 ? bodyBytesMax : 0
     const expectedLength = call.head.contentLength ?? assumedLength
     this.pressure.paceRequest(call, Math.min(expectedLength, bodyBytesMax))
@@ -136,7 +153,7 @@ export class RequestReceiver {
 
   private receiveStreamData(call: StreamCall, bytes: Buffer, from: number, to: number): void {
     call.arrive(bytes, from, to)
-    this.pressure.recount(call)
+    this.pressure.recountReceiveBuffer(call)
     if (!call.isOver) this.pressure.endIfOverPartialLimit(call)
   }
 
@@ -147,7 +164,7 @@ export class RequestReceiver {
     if (contentLength !== undefined && contentLength !== call.dataLength) {
       this.connection.failStream(call, ErrorCode.protocolError)
     } else if (refusal !== undefined) {
-      this.calls.refusePlainly(call, refusal)
+      this.calls.sendHttpError(call, refusal)
     } else if (call.head.isPage) {
       if (this.pressure.hasCapacity) this.runPage(call)
       else this.pressure.defer(call)
@@ -162,19 +179,21 @@ export class RequestReceiver {
 
   /** Checks that a complete body is exactly one message, and runs it. The body is at least as long as a prefix. */
   private acceptMessage(call: Call, bytes: Buffer, from: number, to: number): void {
+    // A request in a single frame has not passed through `finishRequest`, so this check is needed here too.
     const { contentLength } = call.head
     if (contentLength !== undefined && contentLength !== call.dataLength) {
       this.connection.failStream(call, ErrorCode.protocolError)
       return
     }
 
+    // The prefix is one byte that says whether the message is compressed, and four bytes with the message's length.
     const start = from + messagePrefixLength
-    const announced = messagePrefixLength + bytes.readUInt32BE(from + 1)
-    if (!this.checkPrefix(call, announced, to - from, bytes[from])) return
-    if (from + announced > to) {
+    const announcedLength = messagePrefixLength + bytes.readUInt32BE(from + 1)
+    if (!this.checkPrefix(call, announcedLength, to - from, bytes[from])) return
+    if (from + announcedLength > to) {
       call.fail(
         Code.internal,
-        `unexpected EOF: the request ends after ${to - start} of ${announced - messagePrefixLength} bytes`,
+        `unexpected EOF: the request ends after ${to - start} of ${announcedLength - messagePrefixLength} bytes`,
       )
       return
     }
@@ -183,11 +202,22 @@ export class RequestReceiver {
   }
 
   /**
-   * Returns true if the message is acceptable so far. Otherwise it fails the call. `announced` is the length according
-   * to the prefix, `arrived` is the length received, and `compressed` is the prefix's first byte.
+   * Returns true if the message is acceptable so far. Otherwise it fails the call. Both lengths include the prefix.
+   * `compressed` is the prefix's first byte, which by default comes from the buffered body.
    */
-  private checkPrefix(call: Call, announced: number, arrived: number, compressed = call.body?.[0]): boolean {
-    const fault = faultOfUnary(call.head, this.shared.limits.messageBytesMax, announced, arrived, compressed)
+  private checkPrefix(
+    call: Call,
+    announcedLength: number,
+    arrivedLength: number,
+    compressed = call.body?.[0],
+  ): boolean {
+    const fault = faultOfUnary(
+      call.head,
+      this.shared.limits.messageBytesMax,
+      announcedLength,
+      arrivedLength,
+      compressed,
+    )
     if (fault === undefined) return true
     if (fault.code === Code.resourceExhausted) this.connection.countLimitHit('message_size')
     call.fail(fault.code, fault.message, fault.trailers)
@@ -208,7 +238,7 @@ export class RequestReceiver {
 
   /** Runs deferred requests for as long as the client has read enough responses. */
   runDeferred(): void {
-    for (let call = this.pressure.resume(); call !== undefined; call = this.pressure.resume()) {
+    for (let call = this.pressure.takeDeferred(); call !== undefined; call = this.pressure.takeDeferred()) {
       if (call.head.isPage) this.runPage(call)
       else if (call.body !== undefined) this.run(call, viewOf(call.body, messagePrefixLength, call.bodyLength))
     }
@@ -219,11 +249,11 @@ export class RequestReceiver {
     if (route?.unary === undefined) throw new Error(`a unary call of ${call.path}, which is not there`)
 
     counts.messagesReceived++
-    call.isTaken = true
+    call.hasReachedHandler = true
     try {
       route.unary(call, message)
     } catch (error) {
-      this.calls.failed(call, error)
+      this.calls.handlerThrew(call, error)
     }
   }
 
@@ -231,7 +261,7 @@ export class RequestReceiver {
     try {
       this.shared.pages?.answer(new ReceivedPageRequest(call, this.calls))
     } catch (error) {
-      this.calls.failed(call, error)
+      this.calls.handlerThrew(call, error)
     }
   }
 }

@@ -6,6 +6,9 @@ import { Code, decodeTimeout } from '../status.ts'
 /*
  * Turns the header list of a new HTTP/2 stream into a `RequestHead`: it validates the fields, finds the route, and
  * decides whether the request must be refused. `ServerConnection` calls `HeadReader` once for each distinct list.
+ *
+ * A request is either a gRPC call or a plain HTTP request, which is called a "page". HPACK is HTTP/2's header
+ * compression. It keeps a table of recent fields, and yields the same `Field` object whenever one of them is repeated.
  */
 
 /** Why a request is refused. */
@@ -27,7 +30,7 @@ export interface RequestHead {
   /** The memory that is charged to a call with these headers while it is open. */
   readonly callBytes: number
   readonly timeoutMs: number | undefined
-  /** `grpc-encoding`. */
+  /** The compression of the request's messages, from `grpc-encoding`. */
   readonly encoding: string
   /** The length of the whole body, if it was announced. */
   readonly contentLength: number | undefined
@@ -36,6 +39,7 @@ export interface RequestHead {
   readonly route: Route | undefined
   /** Whether the request goes to `Pages` because it is not a gRPC call. */
   readonly isPage: boolean
+  /** The counters of the method that is called. */
   readonly counts: MethodCounts
 }
 
@@ -49,7 +53,7 @@ export type Head = RequestHead | { readonly kind: 'trailers' } | { readonly kind
 const bytesPerCall = 4096
 /** HPACK's estimate of the bytes that a field needs besides its name and value (RFC 7541 §4.1). */
 const fieldOverhead = 32
-/** A valid `grpc-timeout` has at most nine characters, so it is always within this length. */
+/** A timeout of up to this length takes no memory worth counting. A valid one has at most nine characters. */
 const shortTimeoutLengthMax = 10
 /** The names of pseudo-headers, such as `:path`, start with a colon. */
 const colon = 0x3a
@@ -73,30 +77,40 @@ interface KnownFields {
 type FindDestination = (path: string, isCall: boolean) => Destination
 
 /**
- * Parses one connection's header lists. Go clients send the remaining time with each request, so no two lists are
- * equal, but all other fields are the same objects from HPACK's table. In that case, only the timeout is parsed.
+ * Parses one connection's header lists, with a shortcut for Go clients. They put the remaining time into each request's
+ * `grpc-timeout`, so no two of their lists are equal, although all other fields are. For a list that differs from the
+ * previous one only in that field, only the timeout is parsed.
  */
 export class HeadReader {
   private readonly listBytesMax: number
-  private readonly find: FindDestination
-  /** The last list that had a timeout and was not refused. */
+  private readonly findDestination: FindDestination
+  /** The last head that had a timeout and was not refused. */
   private last: RequestHead | undefined
 
-  constructor(listBytesMax: number, find: FindDestination) {
+  constructor(listBytesMax: number, findDestination: FindDestination) {
     this.listBytesMax = listBytesMax
-    this.find = find
+    this.findDestination = findDestination
   }
 
   read(list: HeaderList<unknown>): Head {
-    // The fast path: reuse the last head if only the timeout differs, and the new one is valid.
-    const { last } = this
-    const timeout = last === undefined || list.tooLarge ? undefined : timeoutIfOtherwiseEqual(list.fields, last.fields)
-    const timeoutMs = timeout === undefined ? undefined : decodeTimeout(timeout)
-    if (last !== undefined && timeoutMs !== undefined) return withTimeout(last, list.fields, timeoutMs)
+    const reused = this.reuseLastHead(list)
+    if (reused !== undefined) return reused
 
-    const head = readHead(list, this.listBytesMax, this.find)
+    const head = readHead(list, this.listBytesMax, this.findDestination)
     if (head.kind === 'request' && head.timeoutMs !== undefined && head.refusal === undefined) this.last = head
     return head
+  }
+
+  /** Returns the last head with the list's timeout. Returns undefined if more differs, or if the timeout is invalid. */
+  private reuseLastHead(list: HeaderList<unknown>): RequestHead | undefined {
+    const { last } = this
+    if (last === undefined || list.tooLarge) return undefined
+
+    const timeout = timeoutIfOtherwiseEqual(list.fields, last.fields)
+    if (timeout === undefined) return undefined
+
+    const timeoutMs = decodeTimeout(timeout)
+    return timeoutMs === undefined ? undefined : withTimeout(last, list.fields, timeoutMs)
   }
 }
 
@@ -107,22 +121,23 @@ function withTimeout(head: RequestHead, fields: readonly Field[], timeoutMs: num
 }
 
 /**
- * Returns the value of `grpc-timeout` if all other fields are the same objects as `before`, and otherwise undefined.
+ * Returns the value of `grpc-timeout` if all other fields are the same objects as `earlierFields`, and otherwise
+ * undefined.
  */
-function timeoutIfOtherwiseEqual(fields: readonly Field[], before: readonly Field[]): string | undefined {
-  if (fields.length !== before.length) return undefined
+function timeoutIfOtherwiseEqual(fields: readonly Field[], earlierFields: readonly Field[]): string | undefined {
+  if (fields.length !== earlierFields.length) return undefined
   let timeout: string | undefined
   for (let i = 0; i < fields.length; i++) {
     const field = fields[i]
-    const isTimeout = field?.name === 'grpc-timeout' && before[i]?.name === field.name
+    const isTimeout = field?.name === 'grpc-timeout' && earlierFields[i]?.name === field.name
     if (isTimeout) timeout = field.value
-    else if (field !== before[i]) return undefined
+    else if (field !== earlierFields[i]) return undefined
   }
   return timeout
 }
 
-/** Returns undefined if the fields are malformed, and 'trailers' if there is no pseudo-header among them. */
-function readKnownFields(fields: readonly Field[]): KnownFields | 'trailers' | undefined {
+/** Collects the fields that the server interprets. A list without any pseudo-header is trailers, and not a request. */
+function readKnownFields(fields: readonly Field[]): KnownFields | 'trailers' | 'malformed' {
   const known: KnownFields = {
     method: undefined,
     scheme: undefined,
@@ -140,20 +155,20 @@ function readKnownFields(fields: readonly Field[]): KnownFields | 'trailers' | u
     if (field === undefined) break
 
     if (field.name.charCodeAt(0) === colon) {
-      // Pseudo-headers must come before all other fields.
-      if (i !== pseudoHeaders || !readPseudo(known, field)) return undefined
+      const followsRegularField = i !== pseudoHeaders
+      if (followsRegularField || !recordPseudoHeader(known, field)) return 'malformed'
       pseudoHeaders++
-    } else if (!readField(known, field)) {
-      return undefined
+    } else if (!recordRegularField(known, field)) {
+      return 'malformed'
     }
   }
   return pseudoHeaders === 0 ? 'trailers' : known
 }
 
-function readHead(list: HeaderList<unknown>, listBytesMax: number, find: FindDestination): Head {
+function readHead(list: HeaderList<unknown>, listBytesMax: number, findDestination: FindDestination): Head {
   const { fields } = list
   const known = readKnownFields(fields)
-  if (known === undefined) return malformed
+  if (known === 'malformed') return malformed
   if (known === 'trailers') return trailers
 
   const contentLength = known.contentLength === undefined ? undefined : Number(known.contentLength)
@@ -165,7 +180,7 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, find: FindDes
   if (!hasRequiredFields && !list.tooLarge) return malformed
 
   const isCall = known.method === 'POST' && /^application\/grpc($|[+;])/i.test(known.contentType ?? '')
-  const destination = find(path, isCall)
+  const destination = findDestination(path, isCall)
   const { isPage, counts } = destination
   const timeoutMs = known.timeout === undefined || isPage ? undefined : decodeTimeout(known.timeout)
 
@@ -192,7 +207,8 @@ function readHead(list: HeaderList<unknown>, listBytesMax: number, find: FindDes
 }
 
 /**
- * The memory charged for a field. A short timeout value is not charged, so that `withTimeout` can keep `callBytes`.
+ * The memory charged for a field. The value of a short timeout is left out, so that two lists that differ only in their
+ * timeouts are charged the same. `withTimeout` relies on that when it copies `callBytes`.
  */
 function bytesOf({ name, value }: Field): number {
   const isShortTimeout = name === 'grpc-timeout' && value.length <= shortTimeoutLengthMax
@@ -236,7 +252,7 @@ function findRefusal(
 }
 
 /** Records a pseudo-header. Returns false if it is repeated, or is not one that a request may have (RFC 9113 §8.3). */
-function readPseudo(known: KnownFields, { name, value }: Field): boolean {
+function recordPseudoHeader(known: KnownFields, { name, value }: Field): boolean {
   const key = name.slice(1)
   if (key !== 'method' && key !== 'scheme' && key !== 'path' && key !== 'authority') return false
   if (known[key] !== undefined) return false
@@ -245,7 +261,7 @@ function readPseudo(known: KnownFields, { name, value }: Field): boolean {
 }
 
 /** Records a regular field if the server interprets it. Returns false if HTTP/2 forbids the field (RFC 9113 §8.2). */
-function readField(known: KnownFields, { name, value }: Field): boolean {
+function recordRegularField(known: KnownFields, { name, value }: Field): boolean {
   switch (name) {
     case 'content-type':
       known.contentType = value
@@ -259,6 +275,7 @@ function readField(known: KnownFields, { name, value }: Field): boolean {
     case 'content-length':
       known.contentLength = value
       return /^\d+$/.test(value)
+    // The remaining cases concern an HTTP/1.1 connection. HTTP/2 forbids them, except for `te: trailers`.
     case 'te':
       return value === 'trailers'
     case 'connection':

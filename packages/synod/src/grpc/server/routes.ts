@@ -38,8 +38,9 @@ export interface StreamRoute {
 /** The handler for one method's path. */
 export type Route = UnaryRoute | StreamRoute
 
-/** The handler for a path, or the reason why there is none. */
+/** Where a request goes: to a route, to the handler of plain HTTP requests ("pages"), or nowhere. */
 export interface Destination {
+  /** Undefined for a page, and for an unknown path. */
   readonly route: Route | undefined
   /** The error message for a path that has no route. */
   readonly unknown: string | undefined
@@ -48,13 +49,17 @@ export interface Destination {
   readonly counts: MethodCounts
 }
 
-/** A server's routes. Paths must match exactly (CVE-2026-33186). */
+/**
+ * A server's routes. A path must match exactly and is never normalized, so that a second spelling of a method's path
+ * cannot get past a check that goes by the path (CVE-2026-33186).
+ */
 export class Routes {
   private readonly destinations = new Map<string, Destination>()
   /** The names of the services that have a route, as `package.Service`. */
   private readonly services = new Set<string>()
+  /** One set of counters, with an empty path, for the calls to all unknown paths. */
   private readonly unknownMethods = new MethodCounts('', 'unary')
-  /** The destination for requests that are not gRPC calls. They do not appear in the gRPC counters. */
+  /** The destination for requests that are not gRPC calls. Its counters are never reported: `counts` omits them. */
   private readonly pages: Destination | undefined
 
   /** `hasPages` says whether the server handles requests that are not gRPC calls. */

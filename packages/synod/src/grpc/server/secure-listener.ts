@@ -26,8 +26,8 @@ const plaintextErrorCodes: ReadonlySet<string> = new Set([
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
 ])
 /**
- * Anyone can cause failed handshakes at any rate. So each distinct warning is logged only once in a period, and at most
- * `warningsMax` of them are. The others are logged at the debug level.
+ * Anyone can cause failed handshakes at any rate, which must not flood the log. So a period has at most `warningsMax`
+ * warnings, and none of them twice. All other failures are logged at the debug level.
  */
 const periodMs = 60_000
 const warningsMax = 10
@@ -38,10 +38,13 @@ export class SecureListener {
   private readonly counts: Counts
   private readonly log: Logger
   /** Stops listening for renewed certificates. */
-  private readonly unwatch: () => void
-  /** The underlying TCP sockets of the handshakes in progress, by `keyOf`. */
+  private readonly stopWatchingRenewals: () => void
+  /**
+   * The TCP sockets whose handshake is in progress. Node.js reports a handshake's outcome with the TLS socket that
+   * wraps the TCP socket, so the map uses a key that the two have in common: see `connectionKeyOf`.
+   */
   private readonly handshakes = new Map<unknown, Socket>()
-  private readonly warned = new Set<string>()
+  private readonly warningsInPeriod = new Set<string>()
   private periodEnd = Number.NEGATIVE_INFINITY
 
   constructor(
@@ -58,7 +61,8 @@ export class SecureListener {
       noDelay: true,
       ...keepAlive,
       ...tls.options(),
-      // In order of preference. A proxy offers both, and may forward gRPC calls, which need h2. Pages work over either.
+      // The protocols in order of preference. HTTP/2 comes first, because a proxy offers both and may forward gRPC
+      // calls, which need HTTP/2. Plain HTTP requests work over either.
       ALPNProtocols: ['h2', 'http/1.1'],
       handshakeTimeout: handshakeTimeoutMs,
       requestCert: tls.requiresCertificate,
@@ -67,13 +71,13 @@ export class SecureListener {
 
     const setCertificates = (): void => setServerCertificates(this.server, tls.options(), tls.requiresCertificate)
     setCertificates()
-    this.unwatch = tls.onRenewed(setCertificates)
+    this.stopWatchingRenewals = tls.onRenewed(setCertificates)
 
     this.server.on('connection', (socket: Socket) => this.trackHandshake(socket))
     this.server.on('tlsClientError', (error, socket) => this.closeFailedHandshake(error, socket))
 
     this.server.on('secureConnection', (socket) => {
-      this.handshakes.delete(keyOf(socket))
+      this.handshakes.delete(connectionKeyOf(socket))
       const refusal = tls.requiresCertificate ? refusalOf(socket, tls) : undefined
       if (refusal === undefined) {
         onSecured(socket)
@@ -87,12 +91,12 @@ export class SecureListener {
 
   /** Aborts the handshakes in progress. */
   stop(): void {
-    this.unwatch()
+    this.stopWatchingRenewals()
     for (const socket of this.handshakes.values()) socket.destroy()
   }
 
   private trackHandshake(socket: Socket): void {
-    const key = keyOf(socket)
+    const key = connectionKeyOf(socket)
     this.handshakes.set(key, socket)
     socket.once('close', () => {
       if (this.handshakes.get(key) === socket) this.handshakes.delete(key)
@@ -101,7 +105,7 @@ export class SecureListener {
 
   private closeFailedHandshake(error: Error, socket: TLSSocket): void {
     const isPlaintext = this.reportFailure(error, socket)
-    const underlying = this.handshakes.get(keyOf(socket))
+    const underlying = this.handshakes.get(connectionKeyOf(socket))
     if (!isPlaintext || underlying === undefined) {
       // Node.js leaves the socket open after a handshake timeout.
       socket.destroy()
@@ -118,6 +122,7 @@ export class SecureListener {
     this.counts.handshakesFailed++
 
     const code = 'code' in error ? String(error.code) : ''
+    // `authorizationError` is a string with the reason if the client's certificate was rejected.
     const certificateError: unknown = socket.authorizationError
     const message = `refused a client: ${handshakeFailure(error, certificateError)}`
     const fields = { client: clientAddressOf(socket), failures: this.counts.handshakesFailed }
@@ -126,7 +131,7 @@ export class SecureListener {
     // A client that just disconnects deserves no warning, because that is what a load balancer's health check does.
     const hasHungUp = code === 'ECONNRESET' && typeof certificateError !== 'string'
     const warningKey = isPlaintext ? 'plaintext' : `${fields.client} ${message}`
-    if (hasHungUp || !this.mayWarn(warningKey)) {
+    if (hasHungUp || !this.takeWarningSlot(warningKey)) {
       this.log.debug(message, fields)
     } else if (isPlaintext) {
       this.log.warn('refused a plaintext connection on a TLS port: the client has to use https://', fields)
@@ -137,15 +142,15 @@ export class SecureListener {
   }
 
   /** Returns whether this warning may still be logged in the current period, and if so, counts it as logged. */
-  private mayWarn(warning: string): boolean {
+  private takeWarningSlot(warning: string): boolean {
     const now = performance.now()
     if (now >= this.periodEnd) {
       this.periodEnd = now + periodMs
-      this.warned.clear()
+      this.warningsInPeriod.clear()
     }
 
-    if (this.warned.has(warning) || this.warned.size >= warningsMax) return false
-    this.warned.add(warning)
+    if (this.warningsInPeriod.has(warning) || this.warningsInPeriod.size >= warningsMax) return false
+    this.warningsInPeriod.add(warning)
     return true
   }
 }
@@ -154,7 +159,7 @@ export class SecureListener {
  * Returns a key that is the same for a TLS socket and its underlying socket. Clients of a Unix domain socket have no
  * address, and only an undocumented field connects their two sockets.
  */
-function keyOf(socket: Socket): unknown {
+function connectionKeyOf(socket: Socket): unknown {
   return socket.remoteAddress === undefined ? (Reflect.get(socket, '_parent') ?? socket) : addressOf(socket)
 }
 

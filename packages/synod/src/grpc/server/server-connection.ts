@@ -19,26 +19,32 @@ import type { ServerContext } from './server-context.ts'
 const longLivedSeconds = 1
 
 /**
- * The server's side of an HTTP/2 connection, after its preface: accepts streams, and handles timeouts and shutdown.
- * Requests go to a `RequestReceiver`, and responses come from `OpenCalls`.
+ * The server's side of an HTTP/2 connection: accepts streams, and handles timeouts and shutdown.
+ *
+ * The base class parses frames and applies flow control, and reports what has arrived through the `on…` methods. This
+ * class passes requests on to a `RequestReceiver`. Responses are written by `OpenCalls`.
  */
 export class ServerConnection extends Connection<AnyCall, Head> {
   readonly calls: OpenCalls
   private readonly requests: RequestReceiver
   private readonly shared: ServerContext
-  private readonly heads: HeadReader
+  private readonly headReader: HeadReader
   private readonly timeouts: ConnectionTimeouts
-  /** Which of the two GOAWAY frames of a graceful shutdown has been sent. See `drain`. */
+  /**
+   * The stage of a graceful shutdown: 'announced' after its first GOAWAY, and 'final' after its second. See `drain`.
+   */
   private draining: 'no' | 'announced' | 'final' = 'no'
   private highestStreamId = 0
 
   constructor(socket: Socket, shared: ServerContext) {
-    super(socket, shared.limits, shared.counts, shared.turn, shared.log)
+    super(socket, shared.limits, shared.counts, shared.writeScheduler, shared.log)
     this.shared = shared
     this.calls = new OpenCalls(this, shared, () => this.onLastCallEnded())
     this.requests = new RequestReceiver(this, shared, this.calls)
     this.timeouts = new ConnectionTimeouts(shared.limits, this.lastReceivedAt)
-    this.heads = new HeadReader(shared.limits.headerListBytesMax, (path, isCall) => shared.routes.find(path, isCall))
+    this.headReader = new HeadReader(shared.limits.headerListBytesMax, (path, isCall) =>
+      shared.routes.find(path, isCall),
+    )
 
     this.sendSettings([
       [Setting.maxConcurrentStreams, Math.min(shared.limits.concurrentStreamsMax, maxStreamId)],
@@ -50,14 +56,16 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     if (this.ended) return
     super.receive(chunk)
 
-    // Once the server has spent a whole time slice on reading from clients, this socket waits for the next tick, so
-    // that timers and other sockets can run. `super.receive` set `lastReceivedAt` when it began.
+    // Add the time that this took to the server's reading time. `super.receive` set `lastReceivedAt` when it began.
     const { reading } = this.shared
     reading.total += performance.now() - this.lastReceivedAt
+
+    // Once the server has spent a whole time slice on reading from clients, this socket waits for the next tick, so
+    // that timers and other sockets can run.
     if (this.ended || !reading.isSliceOver) return
 
     this.socket.pause()
-    reading.awaitSlice(() => this.resumeUnlessCongested())
+    reading.onNextSlice(() => this.resumeUnlessCongested())
   }
 
   protected override onHeaders(streamId: number, list: HeaderList<Head>, endStream: boolean): void {
@@ -80,6 +88,7 @@ export class ServerConnection extends Connection<AnyCall, Head> {
 
     const head = this.parseHead(list)
     if (head.kind !== 'request') {
+      // The client makes the server reset the stream, which is limited like the client's own resets.
       this.countFrame(FrameKind.reset)
       this.refuseStream(streamId, ErrorCode.protocolError, endStream)
     } else if (this.draining === 'final') {
@@ -88,13 +97,13 @@ export class ServerConnection extends Connection<AnyCall, Head> {
       this.countLimitHit('streams')
       this.refuseStream(streamId, ErrorCode.refusedStream, endStream)
     } else {
-      this.requests.open(streamId, head, endStream)
+      this.requests.openCall(streamId, head, endStream)
     }
   }
 
   /** The decoder returns the same list for a repeated header block, so the result is cached on the list. */
   private parseHead(list: HeaderList<Head>): Head {
-    list.meaning ??= this.heads.read(list)
+    list.meaning ??= this.headReader.read(list)
     return list.meaning
   }
 
@@ -116,8 +125,9 @@ export class ServerConnection extends Connection<AnyCall, Head> {
 
   protected override flush(): void {
     super.flush()
-    // If the socket took everything, no 'drain' event follows that would run the deferred requests.
-    if (this.calls.pressure.canResume) this.scheduleFlush()
+    // Requests are deferred while the client has too many unread responses, and a flush runs them once there is room.
+    // If this flush has just made that room, the socket will emit no 'drain' to cause another flush, so schedule one.
+    if (this.calls.pressure.canRunDeferred) this.scheduleFlush()
   }
 
   protected override isLongLived(call: AnyCall): boolean {
@@ -163,9 +173,11 @@ export class ServerConnection extends Connection<AnyCall, Head> {
   }
 
   /**
-   * Shuts the connection down without losing a request. The first GOAWAY names no last stream, so calls in flight are
-   * still accepted. The client's PING acknowledgment shows that it has read that GOAWAY, and a second one then names
-   * the last stream (RFC 9113 §6.8).
+   * Shuts the connection down without losing a request, in two steps (RFC 9113 §6.8).
+   *
+   * A GOAWAY names the last stream that the server will process, but requests may still be on their way. So the first
+   * GOAWAY names the highest possible stream, and a PING follows it. When the client acknowledges the PING, it has read
+   * the GOAWAY and all its requests have arrived. `onPingAck` then sends a second GOAWAY, with the real last stream.
    */
   drain(why = 'the server is stopping'): void {
     if (this.ended || this.draining !== 'no') return
@@ -217,26 +229,46 @@ export class ServerConnection extends Connection<AnyCall, Head> {
     this.calls.expireOverdue(now)
     this.checkProgress(now)
 
-    const overdue = this.timeouts.expired(now, this.lastReceivedAt, this.hasPeerSettings, this.streams.size)
-    if (overdue === undefined) return
-    if (overdue === 'ping') {
-      this.sendPing()
-      this.scheduleFlush()
-      return
-    }
+    const due = this.timeouts.check(now, this.lastReceivedAt, this.hasPeerSettings, this.streams.size)
+    if (due !== undefined) this.handleTimeout(due)
+  }
 
-    if (overdue !== 'drain') this.countLimitHit(overdue)
-    if (overdue === 'handshake_timeout') this.end(ErrorCode.settingsTimeout, 'no SETTINGS arrived')
-    else if (overdue === 'idle_timeout') this.drain('the connection was idle for too long')
-    else this.destroy()
+  private handleTimeout(timeout: ExpiredTimeout): void {
+    switch (timeout) {
+      case 'ping':
+        this.sendPing()
+        this.scheduleFlush()
+        break
+      case 'handshake_timeout':
+        this.countLimitHit(timeout)
+        this.end(ErrorCode.settingsTimeout, 'no SETTINGS arrived')
+        break
+      case 'idle_timeout':
+        this.countLimitHit(timeout)
+        this.drain('the connection was idle for too long')
+        break
+      case 'keepalive_timeout':
+        this.countLimitHit(timeout)
+        this.destroy()
+        break
+      case 'drain':
+        this.destroy()
+        break
+    }
   }
 }
 
-/**
- * Which timeout of a connection has expired, or undefined if none has. Those that end in `_timeout` are counted as
- * limit hits. 'drain' means that the client has not acknowledged the PING of a graceful shutdown.
- */
-type ExpiredTimeout = 'handshake_timeout' | 'idle_timeout' | 'keepalive_timeout' | 'drain' | 'ping' | undefined
+type ExpiredTimeout =
+  /** The client has not sent its first SETTINGS in time. */
+  | 'handshake_timeout'
+  /** The connection has had no calls for too long. */
+  | 'idle_timeout'
+  /** The client has been silent for a while, so a keepalive PING is due. */
+  | 'ping'
+  /** The client has not acknowledged the keepalive PING. */
+  | 'keepalive_timeout'
+  /** The client has not acknowledged the PING of a graceful shutdown. */
+  | 'drain'
 
 /** The timeouts of a client's connection. All times come from `performance.now()`. */
 class ConnectionTimeouts {
@@ -260,8 +292,10 @@ class ConnectionTimeouts {
     this.pingedAt = undefined
   }
 
-  /** Returns the timeout that has expired, if any. 'ping' means that a keepalive PING must be sent now. */
-  expired(now: number, lastReceivedAt: number, hasPeerSettings: boolean, openCalls: number): ExpiredTimeout {
+  /**
+   * Returns the timeout that has expired, if any. If it returns 'ping', it assumes that the caller sends a PING now.
+   */
+  check(now: number, lastReceivedAt: number, hasPeerSettings: boolean, openCalls: number): ExpiredTimeout | undefined {
     const { handshakeTimeoutMs, keepaliveIntervalMs, keepaliveTimeoutMs, idleTimeoutMs } = this.limits
     if (!hasPeerSettings) return now - this.openedAt >= handshakeTimeoutMs ? 'handshake_timeout' : undefined
     if (this.drainingSince !== undefined) return now - this.drainingSince >= keepaliveTimeoutMs ? 'drain' : undefined

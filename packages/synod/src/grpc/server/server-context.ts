@@ -16,23 +16,21 @@ export interface ServerContext {
   /** Bounds the memory for large messages in transit. */
   readonly budget: MemoryBudget
   /** Flushes the connections' output at the end of each tick. */
-  readonly turn: WriteScheduler
+  readonly writeScheduler: WriteScheduler
   /** Measures and limits the time spent on reading from clients. */
   readonly reading: ReadingTime
   /** Decides which calls to refuse because the server has no time for them. */
   readonly overload: Overload
   readonly log: Logger
   readonly counts: Counts
-  /**
-   * The buffered bytes of all requests that are incomplete or not yet handled, compared with `partialBytesInAllMax`.
-   */
+  /** The buffered bytes of all requests that are incomplete or not yet handled. Its limit is `partialBytesInAllMax`. */
   partialBytes: number
-  /** The memory charged to the open calls of all connections, compared with `openCallBytesMax`. */
+  /** The estimated memory of the open calls of all connections. Its limit is `openCallBytesMax`. */
   openCallBytes: number
   /** Called when a connection is lost. */
   closed(socket: Socket): void
   /** Closes the connections with the most unread bytes until the total is within its limit. */
-  relieve(): void
+  closeLargestBacklogs(): void
   /** Handles the requests that are not gRPC calls. If undefined, they are refused. */
   readonly pages: Pages | undefined
 }

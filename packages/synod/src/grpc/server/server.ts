@@ -97,45 +97,52 @@ class ListeningServer implements GrpcServer, ServerContext {
   readonly log: Logger
   readonly pages: Pages | undefined
   /** Flushes the connections' output at the end of each tick of the event loop. */
-  readonly turn = new WriteScheduler()
+  readonly writeScheduler = new WriteScheduler()
+  /** Measures and limits the time spent on reading from clients. */
   readonly reading = new ReadingTime()
+  /** Decides which calls to refuse because the server has no time for them. */
   readonly overload = new Overload(this.reading)
   readonly counts: Counts
+  /** The buffered bytes of all requests that are incomplete or not yet handled. The connections update it. */
   partialBytes = 0
+  /** The estimated memory of all open calls. The connections update it. */
   openCallBytes = 0
-  private readonly other: (socket: Socket, firstBytes: Buffer) => void
+
+  private readonly handleOtherProtocol: (socket: Socket, firstBytes: Buffer) => void
   private readonly listener: Server
-  private readonly secure: SecureListener | undefined
+  private readonly secureListener: SecureListener | undefined
   /** Sockets whose protocol is not known yet, with the time at which they were opened. */
   private readonly unidentifiedSockets = new Map<Socket, number>()
-  /** The HTTP/2 connections. */
-  private readonly clients = new Map<Socket, ServerConnection>()
-  /** Sockets that were handed over to `other`. */
-  private readonly others = new Set<Socket>()
+  private readonly http2Connections = new Map<Socket, ServerConnection>()
+  /** Sockets that do not speak HTTP/2, and were passed to `handleOtherProtocol`. */
+  private readonly handedOverSockets = new Set<Socket>()
   private readonly connectionsByAddress = new Map<string, number>()
   private readonly quota: ConnectionQuota
   private readonly refusals = new Refusals()
   private ticker: NodeJS.Timeout | undefined = undefined
   /** Set by `drain`, which waits until the last connection has closed. */
-  private whenEmpty: (() => void) | undefined = undefined
+  private onLastConnectionClosed: (() => void) | undefined = undefined
 
   constructor(options: ServeOptions) {
     this.routes = new Routes(options.routes, options.pages !== undefined)
     this.pages = options.pages
     this.counts = new Counts(this.routes.counts)
-    this.limits = { openCallBytesMax: getHeapStatistics().heap_size_limit / 4, ...defaultLimits, ...options.limits }
+    // By default, open calls may take a quarter of the heap.
+    const openCallBytesMax = getHeapStatistics().heap_size_limit / 4
+    this.limits = { openCallBytesMax, ...defaultLimits, ...options.limits }
     this.budget = options.budget ?? new MemoryBudget({ stallTimeoutMs: this.limits.stallTimeoutMs })
     this.quota = options.quota ?? { max: this.limits.connectionsMax, open: 0 }
     this.log = options.log
-    this.other = options.other ?? answerInHttp1
+    this.handleOtherProtocol = options.other ?? answerInHttp1
 
     const { tls, log } = options
     const detectProtocol = (socket: Socket): void => this.detectProtocol(socket)
-    this.secure = tls && new SecureListener(tls, this.limits.handshakeTimeoutMs, this.counts, log, detectProtocol)
-    this.listener = this.secure?.server ?? createServer({ noDelay: true, ...keepAlive })
+    this.secureListener =
+      tls && new SecureListener(tls, this.limits.handshakeTimeoutMs, this.counts, log, detectProtocol)
+    this.listener = this.secureListener?.server ?? createServer({ noDelay: true, ...keepAlive })
     this.listener.on('connection', (socket: Socket) => this.admit(socket))
     // With TLS, `SecureListener` calls `detectProtocol` after the handshake.
-    if (this.secure === undefined) this.listener.on('connection', detectProtocol)
+    if (this.secureListener === undefined) this.listener.on('connection', detectProtocol)
   }
 
   get counters(): ServerCounters {
@@ -143,21 +150,22 @@ class ListeningServer implements GrpcServer, ServerContext {
   }
 
   get connections(): number {
-    return this.clients.size
+    return this.http2Connections.size
   }
 
   async listen(host: string, port: number): Promise<{ port: number }> {
-    await this.open((listening) => this.listener.listen(port, host, acceptBacklog, listening))
+    await this.startListening((listening) => this.listener.listen(port, host, acceptBacklog, listening))
     const address = this.listener.address()
+    // With port 0, only the listener knows which port was chosen.
     return { port: typeof address === 'object' && address !== null ? address.port : port }
   }
 
   async listenOnSocket(path: string): Promise<void> {
-    await this.open((listening) => this.listener.listen({ path, backlog: acceptBacklog }, listening))
+    await this.startListening((listening) => this.listener.listen({ path, backlog: acceptBacklog }, listening))
   }
 
   /** Runs `listen`, waits until the listener is bound or has failed, and then starts the timer for timeouts. */
-  private async open(listen: (listening: () => void) => void): Promise<void> {
+  private async startListening(listen: (listening: () => void) => void): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.listener.once('error', reject)
       listen(() => {
@@ -193,17 +201,17 @@ class ListeningServer implements GrpcServer, ServerContext {
     socket.once('close', () => {
       this.counts.connectionsOpen--
       this.quota.open--
-      const left = (this.connectionsByAddress.get(address) ?? 1) - 1
-      if (left === 0) this.connectionsByAddress.delete(address)
-      else this.connectionsByAddress.set(address, left)
+      const remaining = (this.connectionsByAddress.get(address) ?? 1) - 1
+      if (remaining === 0) this.connectionsByAddress.delete(address)
+      else this.connectionsByAddress.set(address, remaining)
     })
   }
 
   private refuse(socket: Socket, limit: LimitName): void {
     this.counts.limitHits[limit]++
     this.log.debug('refused a connection', { peer: socket.remoteAddress, limit })
-    // With TLS, no response is possible before a handshake.
-    if (this.secure === undefined) this.refusals.refuse(socket)
+    // A plaintext client is told the reason. A TLS client could be told only after a handshake, so it is just closed.
+    if (this.secureListener === undefined) this.refusals.refuse(socket)
     else socket.destroy()
   }
 
@@ -218,21 +226,16 @@ class ListeningServer implements GrpcServer, ServerContext {
     const onClose = (): void => void this.unidentifiedSockets.delete(socket)
     const onData = (chunk: Buffer): void => {
       received = received.length === 0 ? chunk : Buffer.concat([received, chunk])
-      if (this.secure === undefined && received[0] === tlsHandshake) {
-        this.log.debug('refused a TLS connection on a plaintext port', {
-          client: socket.remoteAddress,
-        })
-        socket.off('data', onData)
-        socket.resume()
-        socket.end(tlsToPlaintextAnswer, () => socket.destroy())
+      if (this.secureListener === undefined && received[0] === tlsHandshake) {
+        this.refuseTls(socket, onData)
         return
       }
 
       // An HTTP/2 client starts with a fixed preface. `isHttp2` holds as long as the bytes so far match it.
-      const compared = Math.min(received.length, preface.length)
-      const isHttp2 = received.subarray(0, compared).equals(preface.subarray(0, compared))
+      const comparedLength = Math.min(received.length, preface.length)
+      const isHttp2 = received.subarray(0, comparedLength).equals(preface.subarray(0, comparedLength))
       // Wait for the rest of the preface.
-      if (isHttp2 && compared < preface.length) return
+      if (isHttp2 && comparedLength < preface.length) return
 
       socket.off('data', onData)
       socket.off('error', onError)
@@ -250,32 +253,41 @@ class ListeningServer implements GrpcServer, ServerContext {
     socket.on('data', onData)
   }
 
-  private handOver(socket: Socket, firstBytes: Buffer): void {
-    socket.pause()
-    this.others.add(socket)
-    socket.once('close', () => {
-      this.others.delete(socket)
-      this.notifyIfEmpty()
-    })
-    this.other(socket, firstBytes)
+  /** Tells a client that has begun a TLS handshake that this port does not use TLS, and discards its input. */
+  private refuseTls(socket: Socket, dataListener: (chunk: Buffer) => void): void {
+    this.log.debug('refused a TLS connection on a plaintext port', { client: socket.remoteAddress })
+    socket.off('data', dataListener)
+    socket.resume()
+    socket.end(tlsToPlaintextAnswer, () => socket.destroy())
   }
 
+  private handOver(socket: Socket, firstBytes: Buffer): void {
+    socket.pause()
+    this.handedOverSockets.add(socket)
+    socket.once('close', () => {
+      this.handedOverSockets.delete(socket)
+      this.notifyIfEmpty()
+    })
+    this.handleOtherProtocol(socket, firstBytes)
+  }
+
+  /** `rest` is what the client has already sent after its preface. */
   private serveHttp2(socket: Socket, rest: Buffer): void {
     const connection = new ServerConnection(socket, this)
-    this.clients.set(socket, connection)
+    this.http2Connections.set(socket, connection)
     connection.receive(rest)
   }
 
   /** Called by a connection when it is lost. */
   closed(socket: Socket): void {
-    if (this.clients.delete(socket)) this.notifyIfEmpty()
+    if (this.http2Connections.delete(socket)) this.notifyIfEmpty()
   }
 
   /** Closes the connections with the most unread response bytes, until the total is within its limit. */
-  relieve(): void {
+  closeLargestBacklogs(): void {
     while (this.counts.queuedBytes > this.limits.unreadBytesInAllMax) {
       let largest: ServerConnection | undefined
-      for (const connection of this.clients.values()) {
+      for (const connection of this.http2Connections.values()) {
         const mostBytes = largest?.sender.queuedBytes ?? 0
         if (!connection.isDone && connection.sender.queuedBytes > mostBytes) largest = connection
       }
@@ -290,9 +302,10 @@ class ListeningServer implements GrpcServer, ServerContext {
   }
 
   private notifyIfEmpty(): void {
-    if (this.clients.size === 0 && this.others.size === 0) this.whenEmpty?.()
+    if (this.http2Connections.size === 0 && this.handedOverSockets.size === 0) this.onLastConnectionClosed?.()
   }
 
+  /** Runs every `tickMs`. Closes the sockets that have not shown their protocol in time, and checks all timeouts. */
   private tick(): void {
     const now = performance.now()
     for (const [socket, since] of this.unidentifiedSockets) {
@@ -301,37 +314,38 @@ class ListeningServer implements GrpcServer, ServerContext {
       socket.destroy()
     }
 
-    for (const connection of this.clients.values()) connection.tick(now)
+    for (const connection of this.http2Connections.values()) connection.tick(now)
   }
 
   async drain(graceMs: number): Promise<void> {
     const stopped = this.stopListening()
-    for (const connection of this.clients.values()) connection.drain()
+    for (const connection of this.http2Connections.values()) connection.drain()
 
-    if (this.clients.size > 0 || this.others.size > 0) {
+    if (this.http2Connections.size > 0 || this.handedOverSockets.size > 0) {
       await new Promise<void>((resolve) => {
         const timer = startTimeout(resolve, graceMs)
-        this.whenEmpty = () => {
+        this.onLastConnectionClosed = () => {
           clearTimeout(timer)
           resolve()
         }
       })
     }
 
-    for (const connection of this.clients.values()) connection.dismiss()
-    this.stop()
+    // End the calls that are still open. Streams get a status that says why.
+    for (const connection of this.http2Connections.values()) connection.dismiss()
+    this.destroyConnections()
     await stopped
   }
 
   async close(): Promise<void> {
     const stopped = this.stopListening()
-    this.stop()
+    this.destroyConnections()
     await stopped
   }
 
   /** Resolves when all of the listener's sockets are closed. */
   private stopListening(): Promise<void> {
-    this.secure?.stop()
+    this.secureListener?.stop()
     this.refusals.close()
     for (const socket of this.unidentifiedSockets.keys()) socket.destroy()
     return new Promise((resolve) => {
@@ -339,9 +353,9 @@ class ListeningServer implements GrpcServer, ServerContext {
     })
   }
 
-  private stop(): void {
-    for (const connection of this.clients.values()) connection.destroy()
-    for (const socket of this.others) socket.destroy()
+  private destroyConnections(): void {
+    for (const connection of this.http2Connections.values()) connection.destroy()
+    for (const socket of this.handedOverSockets) socket.destroy()
     clearInterval(this.ticker)
   }
 }

@@ -11,14 +11,14 @@ export interface StreamCallOwner {
   readonly certificateName: string | undefined
   readonly streamUnsentBytesMax: number
   /** Sends or queues a message of this call. `tail` is appended to it without being copied. */
-  sendOn(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void
+  sendStreamMessage(call: StreamCall, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void
   /** Called when all messages have been sent, so that the status can follow. */
   finish(call: StreamCall): void
   /** Called when the handler has consumed bytes that were held back. */
   bytesConsumed(call: StreamCall): void
   /** Called when the handler has thrown. */
-  failed(call: StreamCall, error: unknown): void
-  /** The handler can send again. The connection calls its `writable` later, not from within this call. */
+  handlerThrew(call: StreamCall, error: unknown): void
+  /** The handler can send again. The owner calls `notifyWritable` later, not from within this call. */
   becameWritable(call: StreamCall): void
   /** Called when the client has sent a message that must be rejected. */
   rejectMessage(call: StreamCall, fault: MessageFault): void
@@ -30,8 +30,16 @@ export interface StreamCallOwner {
 const noHandler: StreamHandler = { message: () => {} }
 
 /**
- * The server's side of a streaming call. `RequestReceiver` creates it, and the route sees it as a `Streaming`. It
- * passes the client's messages to the route's `handler`, and sends through the connection's `OpenCalls` (its `owner`).
+ * The server's side of a streaming call. The route that serves the call sees it as a `Streaming`.
+ *
+ * Receiving: the base class assembles the client's messages and calls the `on…` methods at the end of this class, which
+ * pass them to the route's `handler`.
+ *
+ * Sending: messages go through the `owner`. Those that flow control holds back wait in the base class's queue, where
+ * `queued` is the first one and `unsentBytes` is their size.
+ *
+ * Ending: `end` or `fail` sets the status and `isAnswered`. Once the queue is empty, the owner sends the status and
+ * sets `isOver`.
  */
 export class StreamCall extends MessageStream implements Streaming {
   /** The parsed request headers. */
@@ -45,8 +53,9 @@ export class StreamCall extends MessageStream implements Streaming {
   /** Memory for the unsent messages; created when it is first needed. */
   private claim: MemoryClaim | undefined = undefined
   private readonly onMemoryAvailable = (): void => this.owner.becameWritable(this)
+  /** Whether the response's headers have been sent. They go out with the first message. */
   headersSent = false
-  /** How much of the receive buffer (`reservedBytes`) the connection has already counted toward its limits. */
+  /** The size of the receive buffer when the connection last counted it toward its memory limits. */
   countedBytes = 0
   /** When the call arrived, in tenths of a millisecond. */
   readonly began: number
@@ -72,9 +81,9 @@ export class StreamCall extends MessageStream implements Streaming {
     this.owner = owner
   }
 
-  /** Calls the route's handler. Messages follow. */
+  /** Asks the route for this call's handler. It is called once, before any message is delivered. */
   open(route: { stream(call: Streaming): StreamHandler }): void {
-    this.guard(() => {
+    this.runHandler(() => {
       this.handler = route.stream(this)
     })
   }
@@ -104,7 +113,8 @@ export class StreamCall extends MessageStream implements Streaming {
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver || this.isAnswered) return false
 
-    this.owner.sendOn(this, message, tail)
+    this.owner.sendStreamMessage(this, message, tail)
+    // Charge what could not be sent at once to the memory budget. Sending may have ended the call, at a limit.
     if (this.unsentBytes > 0 && !this.isOver) this.memory.holdMessages(this.unsentBytes)
 
     this.awaitsWritable = this.unsentBytes > this.owner.streamUnsentBytesMax
@@ -146,38 +156,43 @@ export class StreamCall extends MessageStream implements Streaming {
     if (this.queued === undefined) this.owner.finish(this)
   }
 
-  /** Called after each frame of this stream is written. A waiting handler resumes at half of the unsent limit. */
+  /** Called after each frame of this stream is written. */
   override sent(): void {
     this.claim?.holdMessages(this.unsentBytes)
 
     if (this.isAnswered) {
+      // The status has been waiting for the queue to empty.
       if (this.queued === undefined) this.owner.finish(this)
-    } else if (this.awaitsWritable && this.unsentBytes * 2 <= this.owner.streamUnsentBytesMax) {
+      return
+    }
+
+    // A waiting handler resumes once the unsent bytes have fallen to half of their limit.
+    if (this.awaitsWritable && this.unsentBytes * 2 <= this.owner.streamUnsentBytesMax) {
       this.awaitsWritable = false
       this.owner.becameWritable(this)
     }
   }
 
-  /** The connection calls this when it is safe to call the handler. */
+  /** Tells the handler that it may send again. The owner calls this after `becameWritable`, outside any handler. */
   notifyWritable(): void {
-    if (!this.isOver && !this.isAnswered) this.guard(() => this.handler.writable?.())
+    if (!this.isOver && !this.isAnswered) this.runHandler(() => this.handler.writable?.())
   }
 
   /** Tells the handler that the connection, not the handler itself, has ended the call. */
   notifyCancelled(): void {
     const { handler } = this
     this.handler = noHandler
-    this.guard(() => handler.cancelled?.())
+    this.runHandler(() => handler.cancelled?.())
   }
 
   protected override onMessage(message: Uint8Array): void {
     if (this.isAnswered) return
     this.head.counts.messagesReceived++
-    this.guard(() => this.handler.message(message))
+    this.runHandler(() => this.handler.message(message))
   }
 
   protected override onEnd(): void {
-    if (!this.isAnswered) this.guard(() => this.handler.halfClosed?.())
+    if (!this.isAnswered) this.runHandler(() => this.handler.halfClosed?.())
   }
 
   protected override onFault(fault: MessageFault): void {
@@ -189,11 +204,11 @@ export class StreamCall extends MessageStream implements Streaming {
   }
 
   /** Runs a method of the handler. If it throws, the call fails. */
-  private guard(run: () => void): void {
+  private runHandler(run: () => void): void {
     try {
       run()
     } catch (error) {
-      this.owner.failed(this, error)
+      this.owner.handlerThrew(this, error)
     }
   }
 }
