@@ -1,43 +1,51 @@
 import { Histogram } from '../core/index.ts'
 
 /**
- * Every limit that a connection or a call can reach, by the name under which it is counted. A comment also covers the
- * names below it that have none. "Code 8" is gRPC's status RESOURCE_EXHAUSTED.
+ * Every limit that a connection or a call can reach, by the name under which it is counted. A call that "fails" here
+ * gets gRPC's status RESOURCE_EXHAUSTED.
  */
 export const limitNames = [
-  /** A connection was refused because the server is at its limit, in total or for that address. */
+  /** A connection was refused because the server has too many. */
   'connections',
+  /** A connection was refused because the server has too many from the same address. */
   'connections_per_address',
   /** A call was refused because its connection has the advertised maximum of open calls. */
   'streams',
-  /** A call failed with code 8 because the open calls have reached their memory limit, or would delay it too long. */
+  /** A call failed because the open calls have reached their memory limit, or would delay it too long. */
   'open_calls',
-  /** A call failed with code 8 because its header list is too large. */
+  /** A call failed because its header list is too large. */
   'header_list',
   /** A connection was closed because a header block is too long to decode, or has too many frames. */
   'header_block',
   /** A connection was closed because a frame exceeds the advertised size. */
   'frame_size',
-  /** A call failed with code 8 because its message is too large. */
+  /** A call failed because its message is too large. */
   'message_size',
-  /** A connection was closed because it sent more of these frames per second than a well-behaved client does. */
+  /** A connection was closed because it reset too many streams per second. */
   'resets',
+  /** A connection was closed because it sent too many PING frames per second. */
   'pings',
+  /** A connection was closed because it sent too many SETTINGS frames per second. */
   'settings',
+  /** A connection was closed because it sent too many empty frames per second. */
   'empty_frames',
+  /** A connection was closed because it sent too many other control frames per second. */
   'control_frames',
-  /** A call failed with code 8 because too many request bytes are incomplete or waiting for a handler. */
+  /** A call failed because too many request bytes are incomplete or waiting for a handler. */
   'partial_requests',
   /** A connection's calls had to wait until clients read earlier responses, or earlier requests were handled. */
   'unsent_answers',
   /** A call or connection was ended because its client left responses unread and other calls needed the memory. */
   'unread_answers',
-  /** A connection was closed because the client did not finish its handshake or a header block in time. */
+  /** A connection was closed because the client did not finish its handshake in time. */
   'handshake_timeout',
+  /** A connection was closed because the client did not finish a header block in time. */
   'header_timeout',
-  /** A connection was closed because it was idle too long, did not acknowledge a PING, or accepted no bytes. */
+  /** A connection was closed because it had no call for too long. */
   'idle_timeout',
+  /** A connection was closed because the client did not acknowledge a PING. */
   'keepalive_timeout',
+  /** A connection was closed because the client accepted no bytes for too long. */
   'stall_timeout',
 ] as const
 
@@ -104,10 +112,7 @@ export class MethodCounts implements MethodCounters {
 
 /** The mutable counters that all of a server's connections share. */
 export class Counts implements ServerCounters {
-  readonly limitHits: Record<LimitName, number> = Object.fromEntries(limitNames.map((name) => [name, 0])) as Record<
-    LimitName,
-    number
-  >
+  readonly limitHits: Record<LimitName, number> = noLimitHits()
   connectionsAccepted = 0
   connectionsOpen = 0
   handshakesFailed = 0
@@ -124,15 +129,20 @@ export class Counts implements ServerCounters {
   }
 }
 
+function noLimitHits(): Record<LimitName, number> {
+  const entries = limitNames.map((name) => [name, 0])
+  return Object.fromEntries(entries) as Record<LimitName, number>
+}
+
 /**
- * Converts a time to tenths of a millisecond, as a 32-bit integer. Every call stores its start time, and V8 stores a
- * small integer without the allocation that a fraction would need.
+ * Converts a time to tenths of a millisecond, wrapped to a 32-bit integer by `| 0`. Every call stores its start time in
+ * this form, because V8 stores a small integer in place, but allocates an object for a fractional number.
  */
 export function tenthsOf(milliseconds: number): number {
   return (milliseconds * 10) | 0
 }
 
-/** The seconds since a time from `tenthsOf`. The result is correct for up to two days. */
+/** The seconds since a time from `tenthsOf`. 32 bits suffice for durations of up to two days. */
 export function secondsSince(tenths: number): number {
   // The subtraction is also in 32 bits, so it is correct even if the clock's value has wrapped around.
   return ((tenthsOf(performance.now()) - tenths) | 0) / 10_000

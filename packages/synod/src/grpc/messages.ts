@@ -19,14 +19,18 @@ export function viewOf(bytes: Buffer, from: number, to: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from)
 }
 
-/** Checks a message's prefix, whose first byte is `compressed`. Returns undefined if the message is acceptable. */
+/**
+ * Checks a message's prefix, which consists of a flag byte (`compressed`) and the message's length. `encoding` is the
+ * compression that the peer has announced in its headers. Returns undefined if the message is acceptable.
+ */
 function faultOfPrefix(
   compressed: number | undefined,
   length: number,
   encoding: string,
   messageBytesMax: number,
 ): MessageFault | undefined {
-  // No compression is supported. The encoding 'identity' means that the peer has not announced any.
+  // Compression is not supported, so a compressed message always fails. Which error it gets depends on whether the peer
+  // has announced a compression. 'identity' means that it has not.
   if (compressed === 1) {
     if (encoding === 'identity')
       return { code: Code.internal, message: 'grpc: compressed flag set with identity or empty encoding' }
@@ -41,9 +45,12 @@ function faultOfPrefix(
 }
 
 /**
- * Checks the prefix of a unary request. `announced` is the length according to the prefix, and `arrived` is the number
- * of bytes received. Both include the prefix, whose first byte is `compressed`. Returns undefined if nothing is wrong
- * so far: the request may still be incomplete.
+ * Checks a unary request, which must consist of exactly one message. Returns undefined if nothing is wrong so far: the
+ * request may still be incomplete.
+ *
+ * @param announced The request's size according to the message's prefix, including that prefix.
+ * @param arrived How many bytes of the request have arrived.
+ * @param compressed The first byte of the prefix.
  */
 export function faultOfUnary(
   { encoding }: { readonly encoding: string },
@@ -53,21 +60,28 @@ export function faultOfUnary(
   compressed: number | undefined,
 ): MessageFault | undefined {
   const fault = faultOfPrefix(compressed, announced - messagePrefixLength, encoding, messageBytesMax)
-  if (fault !== undefined || arrived <= announced) return fault
+  if (fault !== undefined) return fault
+  if (arrived <= announced) return undefined
   return { code: Code.internal, message: 'a unary request must contain exactly one message' }
 }
 
 /**
- * The base class for client and server streams. It splits incoming bytes into messages, and delivers them at the
- * receiver's pace. While delivery is paused, the buffered bytes count as `held`. The connection sends no window update
- * for those, so flow control makes the peer stop sending.
+ * The receiving half of a streaming call, for clients and servers. It splits the incoming bytes into messages.
  *
- * On the wire, a message is a prefix (a compressed flag of one byte and a length of four) and that many bytes. DATA
- * frames may split it anywhere. The connection passes each frame to `arrive`, and the subclass gets the `on…` calls.
+ * On the wire, a message is a prefix (a compressed flag of one byte and a length of four) and that many bytes. HTTP/2's
+ * DATA frames may split it anywhere. The connection passes each frame to `arrive`, and the subclass receives the
+ * results in its `on…` methods.
+ *
+ * Three fields come from the base class, `Stream`:
+ *
+ * - `remoteClosed`: the peer has sent its last frame.
+ * - `isOver`: the call has ended, so nothing more may be delivered.
+ * - `held`: received bytes for which the connection must not grant the peer new window yet. While delivery is paused,
+ *   the buffered bytes are held, so flow control eventually makes the peer stop sending.
  */
 export abstract class MessageStream extends Stream {
   override readonly isStreaming = true
-  /** Received bytes that have not been delivered: `pending[pendingFrom, pendingTo)`. */
+  /** Holds the received bytes that have not been delivered, at the offsets from `pendingFrom` up to `pendingTo`. */
   private pending: Buffer | undefined = undefined
   private pendingFrom = 0
   private pendingTo = 0
@@ -91,7 +105,7 @@ export abstract class MessageStream extends Stream {
   protected abstract onEnd(): void
   /** Called when the peer has sent a message that must be rejected. */
   protected abstract onFault(fault: MessageFault): void
-  /** Called when the handler has consumed more bytes since the last window update. */
+  /** Called when `resume` has delivered bytes that were held, so that the peer can be granted new window. */
   protected abstract onConsumed(): void
 
   /** The memory used by the pending bytes. */
@@ -99,12 +113,13 @@ export abstract class MessageStream extends Stream {
     return this.pending?.length ?? 0
   }
 
-  /** Receives a DATA frame's payload. `remoteClosed` says whether it is the last frame. */
+  /** Receives a DATA frame's payload, `bytes[from, to)`. If it is the last frame, `remoteClosed` is already set. */
   arrive(bytes: Buffer, from: number, to: number): void {
+    // If no earlier bytes are waiting, complete messages are delivered straight from the frame, without a copy.
     const canDeliverDirectly = this.pendingTo === this.pendingFrom && !this.isPaused && !this.isDelivering
     if (canDeliverDirectly) {
-      const rest = this.deliver(bytes, from, to)
-      if (rest < to && !this.isOver) this.appendPending(bytes, rest, to)
+      const deliveredUpTo = this.deliver(bytes, from, to)
+      if (deliveredUpTo < to && !this.isOver) this.appendPending(bytes, deliveredUpTo, to)
     } else {
       this.appendPending(bytes, from, to)
       this.deliverPending()
@@ -134,6 +149,7 @@ export abstract class MessageStream extends Stream {
     this.pendingFrom = this.deliver(pending, this.pendingFrom, this.pendingTo)
     if (this.pendingFrom < this.pendingTo) return
 
+    // Everything was delivered, so the buffer is empty again.
     this.pendingFrom = 0
     this.pendingTo = 0
     if (pending.length > keptBytes) this.pending = undefined
@@ -185,7 +201,10 @@ export abstract class MessageStream extends Stream {
     else this.onFault({ code: Code.internal, message: 'unexpected EOF: the stream ends inside a message' })
   }
 
-  /** Buffers bytes. The buffer grows with the bytes received, not with the announced length. */
+  /**
+   * Appends bytes to `pending`. The buffer grows with the bytes that have arrived, and not with the length that a
+   * prefix announces, so that a peer cannot use up memory by merely announcing large messages.
+   */
   private appendPending(bytes: Buffer, from: number, to: number): void {
     const added = to - from
     const pendingLength = this.pendingTo - this.pendingFrom

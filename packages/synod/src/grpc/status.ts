@@ -22,7 +22,8 @@ const tilde = 0x7e
 
 /** Encodes `grpc-message` as UTF-8, with %XX for the percent sign and every byte that is not printable ASCII. */
 export function encodeMessage(message: string): string {
-  // The two ranges are printable ASCII, from the space to the tilde, without the percent sign.
+  // The class has two ranges, from the space to `$` and from `&` to the tilde: printable ASCII without the percent
+  // sign.
   const needsNoEscapes = /^[ -$&-~]*$/.test(message)
   if (needsNoEscapes) return message
 
@@ -56,19 +57,19 @@ const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1
 
 /** Parses `grpc-timeout` (up to eight digits and a unit) as milliseconds. Returns undefined if it is malformed. */
 export function decodeTimeout(text: string): number | undefined {
-  const digits = text.length - 1
-  const unit = unitMs[text.charAt(digits)]
-  if (unit === undefined || digits < 1 || digits > 8) return undefined
+  const digitCount = text.length - 1
+  const msPerUnit = unitMs[text.charAt(digitCount)]
+  if (msPerUnit === undefined || digitCount < 1 || digitCount > 8) return undefined
 
-  // Go clients send a new timeout with every call, so this runs even for each call that an overloaded server refuses.
-  // A regular expression would account for a tenth of the cost of such a refusal.
+  // The digits are parsed by hand for speed. Go clients send a new timeout with every call, so this runs even for each
+  // call that an overloaded server refuses. A regular expression would make up a tenth of the cost of such a refusal.
   let count = 0
-  for (let i = 0; i < digits; i++) {
+  for (let i = 0; i < digitCount; i++) {
     const digit = text.charCodeAt(i) - digitZero
     if (digit < 0 || digit > 9) return undefined
     count = 10 * count + digit
   }
-  return count * unit
+  return count * msPerUnit
 }
 
 /** Formats `grpc-timeout` in the finest unit for which eight digits are enough. It rounds up. */
@@ -77,6 +78,8 @@ export function encodeTimeout(timeoutMs: number): string {
     const count = Math.max(1, Math.ceil(timeoutMs / (unitMs[unit] ?? 1)))
     if (count < 100_000_000) return `${count}${unit}`
   }
+
+  // The timeout is longer than 190 years, so send the greatest possible value.
   return '99999999H'
 }
 

@@ -1,15 +1,16 @@
 import type { Halt, Hello, NodeId, Refusal } from '../core/index.ts'
 
 /**
- * Decides whether a `Participant` may start its protocol, and which peers may connect to it. Production uses
- * `DirectoryAdmission`, which keeps out a participant that has lost its disk.
+ * Decides whether a `Participant` may start its protocol, and which peers may connect to it. The danger is a
+ * participant that has lost its disk: it has forgotten its promises, and could break them. Production uses
+ * `DirectoryAdmission`, which keeps such a participant out. A `Halt` is a reason for which the participant must stop.
  */
 export interface Admission {
-  /** The disk ID, once the directory is open. */
+  /** The random ID that was chosen when the data directory was created. Undefined until the directory is open. */
   readonly diskId: string | undefined
   /** Reads the participant's identity from the directory. `done` receives a `Halt` if it must not start from there. */
   open(hasJournal: boolean, done: (refused: Halt | undefined) => void): void
-  /** Handles a peer's handshake. */
+  /** Called with a peer's handshake. It must call `answer` with a refusal, or with undefined to accept the peer. */
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void
   /** Called when a peer has accepted this participant's handshake. */
   welcomed(by: NodeId): void

@@ -21,13 +21,13 @@ export interface DirectoryAdmissionParts {
   readonly ports: Ports
   /** The expected owner of the directory. `diskId` is used only if the directory is new. */
   readonly identity: Identity
-  /** The contacts of the founding members. */
+  /** The contacts of the founding members. A contact is the text in which a node publishes its name and address. */
   readonly contacts: Readonly<Record<NodeId, string>>
   /** `member` for a founding member. A joiner is a `signer`, or an `observer` if it signs nothing. */
   readonly role: Role
   /** Whether the protocol admits joiners. */
   isOpen(): boolean
-  /** Undefined if this participant accepts no joiners, whatever its protocol. */
+  /** The joiners that are connected to this participant. Undefined if it accepts none, whatever its protocol. */
   readonly joiners?: Joiners | undefined
   /** Called if the `peers` file cannot be written. The participant must then stop. */
   failed(error: DiskError): void
@@ -37,16 +37,17 @@ export interface DirectoryAdmissionParts {
 export const signerFeature = 'signer'
 
 /**
- * Admits participants by their disk IDs. A participant whose disk was wiped has forgotten its promises, and must not
- * rejoin under its old name. A new disk therefore participates only after all others have accepted it, and each
- * participant remembers the others' disks. These are rules 1 and 2 of "Disk identity" in docs/contribute/membership.md.
+ * Keeps a participant whose disk was wiped from rejoining under its old name, because it has forgotten its promises.
  *
- * A joiner is a node outside the founding members. One that signs blocks or votes is remembered too, and needs a
- * majority of the members. Any two majorities share a member, which refuses the second disk. A joiner that does not
- * sign has no promises to forget, so any one member can admit it.
+ * Every new data directory gets a random disk ID, which the participant presents in each handshake. Participants record
+ * each other's disk IDs in their file `peers`, and refuse a known name with a different ID. `KnownDisks` keeps that
+ * file. A participant with a new disk is admitted, which means that it may start, when enough others have accepted the
+ * disk:
  *
- * The identity is written before the journal. A journal without an identity means damage, and so does an admitted disk
- * without a journal.
+ * - A founding member needs all other members. See "Disk identity" in docs/contribute/membership.md, rules 1 and 2.
+ * - A signer (a joiner that signs blocks or votes) needs a majority of the members. Any two majorities share a member,
+ *   so a second disk under the same name meets a member that remembers the first.
+ * - An observer (a joiner that signs nothing) has no promises to forget, so one member is enough.
  */
 export class DirectoryAdmission implements Admission {
   private readonly parts: DirectoryAdmissionParts
@@ -73,8 +74,11 @@ export class DirectoryAdmission implements Admission {
       clock: ports.clock,
       membership: simpleMembership(Object.keys(contacts), contacts),
       isMember: (id) => this.isMember(id),
+      // A peer that is not a member is a joiner. `greeted`, below, decides about those itself.
       admitsStranger: () => true,
+      // Called once all members have accepted this participant's disk, and the `peers` file says so.
       confirmed: () => this.admit(),
+      // This participant has nothing to do when it has accepted a peer.
       peerWelcomed: () => undefined,
       failed: (error) => parts.failed(error),
     })
@@ -88,6 +92,13 @@ export class DirectoryAdmission implements Admission {
     runOpening(this.readDirectory(hasJournal), done)
   }
 
+  /**
+   * Reads the files `identity` and `peers`, or creates them in a new directory. `yield*` waits for a disk operation,
+   * like `await`.
+   *
+   * A directory gets its identity first, then its journal, and is admitted (`confirmed`) last. If a later step has
+   * happened but an earlier one is missing, the directory is damaged.
+   */
   private *readDirectory(hasJournal: boolean): Task<Halt | undefined> {
     const { directory } = this
     const { identity, ports } = this.parts
@@ -110,7 +121,8 @@ export class DirectoryAdmission implements Admission {
     this.knownDisks.restore(peers)
     for (const id of Object.keys(peers.disks)) if (!this.isMember(id)) this.signers.add(id)
 
-    // The process may have crashed between a rename and its sync. A power loss could then undo what was just read.
+    // An earlier process may have crashed after renaming one of these files into place, but before syncing the
+    // directory. Sync it now, so that a power loss cannot undo what was just read.
     return yield* resultOf((done) => ports.disk.syncDirectory(done))
   }
 
@@ -121,11 +133,11 @@ export class DirectoryAdmission implements Admission {
   // Admitting others
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    if (this.isMember(hello.from)) {
-      this.knownDisks.greeted(hello, answer)
-      return
-    }
+    if (this.isMember(hello.from)) this.knownDisks.greeted(hello, answer)
+    else this.greetedByJoiner(hello, answer)
+  }
 
+  private greetedByJoiner(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
     const { joiners, identity } = this.parts
     if (joiners === undefined || !this.parts.isOpen()) {
       const message = `${JSON.stringify(hello.from)} is not one of the participants, and ${identity.self} admits no joiners`
@@ -133,10 +145,11 @@ export class DirectoryAdmission implements Admission {
       return
     }
 
-    // This member's own disk may be a replacement, which has forgotten the disks of earlier joiners.
+    // Until this member is admitted, its own disk may be a replacement that has forgotten the disks of earlier joiners.
     if (!this.isAdmitted) return answer({ code: 'busy', message: `${identity.self} has not met all members yet` })
 
-    // The handshake is checked twice: here, and again in `acceptOnceDurable` once a signer's disk is recorded.
+    // `knownDisks.greeted` compares the handshake with the recorded disks, and calls back once those are durable. A
+    // signer's disk is recorded only if this first check passes. `acceptOnceDurable` then waits for the new record.
     this.knownDisks.greeted(hello, (mismatch) => {
       const refusal = mismatch ?? joiners.refusalOf(hello) ?? this.registerIfSigner(hello, joiners.max)
       if (refusal === undefined) this.acceptOnceDurable(hello, joiners, answer)
@@ -157,7 +170,7 @@ export class DirectoryAdmission implements Admission {
   }
 
   private acceptOnceDurable(hello: Hello, joiners: Joiners, answer: (refusal: Refusal | undefined) => void): void {
-    // This waits for the `peers` file. Meanwhile, other joiners may take the last free places.
+    // The joiner is checked again after the wait, because other joiners may have taken the last free places meanwhile.
     this.knownDisks.greeted(hello, (mismatch) => {
       const refusal = mismatch ?? joiners.refusalOf(hello)
       if (refusal === undefined) joiners.add(hello)
@@ -171,6 +184,7 @@ export class DirectoryAdmission implements Admission {
 
   // Being admitted
 
+  /** Called when the member `by` has accepted this participant's handshake. */
   welcomed(by: NodeId): void {
     const { role, contacts } = this.parts
     if (role === 'member') {
@@ -191,6 +205,7 @@ export class DirectoryAdmission implements Admission {
     for (const member of members) this.knownDisks.handshakeAccepted(member)
   }
 
+  /** Called when `by` has refused this participant's handshake. Returns a `Halt` if this participant must stop. */
   refused(by: NodeId, { code, message }: Refusal): Halt | undefined {
     // A joiner must not be able to stop a member.
     if (!this.isMember(by)) return undefined
@@ -200,7 +215,8 @@ export class DirectoryAdmission implements Admission {
       return { code, message: `${by} reports that ${identity.self} has lost its disk, and with it its promises` }
     if (code === 'running-elsewhere') return { code, message: `${message} (reported by ${by}): stop one of them` }
 
-    // For any other reason, only a joiner gives up, and only if every member refuses it.
+    // Other refusals never stop a member. A joiner gives up if every member refuses it for a lasting reason ('busy' is
+    // temporary), and none has ever accepted it.
     if (role === 'member' || code === 'busy' || this.welcomedBy.size > 0) return undefined
 
     this.refusedBy.add(by)

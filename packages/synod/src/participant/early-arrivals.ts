@@ -11,8 +11,8 @@ const messagesMax = 1024
 const bytesMax = 4 * 1024 * 1024
 
 /**
- * Keeps the messages that arrive before a participant is admitted. Peers are admitted at different times, and a
- * synchronous protocol sends each message only once.
+ * Keeps the messages that arrive before a participant may start its protocol. Participants start at different times,
+ * and some protocols send each message only once, so dropping an early message would lose it for good.
  */
 export class EarlyArrivals<Message> {
   private readonly arrivals: Arrival<Message>[] = []

@@ -7,12 +7,12 @@ interface Waiting<Message> {
 
 /** One channel to one peer. */
 interface Link<Message> {
-  /** Whether the link has ever accepted a message. From then on, a message that it refuses is lost. */
+  /** Whether the link has ever accepted a message. From then on, nothing waits: a message that it refuses is lost. */
   hasOpened: boolean
   waiting: Waiting<Message>[]
 }
 
-/** How long a message waits. A running peer is reached within this time, so any other peer counts as crashed. */
+/** How long a message waits. A running peer is reached within this time. One that is not reached counts as crashed. */
 const waitMax: Milliseconds = 5000
 /** The number of messages that may wait for each link. Further ones are dropped. */
 const messagesMax = 1024
@@ -32,7 +32,10 @@ export class EarlySends<Message> {
     this.transmit = transmit
   }
 
-  /** Returns true if messages are left waiting for this link. The caller must then call `retry` soon. */
+  /**
+   * Sends the message, or keeps it if its link has not opened yet. Returns true if messages are left waiting for this
+   * link. The caller must then call `retry` soon.
+   */
   send(to: NodeId, channel: Channel, message: Message): boolean {
     const link = this.linkTo(to, channel)
     if (link.hasOpened) {
@@ -41,14 +44,17 @@ export class EarlySends<Message> {
     }
 
     if (link.waiting.length < messagesMax) link.waiting.push({ message, expiresAt: this.clock.now() + waitMax })
-    return this.drain(to, link)
+    return this.trySendWaiting(to, link)
   }
 
   /** Sends the messages whose links have opened. Returns true if others are left waiting. */
   retry(): boolean {
     let isWaiting = false
     for (const [to, links] of this.peers) {
-      for (const link of links.values()) if (this.drain(to, link)) isWaiting = true
+      for (const link of links.values()) {
+        const isLinkWaiting = this.trySendWaiting(to, link)
+        if (isLinkWaiting) isWaiting = true
+      }
     }
     return isWaiting
   }
@@ -58,8 +64,11 @@ export class EarlySends<Message> {
     this.peers.delete(peer)
   }
 
-  /** Tries the oldest waiting message, and sends the others if the link accepts it. Returns true if they still wait. */
-  private drain(to: NodeId, link: Link<Message>): boolean {
+  /**
+   * Finds out whether the link has opened by trying its oldest waiting message. If so, the others are sent too. Returns
+   * true if messages are still waiting.
+   */
+  private trySendWaiting(to: NodeId, link: Link<Message>): boolean {
     const now = this.clock.now()
     link.waiting = link.waiting.filter(({ expiresAt }) => expiresAt > now)
 

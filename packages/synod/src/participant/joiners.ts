@@ -4,7 +4,7 @@ import { isContact, readContact } from '../member/membership/contact.ts'
 /** The dependencies of `Joiners`. */
 export interface JoinersParts {
   readonly ports: Pick<Ports, 'links' | 'log'>
-  /** The contacts of the members. */
+  /** The contacts of the members. A contact is the text in which a node publishes its name and address. */
   readonly contacts: Readonly<Record<NodeId, string>>
   /** The protocol's list of nodes. A joiner is in it while it is connected. */
   readonly nodes: NodeId[]
@@ -24,8 +24,9 @@ interface Joiner {
   silentTicks: number
 }
 
-/** The interval at which `Joiners.tick` must be called, in milliseconds. A live peer sends two probes in this time. */
+/** The interval at which `Joiners.tick` must be called, in milliseconds. Even an idle peer sends twice in this time. */
 export const joinerTickInterval = 1000
+/** A joiner that has sent nothing for this many ticks is removed. */
 const silentTicksMax = 10
 
 /**
@@ -48,7 +49,8 @@ export class Joiners {
     // An unreadable contact counts as an empty one, which is refused below.
     const { name, peerUrls } = readContact(isContact(contact) ? contact : undefined)
     const [url] = peerUrls
-    // The transport has checked the name in the contact against the certificate, but not the sender's ID.
+    // The transport has checked the contact's name against the certificate, but not the sender's ID (`from`). Requiring
+    // the two to be equal keeps a joiner from acting under another node's ID.
     if (name !== from || url === undefined || peerUrls.length > 1)
       return { code: 'unknown-member', message: `the joiner ${from} must state its own name and one address` }
 
@@ -67,7 +69,7 @@ export class Joiners {
       this.parts.ports.log.info(`${from} has joined`)
     }
 
-    // It may have restarted at another address.
+    // The entry is replaced even for a known joiner, which may have restarted at another address.
     this.connected.set(from, { contact, receivedBytes: 0, silentTicks: 0 })
     this.reconfigure()
   }
@@ -77,7 +79,7 @@ export class Joiners {
     if (!this.connected.delete(id)) return
     const { nodes, ports } = this.parts
 
-    // If it is still alive, its next handshake adds it again.
+    // Close the joiner's connections. If it is still alive, it connects again, and that handshake adds it again.
     ports.links.requireHandshake?.(id)
     nodes.splice(nodes.indexOf(id), 1)
     this.reconfigure()
@@ -95,6 +97,7 @@ export class Joiners {
     }
   }
 
+  /** Tells the transport to keep connections to the members and to the current joiners. */
   private reconfigure(): void {
     const contacts = { ...this.parts.contacts }
     for (const [id, { contact }] of this.connected) contacts[id] = contact

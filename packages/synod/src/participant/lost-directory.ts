@@ -24,13 +24,13 @@ export function withAdvice(halt: Halt, role: Role, admitsJoiners: boolean): Halt
   const problem = damageOf(halt)
   if (problem === undefined) return halt
 
-  // The members do not remember an observer's disk, so it can simply start over.
-  const isUnregistered = role === 'observer' && halt.code === 'corrupt'
-  return { ...halt, problem, message: `${problem}. ${adviceFor(isUnregistered, admitsJoiners)}` }
+  // The members do not remember an observer's disk, so an observer with a damaged directory can simply start over.
+  const canStartOver = role === 'observer' && halt.code === 'corrupt'
+  return { ...halt, problem, message: `${problem}. ${adviceFor(canStartOver, admitsJoiners)}` }
 }
 
-function adviceFor(isUnregistered: boolean, admitsJoiners: boolean): string {
-  if (isUnregistered) return 'Start this joiner with an empty directory, and it fetches everything again'
+function adviceFor(canStartOver: boolean, admitsJoiners: boolean): string {
+  if (canStartOver) return 'Start this joiner with an empty directory, and it fetches everything again'
   if (admitsJoiners) return `${noCopy}. Use the option \`join\` to return under a new name, with an empty directory`
   return (
     `${noCopy}. Leave it stopped: the others treat it as crashed. ` +
@@ -41,12 +41,18 @@ function adviceFor(isUnregistered: boolean, admitsJoiners: boolean): string {
 /** Returns the description of the damage without any advice, or undefined if the halt has another reason. */
 function damageOf({ code, message, cause }: Halt): string | undefined {
   if (code !== 'corrupt' && code !== 'lost-disk') return undefined
-  if (cause instanceof UnknownFormat) return undefined
-  if (!(cause instanceof DirectoryUnusable)) return message
 
-  // `DirectoryUnusable` has an underlying error only if the file is damaged. Otherwise it is from another release.
-  if (cause.cause === undefined) return undefined
-  // Cut off the message's last clause, which advises restoring a copy. That suits a cluster member, which its peers can
-  // repair, but is unsafe for a participant.
+  // Files that another release has written are reported as 'corrupt' too, but they are not damaged. The journal then
+  // throws `UnknownFormat`, and the other files throw a `DirectoryUnusable` without an underlying error.
+  if (cause instanceof UnknownFormat) return undefined
+  if (cause instanceof DirectoryUnusable) return cause.cause === undefined ? undefined : withoutLastClause(message)
+  return message
+}
+
+/**
+ * The message of a `DirectoryUnusable` ends with ": " and the advice to restore a copy. That suits a cluster member,
+ * which its peers can repair, but is unsafe for a participant.
+ */
+function withoutLastClause(message: string): string {
   return message.slice(0, message.lastIndexOf(': '))
 }

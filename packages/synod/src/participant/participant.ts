@@ -33,7 +33,8 @@ import { Effects } from '../member/effects.ts'
 import { Timers } from '../member/timers.ts'
 
 /**
- * The environment that a participant gives its protocol. A single-decision protocol reports its decision at index 1.
+ * What a participant gives its protocol: messages, durable records and timers (`Environment`), a way to report
+ * decisions (`Decides`), and a clock. A protocol that decides only one value reports it at index 1.
  */
 export type ParticipantEnvironment<Message, Durable> = Environment<Message, Durable> & Decides & Clocked
 
@@ -53,7 +54,10 @@ export interface ParticipantObserver<P, Durable> {
   persisted?(record: Durable): void
   /** Called when the first `count` records persisted since this start are durable. */
   synced?(count: number): void
-  /** Called when a blockchain switches to `commands` after index `kept`. It precedes the same handler's decisions. */
+  /**
+   * Called when a blockchain switches to another chain, which keeps the entries up to index `kept` and continues with
+   * `commands`. If the same event also causes decisions, this is called before `decides`.
+   */
   adopts?(kept: Index, commands: readonly Command[]): void
   decides?(index: Index, term: Term, command: Command | undefined): void
   /** Called for each `env.respond`, while the protocol's handler is still running. */
@@ -64,8 +68,9 @@ export interface ParticipantObserver<P, Durable> {
 export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>, Message, Durable> {
   readonly id: NodeId
   readonly ports: Ports
-  /** The contacts of all members, and of this participant. */
+  /** The contacts of all members, and of this participant. A contact is a text with a node's name and address. */
   readonly contacts: Readonly<Record<NodeId, string>>
+  /** Decides when this participant may start, and which peers may connect to it. */
   readonly admission: Admission
   /** Creates the protocol. */
   readonly make: (env: ParticipantEnvironment<Message, Durable> & Reorganizes & Responds) => P
@@ -78,45 +83,57 @@ export interface ParticipantParts<P extends Protocol<unknown, Message, Durable>,
    * replay files depend on such messages being lost. Default: false.
    */
   readonly waitsForLinks?: boolean
-  /** Returns false after a simulated power loss, which the process itself does not notice. Default: always true. */
+  /** For the simulator: returns false after a power loss, so that syncs no longer complete. Default: always true. */
   readonly alive?: () => boolean
-  /** Called on each iteration of a loop that could run forever within one event. It throws to report a livelock. */
+  /** For the simulator: called in each iteration of a loop that could be endless. It throws to report a livelock. */
   readonly goOn?: () => void
 }
 
-/** How long to wait before a full disk is tried again. */
-const fullDiskRetryAfter = 1000
-/** Keeps the protocol's timer names apart from the participant's own. */
+// The participant has two timers of its own. The names of the protocol's timers get a prefix, to keep them apart.
+const fullDiskTimer = 'room'
+const earlySendsTimer = 'links'
 const protocolTimerPrefix = 'protocol:'
-/** How long to wait before an unopened link is tried again. Links report only the opening of their urgent channel. */
+
+/** How long to wait before a full disk is tried again, in milliseconds. */
+const fullDiskRetryAfter = 1000
+/**
+ * How long to wait before a message is tried again whose link has not opened yet. This needs a timer, because
+ * `connected` reports the opening of only one of a peer's channels.
+ */
 const linkRetryAfter = 50
 
 /**
- * Hosts a protocol that has no state machine or clients, such as single-decree Paxos or a blockchain. It is the small
- * counterpart of `Member`, and provides the same support as a log engine gets: messages that wait for durable records,
- * a journal with recovery, timers, and checksummed frames. Events arrive through the methods of `Host`, and `flush`
- * writes the persisted records once per tick.
+ * Runs a protocol that has no state machine or clients, such as single-decree Paxos or a blockchain. It is the small
+ * counterpart of a cluster's `Member`.
  *
- * A journal record is either the protocol's, or undefined for the journal's own. Such a protocol has no checkpoints, so
- * the journal keeps all records.
+ * Events from the clock, the disk and the network (the `ports`) arrive through the methods of `Host`, and become calls
+ * into the protocol. The protocol acts through `effects`, which appends its records to the journal, and holds back each
+ * message until the records that were persisted before it are durable.
+ *
+ * The journal also writes records of its own, one at each start and checkpoints for its segments. A participant has
+ * nothing to put into those, so they are `undefined`. The journal is never shortened, because there are no snapshots.
  */
 export class Participant<P extends Protocol<unknown, Message, Durable>, Message, Durable> implements Host {
+  /** Only for the simulator, which expects every node that it runs to name its cluster. */
   readonly options = { cluster: 'participants' }
   readonly codec: Codec<Message, Durable>
   readonly ports: Ports
   /** The disk ID, once the directory has been read. */
   diskId: string | undefined
-  /** It reads its disk while `opening`, and waits for `Admission` while `joining`. */
+  /** The participant reads its disk while `opening`, and waits to be admitted while `joining`. */
   phase: 'opening' | 'joining' | 'running' | 'halted' = 'opening'
   readonly protocol: P
   private readonly parts: ParticipantParts<P, Message, Durable>
   private readonly effects: Effects<Message, Durable>
   private readonly timers: Timers
   private readonly journal: Journal<Durable | undefined>
+  /** The buffer in which each outgoing frame is encoded. */
   private readonly out = new Writer()
+  /** Messages that have arrived before the protocol has started. */
   private readonly earlyArrivals = new EarlyArrivals<Message>()
+  /** Messages that wait for their link to open for the first time. */
   private readonly earlySends: EarlySends<Message>
-  /** The changes of chain that the protocol has reported in the current handler. */
+  /** The switches to another chain that the protocol has reported during the current call into it. */
   private adopted: { readonly kept: Index; readonly commands: readonly Command[] }[] = []
   private isDiskFull = false
   /** Called after the journal's first sync. */
@@ -136,8 +153,9 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
       withOptionalRecords(codec),
       { segmentBytes, checksum: ports.checksum, random: () => ports.random() },
       {
+        // A new segment starts with a checkpoint and the last log index. A participant has neither.
         checkpoint: () => ({ record: undefined, index: 0 }),
-        durable: (count) => this.durable(count),
+        durable: (count) => this.onSynced(count),
         failed: (error) => this.halt(diskHalt(error)),
         room: (state) => this.diskFullChanged(state === 'low'),
       },
@@ -170,16 +188,19 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
   /** Reads the disk, after which links may open. If the disk is unusable, it halts and `done` receives undefined. */
   open(done: (opened: this | undefined) => void): void {
     const { ports, admission, contacts } = this.parts
-    runOpening(this.readJournal(), (records) => {
-      if ('code' in records) {
-        this.halt(records)
+    runOpening(this.readJournal(), (recordsOrHalt) => {
+      if ('code' in recordsOrHalt) {
+        this.halt(recordsOrHalt)
         done(undefined)
         return
       }
 
+      const records = recordsOrHalt
       for (const record of records) this.protocol.restore(record)
 
-      // Everything that was read is durable once this run's first record is. Only then may the links open.
+      // After a crash, some of the records that were just read may exist only in the page cache, and peers must not
+      // learn of them yet. `journal.begin` writes this run's first record. Once that is synced, so are all earlier
+      // ones.
       this.afterFirstSync = () => {
         this.phase = 'joining'
         this.diskId = admission.diskId
@@ -191,6 +212,10 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     })
   }
 
+  /**
+   * Returns the protocol's records, or the reason why the participant must halt. Each `yield*` waits for the disk, like
+   * `await`. `resultOf` throws if the operation fails, while `outcomeOf` returns whatever its callback receives.
+   */
   private *readJournal(): Task<Durable[] | Halt> {
     const { ports, admission } = this.parts
 
@@ -199,14 +224,18 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     const refused = yield* outcomeOf<Halt | undefined>((done) => admission.open(hasJournal, done))
     if (refused !== undefined) return refused
 
-    if (!hasJournal) yield* resultOf((done) => this.journal.format(undefined, done))
+    // A new journal consists of its first segment, which begins with an empty record.
+    const emptyRecord = undefined
+    if (!hasJournal) yield* resultOf((done) => this.journal.format(emptyRecord, done))
     const files = hasJournal ? names : [segmentFileName(1)]
-    const found = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
-    if (found instanceof DiskError) throw found
-    if (isError(found)) return { code: 'corrupt', message: found.message, cause: found }
+
+    // A `DiskError` means that the disk has failed, which `runOpening` reports. Any other error is about the contents.
+    const scan = yield* outcomeOf<Scan<Durable | undefined> | Error>((done) => this.journal.open(files, done))
+    if (scan instanceof DiskError) throw scan
+    if (isError(scan)) return { code: 'corrupt', message: scan.message, cause: scan }
 
     const message = 'the journal has lost records that were synced, and this protocol has no way to repair it'
-    return recordsOf(found) ?? { code: 'corrupt', message }
+    return recordsOf(scan) ?? { code: 'corrupt', message }
   }
 
   private start(records: readonly Durable[]): void {
@@ -238,7 +267,10 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     if (reason !== undefined) this.halt(reason)
   }
 
-  /** Messages that an earlier connection has lost are not resent: the protocol retransmits on its own timers. */
+  /**
+   * Called when a peer has accepted this participant's handshake. Messages that were lost with an earlier connection
+   * are not sent again: the protocol retransmits on its own timers.
+   */
   connected(to: NodeId): void {
     if (this.phase === 'halted') return
     this.retryEarlySends()
@@ -291,9 +323,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     const now = this.ports.clock.now()
     for (let timer = this.timers.due(now); timer !== undefined; timer = this.timers.due(now)) {
       this.parts.goOn?.()
-      // The participant has two timers of its own. All others belong to the protocol.
-      if (timer === 'room') this.retryFullDisk()
-      else if (timer === 'links') this.retryEarlySends()
+      if (timer === fullDiskTimer) this.retryFullDisk()
+      else if (timer === earlySendsTimer) this.retryEarlySends()
       else this.timeout(timer.slice(protocolTimerPrefix.length))
     }
     this.timers.rearm()
@@ -304,12 +335,13 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
    */
   private diskFullChanged(isDiskFull: boolean): void {
     this.isDiskFull = isDiskFull
-    if (isDiskFull) this.timers.set('room', fullDiskRetryAfter)
+    if (isDiskFull) this.timers.set(fullDiskTimer, fullDiskRetryAfter)
   }
 
   private retryFullDisk(): void {
+    // This tries again to create the journal's next segment. On success, the journal calls `diskFullChanged`.
     this.journal.segments.maintain()
-    if (this.isDiskFull) this.timers.set('room', fullDiskRetryAfter)
+    if (this.isDiskFull) this.timers.set(fullDiskTimer, fullDiskRetryAfter)
   }
 
   /** Called when one of the protocol's timers fires, or a proof of work is found. */
@@ -330,10 +362,12 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
   // Outputs
 
-  /** Called after every call into the protocol: delivers its messages to itself, and reports what it has decided. */
+  /** Handles what a call into the protocol has left in `effects` and in `adopted`. It must follow every such call. */
   private afterProtocolCall(): void {
     const { ports, effects } = this
     const { observer, id, goOn } = this.parts
+
+    // The inbox has the messages that the protocol has sent to itself. Delivering them may produce more.
     while (effects.inbox.length > 0) {
       for (const message of effects.inbox.splice(0)) {
         goOn?.()
@@ -345,6 +379,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     for (const { kept, commands } of this.adopted.splice(0)) observer.adopts?.(kept, commands)
     for (const output of effects.outputs.splice(0))
       if (output.type === 'decided') observer.decides?.(output.index, output.term, output.command)
+
+    // Request a `flush`, which writes the records of all calls in this turn of the event loop together.
     ports.endOfTurn()
   }
 
@@ -364,12 +400,12 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
     }
 
     const isWaiting = this.earlySends.send(to, this.codec.urgency(message), message)
-    if (isWaiting) this.timers.ensure('links', linkRetryAfter)
+    if (isWaiting) this.timers.ensure(earlySendsTimer, linkRetryAfter)
   }
 
   private retryEarlySends(): void {
     const isWaiting = this.earlySends.retry()
-    if (isWaiting) this.timers.ensure('links', linkRetryAfter)
+    if (isWaiting) this.timers.ensure(earlySendsTimer, linkRetryAfter)
   }
 
   /** Returns false if the link has refused the message. */
@@ -379,13 +415,13 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
     beginFrame(this.out, ports.links.version?.(to, channel))
     codec.message(message, this.out)
-    const connected = ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
-    ports.log.debug(connected ? 'sends' : 'cannot send', { to, message })
-    return connected
+    const isAccepted = ports.links.send(to, channel, sealFrame(this.out, ports.checksum))
+    ports.log.debug(isAccepted ? 'sends' : 'cannot send', { to, message })
+    return isAccepted
   }
 
-  /** Called after each sync of the journal, with the number of records that are durable. */
-  private durable(count: number): void {
+  /** Called after each sync of the journal. `count` is how many records since this start are now durable. */
+  private onSynced(count: number): void {
     if (this.parts.alive?.() === false) return
 
     const { afterFirstSync } = this
@@ -394,6 +430,8 @@ export class Participant<P extends Protocol<unknown, Message, Durable>, Message,
 
     // The first record after each start belongs to the journal, so the observer does not count it.
     this.parts.observer.synced?.(count - 1)
+
+    // This releases the messages that were waiting for these records, which may include some to the protocol itself.
     this.effects.durableUpTo(count)
     this.afterProtocolCall()
   }

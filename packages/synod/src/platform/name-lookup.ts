@@ -25,9 +25,12 @@ interface KnownName {
 /**
  * Resolves host names for connections, with at most one lookup in flight per name.
  *
- * `getaddrinfo` cannot be cancelled. If the name server does not respond, it runs for 10 s or more after the connection
- * was abandoned, and Node.js runs only two lookups at a time. A member that keeps dialing a dead peer would fill the
- * queue and starve the lookups of healthy peers.
+ * The limit matters when a name server does not respond. The system's lookup (`getaddrinfo`) cannot be cancelled, so it
+ * runs for 10 s or more, long after its connection was abandoned. Node.js runs only two lookups at a time. A member
+ * that kept dialing a dead peer would thus fill the queue, and starve the lookups of healthy peers.
+ *
+ * Every connection asks for fresh addresses. A name's last known addresses are used only if the lookup is slow or
+ * fails.
  */
 export class NameLookup {
   private readonly ask: LookupAddresses
@@ -37,7 +40,7 @@ export class NameLookup {
     this.ask = ask
   }
 
-  /** The `lookup` of `net.connect` and `tls.connect`. */
+  /** Pass this as the option `lookup` of `net.connect` or `tls.connect`. */
   readonly lookup: LookupFunction = (name, options, callback) => {
     this.find(name, (error, found) => {
       const family = familyNumberOf(options.family)
@@ -57,20 +60,24 @@ export class NameLookup {
     name: string,
     done: (error: NodeJS.ErrnoException | null, addresses: readonly LookupAddress[]) => void,
   ): void {
-    const known = this.entryOf(name)
+    const known = this.findOrAddEntry(name)
+    // Join the lookup that is in flight, or start one.
     known.waiting ??= this.startLookup(name, known)
     const { waiting } = known
 
+    // `waiter` runs once: whichever of the lookup and the timer calls it first cancels the other.
     const waiter: Waiter = (error) => {
       clearTimeout(timer)
       waiting.delete(waiter)
       done(error, known.addresses)
     }
-    const timer = known.addresses.length === 0 ? undefined : setTimeout(() => waiter(null), freshLookupWaitMs)
+    const hasFallback = known.addresses.length > 0
+    const timer = hasFallback ? setTimeout(() => waiter(null), freshLookupWaitMs) : undefined
     waiting.add(waiter)
   }
 
-  private entryOf(name: string): KnownName {
+  /** Returns the name's entry. A missing one is created, which may evict the oldest. */
+  private findOrAddEntry(name: string): KnownName {
     const known = this.names.get(name)
     if (known !== undefined) return known
 
@@ -81,6 +88,7 @@ export class NameLookup {
     return entry
   }
 
+  /** Returns an empty set. The waiters that are in it when the lookup ends are called. */
   private startLookup(name: string, known: KnownName): Set<Waiter> {
     const waiting = new Set<Waiter>()
     this.ask(name, (error, addresses) => {

@@ -11,6 +11,8 @@ export function startTimeout(action: () => void, delay: number): NodeJS.Timeout 
   const needsSplitting = delay > longestDelay
   if (!needsSplitting) return setTimeout(action, delay)
 
+  // One timer is restarted for each part, so the caller can cancel it at any time. For `Infinity`, `partsLeft` is
+  // infinite too, and never reaches 0.
   let partsLeft = Math.ceil(delay / longestDelay)
   const part = Number.isFinite(delay) ? delay / partsLeft : longestDelay
   const timer = setTimeout(() => {

@@ -5,18 +5,21 @@ import type { PeerCertificate, SecureContext, SecureContextOptions, Server, TLSS
 // Where Node.js and Go verify certificates differently, these functions follow Go, as etcd's users expect.
 // They load Node.js's modules on first use, so that importing `synod` does not.
 
-/** Creates a context that trusts every certificate in `ca`. By default, OpenSSL trusts only self-signed ones. */
+/**
+ * Creates a context that trusts every certificate in `ca`, even that of an intermediate CA. Without
+ * `allowPartialTrustChain`, OpenSSL would require the chain to end in a self-signed root.
+ */
 export function secureContextOf(options: SecureContextOptions): SecureContext {
   const tls = process.getBuiltinModule('node:tls')
   return tls.createSecureContext({ ...options, allowPartialTrustChain: options.ca !== undefined })
 }
 
-/**
- * Sets or replaces a server's certificates, and trusts `ca` as `secureContextOf` does. A server that verifies its
- * clients resumes no sessions: a session omits the client's intermediates, and can outlive its certificate.
- */
+/** Sets or replaces a server's certificates, and trusts `ca` as `secureContextOf` does. */
 export function setServerCertificates(server: Server, options: SecureContextOptions, verifiesClients: boolean): void {
   const { constants } = process.getBuiltinModule('node:crypto')
+
+  // A server that verifies its clients issues no tickets for resuming a session. A resumed session would lack the
+  // client's intermediate certificates, and could outlive the client's certificate.
   const secureOptions = (options.secureOptions ?? 0) | (verifiesClients ? constants.SSL_OP_NO_TICKET : 0)
   server.setSecureContext({ ...options, secureOptions })
 
@@ -26,17 +29,18 @@ export function setServerCertificates(server: Server, options: SecureContextOpti
   if (options.ca !== undefined) shared?.context?.setAllowPartialTrustChain?.()
 }
 
-const verified = new WeakMap<TLSSocket, X509Certificate | undefined>()
+const verifiedCertificates = new WeakMap<TLSSocket, X509Certificate | undefined>()
 
 /**
- * Returns the other side's certificate if it was verified, and otherwise undefined. Its `issuerCertificate` chain has
- * all further certificates that the other side sent, whether or not they are its issuers. The result is cached, because
- * Node.js 20 and 22 return that chain only on the first call.
+ * Returns the other side's certificate if it was verified, and otherwise undefined.
+ *
+ * The certificate's `issuerCertificate` leads through all further certificates that the other side sent, whether or not
+ * they really are its issuers. Node.js 20 and 22 provide that chain only on the first call, so the result is cached.
  */
 export function verifiedCertificate(socket: TLSSocket): X509Certificate | undefined {
   if (!socket.authorized) return undefined
-  if (!verified.has(socket)) verified.set(socket, socket.getPeerX509Certificate())
-  return verified.get(socket)
+  if (!verifiedCertificates.has(socket)) verifiedCertificates.set(socket, socket.getPeerX509Certificate())
+  return verifiedCertificates.get(socket)
 }
 
 /**
@@ -55,18 +59,22 @@ export function clientAddressOf(socket: TLSSocket): string | undefined {
  * specific, as in `CN=Users, CN=alice`.
  */
 export function lastCommonName({ subject }: Partial<PeerCertificate>): string | undefined {
+  // `CN` is a string, or an array if there are several.
   const name = [subject?.CN].flat().at(-1)
   return name === '' ? undefined : name
 }
 
-/** Whether a subject alternative name matches this host name. */
+/**
+ * Whether one of the certificate's subject alternative names matches this host name. The common name does not count.
+ */
 export function hasDnsName(certificate: X509Certificate, host: string): boolean {
+  // "a.example." is another spelling of "a.example". A name that is only a dot is left alone.
   const withoutTrailingDot = host.replace(/(?<=.)\.$/, '')
   const matches = (name: string): boolean => certificate.checkHost(name, { subject: 'never' }) !== undefined
   if (matches(host) || matches(withoutTrailingDot)) return true
 
-  // OpenSSL and Node.js require two labels after a wildcard, so `*.etcd` would not match `a.etcd`. To accept it,
-  // replace the host's first label with `*`, and look for that text literally.
+  // Go accepts a certificate for `*.etcd` for the host `a.etcd`, but OpenSSL requires two labels after a wildcard. So
+  // turn the host into `*.etcd`, and look for exactly that text in the certificate.
   const wildcard = withoutTrailingDot.replace(/^[^.]+\./, '*.')
   return certificate.checkHost(wildcard, { subject: 'never', wildcards: false }) !== undefined
 }

@@ -4,12 +4,16 @@ import type { NodeId, Signature, Signs } from '../core/index.ts'
 import { signerIn } from '../member/index.ts'
 import { Ed25519Verifier } from './signatures.ts'
 
-/** Each member's contact: its metadata in the membership, as text. That of an added member contains its public key. */
+/**
+ * Each member's contact, by its ID. A contact is a text in the cluster's membership that describes the member. If the
+ * member was added to a running cluster, the contact includes its public key, which `signerIn` extracts.
+ */
 type Contacts = Readonly<Record<NodeId, string>>
 
 /**
- * Verifies the signatures of members that were added to a Byzantine cluster. The other members' settings do not list
- * such a member. Its public key is in the membership, to which a quorum has consented.
+ * Verifies the signatures of members that were added to a running Byzantine cluster. The keys of the initial members
+ * come from the settings, but an added member's key is only in the membership. It can be trusted there, because a
+ * quorum has consented to every change of the membership.
  */
 export class AddedMemberKeys implements Pick<Signs, 'verify'> {
   private readonly contacts: () => Contacts
@@ -31,16 +35,18 @@ export class AddedMemberKeys implements Pick<Signs, 'verify'> {
     const keyInBase64 = signerIn(this.contacts()[signer])
     if (keyInBase64 === undefined) return undefined
 
-    const verifier = new Ed25519Verifier({ [signer]: publicKeyIn(keyInBase64) })
+    const verifier = new Ed25519Verifier({ [signer]: parsePublicKey(keyInBase64) })
     this.verifiers.set(signer, verifier)
     return verifier
   }
 }
 
 /**
- * Returns why a member cannot be added with this key, or undefined if it can. Each member checks this before it
- * consents. `initialKeys` has the keys of the initial members. Signatures do not name their signer, so a shared key
- * would make one vote count twice.
+ * Returns why a member cannot be added with this key (in base64), or undefined if it can. Each member checks this
+ * before it consents to the addition.
+ *
+ * The key must differ from the keys of the initial members and from those in `contacts`. A signature does not name its
+ * signer, so if two members shared a key, one signed vote would count for both.
  */
 export function addedKeyProblem(
   key: string,
@@ -48,13 +54,13 @@ export function addedKeyProblem(
   initialKeys: readonly KeyObject[],
 ): string | undefined {
   try {
-    const publicKey = publicKeyIn(key)
-    // The constructor throws unless this is a sound Ed25519 key.
+    const publicKey = parsePublicKey(key)
+    // The verifier is created only because its constructor throws unless the key is a sound Ed25519 key.
     void new Ed25519Verifier({ added: publicKey })
 
     // Keys are compared after parsing, because several texts in base64 can encode the same key.
     const addedKeysInBase64 = Object.values(contacts).flatMap((contact) => signerIn(contact) ?? [])
-    const keysInUse = [...initialKeys, ...addedKeysInBase64.map(publicKeyIn)]
+    const keysInUse = [...initialKeys, ...addedKeysInBase64.map(parsePublicKey)]
     const isTaken = keysInUse.some((other) => other.equals(publicKey))
     return isTaken ? 'another member already uses this key: each member needs its own' : undefined
   } catch (error) {
@@ -63,6 +69,6 @@ export function addedKeyProblem(
   }
 }
 
-function publicKeyIn(text: string): KeyObject {
-  return createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })
+function parsePublicKey(base64: string): KeyObject {
+  return createPublicKey({ key: Buffer.from(base64, 'base64'), format: 'der', type: 'spki' })
 }

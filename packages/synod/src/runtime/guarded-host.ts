@@ -12,13 +12,14 @@ import {
 } from '../core/index.ts'
 
 /**
- * Guards all calls into a member. An exception means a broken invariant, and halts the member. After a halt or `close`,
- * all calls are dropped, so that nothing more is sent or acknowledged.
+ * Stands between a member and everything that calls it: its clock, disk and transport (its "ports"), and its clients.
+ * `Host` is the interface through which the ports call a member, so they get this object in the member's place.
  *
- * `startMember` gives this object to the clock, the disk and the transport in place of the member, which is the `Host`.
+ * If a call into the member throws, an invariant is broken, and the member halts. After a halt or `close`, every call
+ * is dropped, so that the member sends and acknowledges nothing more.
  */
 export class GuardedHost implements Host {
-  private host: Host | undefined
+  private member: Host | undefined
   private isInsideCall = false
   private closed = false
   private readonly onHalt: (reason: Halt) => void
@@ -30,12 +31,15 @@ export class GuardedHost implements Host {
     this.onFrame = onFrame
   }
 
-  /** Sets the member. The constructor cannot take it: the member is built from its ports, which need this object. */
-  bind(host: Host): void {
-    this.host = host
+  /**
+   * Sets the member to guard. The constructor cannot take it, because this object must exist first: the ports are built
+   * from this object, and the member is built from the ports.
+   */
+  bind(member: Host): void {
+    this.member = member
   }
 
-  /** No more calls go through. */
+  /** Drops all further calls, without reporting a halt. */
   close(): void {
     this.closed = true
   }
@@ -47,7 +51,10 @@ export class GuardedHost implements Host {
     this.onHalt(reason)
   }
 
-  /** Runs any other call into the member, such as the completion of a disk operation or the request of a client. */
+  /**
+   * Runs `call` under the guard. Every method below uses this, and so does other code that calls into the member, for
+   * example with the result of a disk operation or with a client's request.
+   */
   enter(call: () => void): void {
     if (this.closed) return
     if (this.isInsideCall) throw new AssertionFailed('calls into a member are never nested')
@@ -62,57 +69,57 @@ export class GuardedHost implements Host {
     }
   }
 
-  // The methods of `Host`, each passed on through `enter`. After a halt, those with a result return undefined.
+  // Each of the methods below forwards a call of `Host` to the member. If the call is dropped, the result is undefined.
 
   alarm(): void {
-    this.enter(() => this.bound().alarm())
+    this.enter(() => this.boundMember().alarm())
   }
 
   flush(): void {
-    this.enter(() => this.bound().flush())
+    this.enter(() => this.boundMember().flush())
   }
 
   arrived(from: NodeId, frame: Uint8Array, version?: number): void {
     this.enter(() => {
       this.onFrame(from)
-      this.bound().arrived(from, frame, version)
+      this.boundMember().arrived(from, frame, version)
     })
   }
 
   greeted(hello: Hello, answer: (refusal: Refusal | undefined) => void): void {
-    this.enter(() => this.bound().greeted(hello, answer))
+    this.enter(() => this.boundMember().greeted(hello, answer))
   }
 
   lastSeen(peer: NodeId): Watermark | undefined {
     let watermark: Watermark | undefined
     this.enter(() => {
-      watermark = this.bound().lastSeen?.(peer)
+      watermark = this.boundMember().lastSeen?.(peer)
     })
     return watermark
   }
 
   refused(by: NodeId, refusal: Refusal): void {
-    this.enter(() => this.bound().refused(by, refusal))
+    this.enter(() => this.boundMember().refused(by, refusal))
   }
 
   connected(to: NodeId): void {
-    this.enter(() => this.bound().connected(to))
+    this.enter(() => this.boundMember().connected(to))
   }
 
   disconnected(from: NodeId): void {
-    this.enter(() => this.bound().disconnected?.(from))
+    this.enter(() => this.boundMember().disconnected?.(from))
   }
 
   introduce(): Introduction | undefined {
     let introduction: Introduction | undefined
     this.enter(() => {
-      introduction = this.bound().introduce()
+      introduction = this.boundMember().introduce()
     })
     return introduction
   }
 
-  private bound(): Host {
-    return present(this.host, 'a member is bound before its ports call it')
+  private boundMember(): Host {
+    return present(this.member, 'a member is bound before its ports call it')
   }
 }
 

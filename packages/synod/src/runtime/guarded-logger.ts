@@ -2,15 +2,18 @@ import { inspect } from 'node:util'
 import { isInstance, printable } from '../core/index.ts'
 import type { Logger } from '../core/index.ts'
 
+/** The method for one level. All levels have the same signature. */
+type LogMethod = Logger['info']
+
 const nothing = (): void => undefined
 /** The default for the option `log`. */
 export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
 
 /**
- * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. The log cannot report its own
- * failure, so the 1st, 10th, 100th failure and so on become process warnings.
+ * Wraps an application's logger so that it cannot stop a member by throwing or rejecting. A failure of the logger
+ * cannot be logged, so it becomes a process warning. To avoid a flood, only the 1st, 10th, 100th failure and so on do.
  *
- * A message may quote what a client or a peer has sent, so its control characters are escaped.
+ * A message may quote what a client or a peer has sent, so its control characters are escaped (by `printable`).
  */
 export function guardedLogger(log: Logger): Logger {
   let failures = 0
@@ -24,19 +27,21 @@ export function guardedLogger(log: Logger): Logger {
     process.emitWarning(warning, { detail: inspect(error) })
   }
 
-  // A logger's methods are declared to return nothing, but an async one returns a promise.
-  const methods: Record<keyof Logger, (...line: Parameters<Logger['info']>) => unknown> = log
-  const guarded =
-    (level: keyof Logger): Logger['info'] =>
-    (text, ...fields) => {
+  // A logger's methods are declared to return nothing, but an async one returns a promise, which may reject. This wider
+  // type makes the result visible.
+  const logWithResults: Record<keyof Logger, (...line: Parameters<LogMethod>) => unknown> = log
+
+  function guard(level: keyof Logger): LogMethod {
+    return (text, ...fields) => {
       const message = printable(text)
       try {
-        const result = methods[level](message, ...fields)
+        const result = logWithResults[level](message, ...fields)
         if (isInstance(result, Promise)) result.catch((error: unknown) => reportFailure(message, error))
       } catch (error) {
         reportFailure(message, error)
       }
     }
+  }
 
-  return { debug: guarded('debug'), info: guarded('info'), warn: guarded('warn'), error: guarded('error') }
+  return { debug: guard('debug'), info: guard('info'), warn: guard('warn'), error: guard('error') }
 }

@@ -14,16 +14,20 @@ export interface SigningKeys {
   readonly publicKeys: Readonly<Record<NodeId, KeyObject>>
 }
 
-/** What `assemble` gets from the process: its clock, disk and links (the ports), its settings and its cryptography. */
+/**
+ * What the process contributes to a member: its clock, disk and network (`ports`), its settings and its cryptography.
+ * These parts do not depend on the engine's types, so the type arguments are `never`.
+ */
 export type ProcessParts = Pick<AssemblyParts<never, never, never>, 'ports' | 'settings' | 'signatures' | 'digests'>
 
+/** The least that `LaunchOptions.assemble` must return. The caller may add whatever else it builds. */
 interface WithMember {
   readonly member: Member<unknown, unknown, unknown>
 }
 
 /**
- * The four functions below are called once each, in the order in which they are listed, while the directory is locked.
- * Any of them may throw.
+ * `launchMember` calls `identify`, `keys`, `assemble` and `check` once each, in that order, while the data directory is
+ * locked. Any of them may throw.
  */
 export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartMemberOptions, 'open'> {
   /** The cluster's election timeout, from which the member's other timeouts are derived. */
@@ -32,7 +36,10 @@ export interface LaunchOptions<Assembled extends WithMember> extends Omit<StartM
   identify(ports: Ports): Promise<MemberIdentity>
   /** Returns undefined if the engine does not sign its messages. */
   keys(identity: MemberIdentity): SigningKeys | undefined
-  /** Builds the member, with its engine and its state machine. */
+  /**
+   * Builds the member, with its engine and its state machine. Later calls into the member must be wrapped in `enter`,
+   * which halts the member if the call throws, and drops the call if the member has halted.
+   */
   assemble(parts: ProcessParts, enter: RunningMember['enter']): Assembled | Promise<Assembled>
   /** Checks the membership in the directory before any peer is contacted. */
   check?(identity: MemberIdentity, membership: Membership): void
@@ -53,15 +60,18 @@ export interface LaunchedMember<Assembled> extends RunningMember {
 }
 
 /**
- * Runs a member of a cluster in this process, for the server and for `replicate`. To `startMember`, which provides the
- * ports, it adds the member's identity and signatures, and a graceful stop. Throws `StartFailed` or `HaltedAtStart`.
+ * Runs a member of a cluster in this process, for the server and for `replicate`. Throws `StartFailed` or
+ * `HaltedAtStart`.
+ *
+ * It builds on `startMember`, which locks the directory, creates the ports, and calls back `open` to create the member.
+ * This function adds the member's identity, its signatures, and a graceful stop.
  */
 export async function launchMember<Assembled extends WithMember>(
   options: LaunchOptions<Assembled>,
 ): Promise<LaunchedMember<Assembled>> {
   const { electionTimeout } = options
 
-  // `open` below resolves `created`, which passes its results out to this function.
+  // The identity and the member are created inside the callback `open`. This promise carries them out of it.
   const created = withResolvers<Pick<LaunchedMember<Assembled>, 'identity' | 'assembled'>>()
   const halted = withResolvers<'stopped'>()
 
@@ -75,9 +85,12 @@ export async function launchMember<Assembled extends WithMember>(
     open: async (ports, enter) => {
       const identity = await options.identify(ports)
       const keys = options.keys(identity)
-      // A contact is a member's published metadata. `introducers` are the contacts that were known when this member
-      // joined. This function is called only when a signature is verified, by which time `member` exists.
+
+      // A contact is the text in which a member publishes its addresses and its key. A member that has just joined has
+      // no membership yet, so it also uses the contacts that it was told when it joined (`introducers`). `member` is
+      // declared below, but exists by the time a signature is verified, which is the only use of this function.
       const contacts = (): Membership['contacts'] => ({ ...identity.introducers, ...member.status.membership.contacts })
+
       // The random ID is used only if the directory is new.
       const diskId = randomBytes(16).toString('hex')
       const parts = {
@@ -90,33 +103,35 @@ export async function launchMember<Assembled extends WithMember>(
       const member: WithMember['member'] = assembled.member
       created.resolve({ identity, assembled })
 
-      const checked = readDirectory(member).then((opened) => {
+      // `startMember` contacts no peer until this promise has resolved.
+      const checkedIdentity = readDirectory(member).then((storedIdentity) => {
         options.check?.(identity, member.status.membership)
-        return opened
+        return storedIdentity
       })
-      return { host: member, identity: checked }
+      return { host: member, identity: checkedIdentity }
     },
   })
   const { identity, assembled } = await created.promise
 
   const handOver = async (graceMs: Milliseconds, giveUp?: Promise<unknown>): Promise<void> => {
-    const { promise, resolve } = withResolvers<void>()
-    const timer = startTimeout(resolve, graceMs)
-    running.enter(() => assembled.member.stop(resolve))
-    await Promise.race([promise, giveUp ?? promise])
+    // `finished` resolves when the member has handed over, or when the time is up.
+    const finished = withResolvers<void>()
+    const timer = startTimeout(finished.resolve, graceMs)
+    running.enter(() => assembled.member.stop(finished.resolve))
+    await Promise.race(giveUp === undefined ? [finished.promise] : [finished.promise, giveUp])
     clearTimeout(timer)
   }
 
   const saveAndClose = async (graceMs: Milliseconds): Promise<void> => {
-    // A member that has halted never calls back, because no call reaches it. So a halt also ends the wait.
+    // A member that has halted never reports an outcome, because `enter` drops the call. So a halt also ends the wait.
     const stopped = new Promise((resolve) => running.enter(() => assembled.member.stopAndSave(graceMs, resolve)))
     const outcome = await Promise.race([stopped, halted.promise])
 
     const closed = running.close()
     if (outcome !== 'stalled') return closed
 
-    // 'stalled' means that the disk hangs, so this does not wait for `closed`. The directory must stay locked while its
-    // operations are in progress, because they could damage the files of the next process.
+    // 'stalled' means that the disk hangs. Closing waits for the disk before it unlocks the directory, because a write
+    // that is still in progress could damage the files of the next process. So closing is left to finish on its own.
     options.log.warn('the data directory stays locked until the disk responds, or until this process ends')
     closed.catch((error: unknown) => options.log.error('cannot close the data directory', { error }))
   }
@@ -124,7 +139,10 @@ export async function launchMember<Assembled extends WithMember>(
   return { ...running, identity, assembled, handOver, saveAndClose }
 }
 
-/** Reads the member's directory. If the member halts instead, this never resolves, and its ports get the reason. */
+/**
+ * Reads the member's directory, and returns the identity that is stored there. If the directory is unusable, the member
+ * halts. This promise then never settles, and `startMember` fails with the reason for the halt.
+ */
 async function readDirectory(member: WithMember['member']): Promise<Identity> {
   return new Promise((resolve) => {
     member.open((opened) => {
@@ -136,15 +154,16 @@ async function readDirectory(member: WithMember['member']): Promise<Identity> {
 }
 
 /**
- * Verifies with the configured key if there is one. The keys of members that were added later are in their contacts.
+ * Signs with this member's key. A signature is verified with the signer's key from the settings, or, if the signer was
+ * added to the cluster later, with the key in its contact.
  */
 function signaturesOf({ privateKey, publicKeys }: SigningKeys, contacts: () => Membership['contacts']): Signs {
-  const known = new Ed25519Signatures(privateKey, publicKeys)
+  const configured = new Ed25519Signatures(privateKey, publicKeys)
   const added = new AddedMemberKeys(contacts)
   return {
-    sign: (statement) => known.sign(statement),
+    sign: (statement) => configured.sign(statement),
     verify: (signer, statement, signature) => {
-      const verifier = Object.hasOwn(publicKeys, signer) ? known : added
+      const verifier = Object.hasOwn(publicKeys, signer) ? configured : added
       return verifier.verify(signer, statement, signature)
     },
   }

@@ -59,15 +59,17 @@ export function certificatesIn({ tls, tlsFiles }: CertificateOptions): MemberTls
 }
 
 /**
- * Whether `tls` has paths instead of contents. An object with `cert` always counts as contents, because programs that
- * were written before `tlsFiles` existed may pass other fields beside it.
+ * Whether `tls` has the paths of files (`TlsFiles`) instead of their contents (`MemberTls`). An object with `cert`
+ * always counts as contents, even if it also has a field such as `certFile`: programs that were written before
+ * `tlsFiles` existed may pass such an object.
  */
 export function namesFiles(tls: MemberTls | TlsFiles): tls is TlsFiles {
+  // A JavaScript caller may pass any value, and `in` throws unless it is an object.
   const fields = Object(tls) as object
   return !('cert' in fields) && ['certFile', 'keyFile', 'caFile'].some((name) => name in fields)
 }
 
-/** The addresses that the options name, checked. */
+/** The result of `checkAddresses`. */
 export interface Addresses {
   /** Each member's URL by its name: http://host:port, or https://host:port. */
   readonly urls: Readonly<Record<string, string>>
@@ -82,24 +84,28 @@ export function checkAddresses(options: AddressOptions): Addresses {
     throw new TypeError(`node: ${node} is not one of the members (${Object.keys(members).join(', ')})`)
 
   const scheme = tls === undefined ? 'http' : 'https'
-  const urls = Object.fromEntries(Object.entries(members).map(([name, at]) => [name, `${scheme}://${at}`]))
+  const urls = Object.fromEntries(Object.entries(members).map(([name, address]) => [name, `${scheme}://${address}`]))
   const addresses = Object.entries(urls).map(([name, url]) => addressOf(`members.${name}`, url))
-  if (new Set(Object.values(urls)).size < addresses.length)
-    throw new TypeError('members: two members have the same address')
+  const hasDuplicate = new Set(Object.values(urls)).size < addresses.length
+  if (hasDuplicate) throw new TypeError('members: two members have the same address')
 
   const listen = addressOf('listen', `${scheme}://${options.listen ?? members[node] ?? ''}`)
-
-  const isPlaintextRestricted = tls === undefined && !insecure
-  const exposed = isPlaintextRestricted ? [listen, ...addresses].find(({ host }) => !isLoopback(host)) : undefined
-  if (exposed !== undefined) {
-    throw new TypeError(
-      `${exposed.host}:${exposed.port} is not a loopback address: give the members certificates with \`tls\`, ` +
-        'or set `insecure: true` in a network that you trust',
-    )
-  }
+  if (tls === undefined && !insecure) requireLoopback([listen, ...addresses])
   return { urls, listen }
 }
 
+/** Without TLS, whoever can connect is trusted as a member. By default, that must be a process on this machine. */
+function requireLoopback(addresses: readonly Address[]): void {
+  const exposed = addresses.find(({ host }) => !isLoopback(host))
+  if (exposed === undefined) return
+
+  throw new TypeError(
+    `${exposed.host}:${exposed.port} is not a loopback address: give the members certificates with \`tls\`, ` +
+      'or set `insecure: true` in a network that you trust',
+  )
+}
+
+/** Parses a URL that was built from the option named `option`. The error quotes the value as the user wrote it. */
 function addressOf(option: string, url: string): Address {
   const address = addressIn(url)
   if (address === undefined || address.port === 0)

@@ -2,8 +2,11 @@ import type { Clock, Milliseconds } from '../core/index.ts'
 import { longestDelay } from '../platform/index.ts'
 
 /**
- * The `Clock` port of a real member: a monotonic clock with one alarm. Members move their alarm very often, nearly
- * always to a later time. The running timer is then left alone, and checks the wanted time when it fires.
+ * The `Clock` of a real member: a monotonic clock with one alarm.
+ *
+ * A member moves its alarm very often, and nearly always to a later time. To avoid restarting a timer for each move,
+ * the timer is restarted only if the alarm moves to an earlier time. A timer may therefore fire before the alarm is
+ * due, and then it is simply started again.
  */
 export class NodeClock implements Clock {
   private readonly onAlarm: () => void
@@ -12,7 +15,8 @@ export class NodeClock implements Clock {
   private timer: NodeJS.Timeout | undefined
   /** When `timer` fires, which may be before `alarmAt`. Infinity while no timer is running. */
   private timerFiresAt: Milliseconds = Infinity
-  private pendingAlarm: NodeJS.Immediate | undefined
+  /** The call of `ringIfDue` that is scheduled after the timer has fired. */
+  private pendingCheck: NodeJS.Immediate | undefined
 
   constructor(onAlarm: () => void) {
     this.onAlarm = onAlarm
@@ -25,44 +29,45 @@ export class NodeClock implements Clock {
   /** Replaces the alarm with one at the time `at`. Undefined cancels it. */
   alarm(at: Milliseconds | undefined): void {
     this.alarmAt = at
-    if (at !== undefined && at < this.timerFiresAt) this.arm(at)
+    if (at !== undefined && at < this.timerFiresAt) this.startTimer(at)
   }
 
   close(): void {
     this.alarmAt = undefined
     clearTimeout(this.timer)
-    clearImmediate(this.pendingAlarm)
+    clearImmediate(this.pendingCheck)
     this.timer = undefined
     this.timerFiresAt = Infinity
   }
 
-  private arm(at: Milliseconds): void {
+  private startTimer(at: Milliseconds): void {
     clearTimeout(this.timer)
     this.timerFiresAt = at
-    // Round up, so that a timer never has to be armed again for a fraction of a millisecond.
+    // Round up, so that the timer does not fire a fraction of a millisecond early and have to be started again.
     const delay = Math.min(longestDelay, Math.max(1, Math.ceil(at - this.now())))
-    this.timer = setTimeout(() => this.fired(), delay)
+    this.timer = setTimeout(() => this.onTimer(), delay)
   }
 
-  /**
-   * Fires the alarm only after the sockets were read once. A process that was suspended or busy finds its timers
-   * overdue and its leader's heartbeats unread, and must not start an election before it has read them.
-   */
-  private fired(): void {
+  private onTimer(): void {
     this.timer = undefined
     this.timerFiresAt = Infinity
 
-    clearImmediate(this.pendingAlarm)
-    this.pendingAlarm = setImmediate(() => {
-      if (this.alarmAt === undefined) return
-      // The alarm has been moved to a later time since the timer was started.
-      if (this.alarmAt > this.now()) {
-        this.alarm(this.alarmAt)
-        return
-      }
+    // A process that was suspended or busy wakes up with overdue timers, and with its leader's heartbeats still unread.
+    // It must read those first, or it would start a needless election. `setImmediate` runs after the sockets are read.
+    clearImmediate(this.pendingCheck)
+    this.pendingCheck = setImmediate(() => this.ringIfDue())
+  }
 
-      this.alarmAt = undefined
-      this.onAlarm()
-    })
+  private ringIfDue(): void {
+    if (this.alarmAt === undefined) return
+
+    const wasPostponed = this.alarmAt > this.now()
+    if (wasPostponed) {
+      this.alarm(this.alarmAt)
+      return
+    }
+
+    this.alarmAt = undefined
+    this.onAlarm()
   }
 }

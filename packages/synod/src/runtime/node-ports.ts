@@ -4,6 +4,7 @@ import type { GuardedHost } from './guarded-host.ts'
 
 /** The parts of a member's ports. */
 export interface NodePortsOptions {
+  /** The member that uses the ports. */
   readonly host: GuardedHost
   readonly clock: Clock
   readonly disk: Disk
@@ -15,7 +16,7 @@ export interface NodePortsOptions {
 export const nativeChecksum: Checksum = (bytes, seed, from = 0, to = bytes.length) =>
   crc32(bytes.subarray(from, to), seed)
 
-/** The ports through which a member on Node.js reaches its clock, disk and peers. `startMember` creates them. */
+/** A member's "ports" are all its access to the outside world: clock, disk, peers and log. These are for Node.js. */
 export class NodePorts implements Ports {
   readonly clock: Clock
   readonly disk: Disk
@@ -34,8 +35,8 @@ export class NodePorts implements Ports {
   }
 
   /**
-   * Schedules the member's `flush` for the end of this tick (or "turn") of the event loop. A call during a flush
-   * schedules another for the next tick.
+   * Asks for one call of the member's `flush` at the end of this turn of the event loop, so that the member can write
+   * and send the results of many events together. A request made during `flush` is served in the next turn.
    */
   endOfTurn(): void {
     if (this.isFlushScheduled) return

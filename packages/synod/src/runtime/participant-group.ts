@@ -15,9 +15,12 @@ interface Join {
 }
 
 /**
- * A participant's place in its group, which `runParticipant` derives from its options. The founding members are those
- * in the option `members`. A joiner is any other node: a signer if it may sign blocks and votes, and otherwise an
- * observer. A contact is the text in which a node publishes its name and address.
+ * A participant's place in its group, which `runParticipant` derives from its options.
+ *
+ * The founding members are the nodes in the option `members`. Any other node is a joiner. A joiner has the role
+ * 'signer' if it may sign blocks and votes, and otherwise the role 'observer'.
+ *
+ * A contact is the text in which a node publishes its name and address.
  */
 export interface Group {
   /** The names of the founding members, sorted. */
@@ -33,10 +36,10 @@ export interface Group {
 
 const defaultJoinersMax = 16
 /**
- * The largest value allowed for `joinersMax`. Each joiner takes six connections (three channels in each direction), and
- * a member must record the disk ID of every signer in its `peers` file.
+ * The largest value allowed for the option `joinersMax`. There is a limit because each joiner costs a member six
+ * connections (three channels in each direction), and each signer also an entry in a file of the member's directory.
  */
-const joinersLimit = 1000
+const largestJoinersMax = 1000
 /** The longest name that the transport's handshake can carry. */
 const nameBytesMax = 64
 
@@ -47,25 +50,30 @@ export function groupOf(options: GroupOptions): Group {
   const invalidName = members.find((name) => !isNodeId(name))
   if (invalidName !== undefined)
     throw new TypeError(`members: ${JSON.stringify(invalidName)} is not a valid participant name`)
-  if (!Number.isInteger(joinersMax) || joinersMax < 0 || joinersMax > joinersLimit)
-    throw new TypeError(`joinersMax: expected an integer from 0 to ${joinersLimit}, found ${joinersMax}`)
+  if (!Number.isInteger(joinersMax) || joinersMax < 0 || joinersMax > largestJoinersMax)
+    throw new TypeError(`joinersMax: expected an integer from 0 to ${largestJoinersMax}, found ${joinersMax}`)
 
-  if (join !== undefined) checkJoiner(options, join)
-  else if (!members.includes(node))
+  if (join !== undefined) {
+    checkJoiner(options, join)
+  } else if (!members.includes(node)) {
     throw new TypeError(
       `node: ${node} is not one of the members (${members.join(', ')}). To join a running blockchain, set \`join\``,
     )
+  }
 
-  const everyone = join === undefined ? options.members : { ...options.members, [node]: join.address }
-  const { urls, listen } = checkAddresses({ ...options, members: everyone })
+  // A joiner's own address must follow the same rules as the members' addresses, so it is checked with them.
+  const allAddresses = join === undefined ? options.members : { ...options.members, [node]: join.address }
+  const { urls, listen } = checkAddresses({ ...options, members: allAddresses })
   const contactOf = (name: NodeId): string => writeContact({ name, peerUrls: [urls[name] ?? ''] })
   const contacts = Object.fromEntries(members.map((name) => [name, contactOf(name)]))
-  const shared = { members, contacts, listen }
+  const common = { members, contacts, listen }
 
-  if (join === undefined) return { ...shared, role: 'member', ownContact: contactOf(node), joinersMax }
-  if (join.signs !== true) return { ...shared, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
+  if (join === undefined) return { ...common, role: 'member', ownContact: contactOf(node), joinersMax }
+  if (join.signs !== true) return { ...common, role: 'observer', ownContact: contactOf(node), joinersMax: 0 }
+
+  // A signer says in its contact that it signs, so that the members remember its disk.
   const ownContact = writeContact({ name: node, peerUrls: [urls[node] ?? ''], features: [signerFeature] })
-  return { ...shared, role: 'signer', ownContact, joinersMax: 0 }
+  return { ...common, role: 'signer', ownContact, joinersMax: 0 }
 }
 
 function checkJoiner({ node, members }: GroupOptions, join: Join): void {
@@ -78,13 +86,17 @@ function checkJoiner({ node, members }: GroupOptions, join: Join): void {
   if (!isNodeId(node) || Buffer.byteLength(node) > nameBytesMax)
     throw new TypeError(`node: ${JSON.stringify(node)} is not a valid participant name of 1 to ${nameBytesMax} bytes`)
 
+  // `addressIn` parses URLs, so it needs a scheme. Which one does not matter here.
   const parsed = addressIn(`http://${address}`)
   if (parsed === undefined || parsed.port === 0) throw new TypeError(`join.address: ${address} is not host:port`)
   const owner = Object.keys(members).find((name) => members[name] === address)
   if (owner !== undefined) throw new TypeError(`join.address: ${address} belongs to member ${owner}: use another port`)
 }
 
-/** Applies the rules for the members' addresses to a joiner's. Returns why it is refused, or undefined. */
+/**
+ * A member calls this with its own options when a joiner asks to be reached at `url`. Returns why the member must not
+ * connect there, or undefined if it may. The rules are the same as for the members' own addresses.
+ */
 export function joinerUrlProblem(url: string, { tls, tlsFiles, insecure = false }: AddressOptions): string | undefined {
   const address = addressIn(url)
   if (address === undefined || address.port === 0) return 'its address is not host:port'

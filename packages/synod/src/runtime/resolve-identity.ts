@@ -15,7 +15,10 @@ import type { PeerTls } from './transport/authentication.ts'
 import { askForIntroduction, saidBy } from './transport/introduction.ts'
 import { defaultLimits } from './transport/peer.ts'
 
-/** What a joining member needs in order to find its own ID in a running cluster, by asking members of that cluster. */
+/**
+ * What a joining process needs in order to ask a running cluster for its own member ID. The operator has added the
+ * member by its peer URL, so the process looks for that URL in the cluster's membership.
+ */
 export interface Discovery {
   readonly engine: EngineName
   /** This member's own peer URL. */
@@ -23,7 +26,7 @@ export interface Discovery {
   /** The peer URLs of the members to ask, which are called seeds. */
   readonly seeds: readonly string[]
   readonly tls: PeerTls | undefined
-  /** Whether this ID is this member's own. It decides if a Byzantine member has published the same peer URL. */
+  /** Whether this ID is this process's own. It breaks the tie if a Byzantine member has published the same peer URL. */
   isSelf(id: NodeId): boolean
 }
 
@@ -36,16 +39,16 @@ export interface IdentityOptions extends Discovery {
   explain(failure: JoinFailure): Error
 }
 
-/**
- * Why a member cannot join. `failures` has a line for each seed that did not respond, and `witnesses` is how many seeds
- * had to agree. 'other-disk' means that the member has already started with another data directory.
- */
+/** Why a member cannot join. Wherever `failures` appears, it has a line for each seed that did not respond. */
 export type JoinFailure =
   | { readonly code: 'no-seeds' }
+  /** Fewer than `witnesses` seeds gave the same response. */
   | { readonly code: 'no-agreement'; readonly failures: readonly string[]; readonly witnesses: number }
   | { readonly code: 'several-clusters'; readonly seeds: readonly string[] }
+  /** The cluster has no member at this process's peer URL. */
   | { readonly code: 'not-added'; readonly failures: readonly string[]; readonly cluster: string }
   | { readonly code: 'other-engine'; readonly cluster: string; readonly protocol: string }
+  /** The member has already started once, with another data directory. */
   | { readonly code: 'other-disk'; readonly self: NodeId }
 
 /** Joining is retried, because seeds may still be starting, and may not all know of the new member yet. */
@@ -53,11 +56,12 @@ const joinTimeoutMs = 5000
 const joinRetryMs = 200
 
 /**
- * Decides at startup which member of which cluster this process is.
+ * Decides at startup which member of which cluster this process is. Throws if the directory is unusable.
  *
- * A member that has taken part in a cluster keeps the identity in its directory, whatever its settings say. Any other
- * is an initial member, or asks the seeds for its identity. Seeds are members of the running cluster, and each responds
- * with an `Introduction`: the cluster's ID and membership. Throws if the directory is unusable.
+ * - A member that has taken part in a cluster keeps the identity in its directory, whatever its settings say.
+ * - Otherwise, an initial member takes its identity from its settings.
+ * - A member that was added later asks the seeds on its first start. Each seed responds with an `Introduction`: the
+ *   cluster's ID and membership, which includes each member's contact (the text with its name, URLs and disk ID).
  */
 export async function resolveIdentity(ports: Ports, options: IdentityOptions): Promise<MemberIdentity> {
   const stored = await storedIdentity(ports)
@@ -76,24 +80,28 @@ async function join(options: IdentityOptions): Promise<MemberIdentity> {
 
   const deadline = performance.now() + joinTimeoutMs
   for (;;) {
-    const { newest, self, failures, witnesses, conflict } = await askSeeds(options)
-    const isLate = performance.now() > deadline
+    const report = await askSeeds(options)
+    const { newest, self, failures } = report
+    const isTimeUp = performance.now() > deadline
 
-    // After a disaster recovery, seeds of both the old and the recovered cluster may be running. So while some seed has
-    // not responded, join early only if the cluster is waiting for this member. Any other may be the old cluster.
     if (newest !== undefined && self !== undefined) {
-      const mayJoin = isLate || failures.length === 0 || isWaitingForThisMember(newest, options)
+      // After a disaster recovery, the old cluster may still be running beside the recovered one, and both may list
+      // this member. If a seed has not responded, the cluster that was found may thus be the old one. In that case,
+      // keep asking until the time is up, unless the cluster is clearly waiting for this member to start.
+      const mayJoin = isTimeUp || failures.length === 0 || isWaitingForThisMember(newest, options)
       if (mayJoin) return joinAs(self, newest, options)
     }
-
-    if (isLate) {
-      if (conflict !== undefined) throw options.explain({ code: 'several-clusters', seeds: conflict })
-      if (newest === undefined) throw options.explain({ code: 'no-agreement', failures, witnesses })
-      throw options.explain({ code: 'not-added', failures, cluster: newest.cluster })
-    }
+    if (isTimeUp) throw options.explain(joinFailureOf(report))
 
     await new Promise<void>((resolve) => startTimeout(resolve, joinRetryMs))
   }
+}
+
+/** Says why the seeds' responses did not lead to a member ID. */
+function joinFailureOf({ newest, failures, witnesses, conflict }: SeedReport): JoinFailure {
+  if (conflict !== undefined) return { code: 'several-clusters', seeds: conflict }
+  if (newest === undefined) return { code: 'no-agreement', failures, witnesses }
+  return { code: 'not-added', failures, cluster: newest.cluster }
 }
 
 /** Checks that this process may join as the member `self`, and returns its identity. */
@@ -101,22 +109,26 @@ function joinAs(self: NodeId, introduction: Introduction, options: IdentityOptio
   const { cluster, protocol, membership } = introduction
   if (protocol !== options.engine) throw options.explain({ code: 'other-engine', cluster, protocol })
   options.checkJoin(self, membership)
-  // A member publishes the ID of its disk when it first starts.
+  // A member publishes the ID of its disk when it first starts. If there is one already, it belongs to another
+  // directory.
   if (readContact(membership.contacts[self]).disk !== undefined) throw options.explain({ code: 'other-disk', self })
 
+  // The other members' contacts let this member reach its peers until it has received the membership from them.
   const otherContacts = Object.entries(membership.contacts).filter(([id]) => id !== self)
   const introducers = Object.fromEntries(otherContacts)
+
   // During a change of voters (a joint membership), `outgoing` are the old voters. The new ones do not count yet.
   const voters = isJoint(membership) ? membership.outgoing : membership.voters
   return { cluster, self, introducers, voters }
 }
 
+/** The result of asking each seed once. */
 interface SeedReport {
-  /** The newest response on which at least `witnesses` seeds agree. */
+  /** The most recent response of the cluster to join. Undefined if too few seeds agree, or if there is a `conflict`. */
   readonly newest: Introduction | undefined
   /** How many seeds must agree. It is more than one if members may be Byzantine. */
   readonly witnesses: number
-  /** The member that `newest` has at this member's peer URL. */
+  /** This process's member ID according to `newest`. Undefined if no member there has this process's peer URL. */
   readonly self: NodeId | undefined
   /** A line for each seed that did not respond. */
   readonly failures: readonly string[]
@@ -130,46 +142,57 @@ export async function askSeeds(discovery: Discovery): Promise<SeedReport> {
   return reportOf(responses, discovery)
 }
 
-/** Chooses the cluster to join. `responses` has each seed's response, or the reason why there is none. */
+/**
+ * Chooses the cluster to join. `responses` is in the order of `discovery.seeds`, and has a string with the reason for
+ * each seed that did not respond.
+ */
 export function reportOf(responses: readonly (Introduction | string)[], discovery: Discovery): SeedReport {
   const introductions = responses.filter((response) => typeof response === 'object')
   const failures = responses.filter((response) => typeof response === 'string')
   const witnesses = faultModels[discovery.engine].witnesses(discovery.seeds.length)
   const agreedResponses = saidBy(witnesses, introductions)
 
-  // Each seed's cluster ID, by the seed's URL.
-  const clusterAt = new Map<string | undefined, string>()
+  const clusterIdByUrl = new Map<string | undefined, string>()
   for (const response of agreedResponses) {
     const seedUrl = discovery.seeds[responses.indexOf(response)]
-    clusterAt.set(seedUrl, response.cluster)
+    clusterIdByUrl.set(seedUrl, response.cluster)
   }
 
-  // Keep the newest response for each cluster. `decided` is a commit index, so it is comparable only within a cluster.
-  const oldestFirst = agreedResponses.toSorted((a, b) => a.decided - b.decided)
-  const clusters = new Map(oldestFirst.map((response) => [response.cluster, response]))
+  const clusters = newestOfEachCluster(agreedResponses)
 
   // After a recovery, seeds of the old and the new cluster may both respond. Drop the clusters that are known to be
   // old. If several remain, only one that is waiting for this member will do.
-  const current = [...clusters.values()].filter((response) => !isSuperseded(response, clusterAt))
+  const current = clusters.filter((response) => !isSuperseded(response, clusterIdByUrl))
   const candidates =
     current.length > 1 ? current.filter((response) => isWaitingForThisMember(response, discovery)) : current
   const newest = candidates.length === 1 ? candidates[0] : undefined
 
-  const isUnclear = newest === undefined && clusters.size > 1
-  const conflict = isUnclear ? Array.from(clusterAt, ([url, cluster]) => `${url}: cluster ${cluster}`) : undefined
+  const isUnclear = newest === undefined && clusters.length > 1
+  const conflict = isUnclear ? Array.from(clusterIdByUrl, ([url, cluster]) => `${url}: cluster ${cluster}`) : undefined
   return { newest, witnesses, failures, conflict, self: newest && memberAt(newest.membership, discovery) }
 }
 
-/** Whether one of the cluster's voters now belongs to another cluster, as it does after a recovery. */
-function isSuperseded(
-  { cluster, membership }: Introduction,
-  clusterAt: ReadonlyMap<string | undefined, string>,
-): boolean {
-  const urls = membership.voters.flatMap((id) => readContact(membership.contacts[id]).peerUrls)
-  return urls.some((url) => (clusterAt.get(url) ?? cluster) !== cluster)
+/** Keeps one response for each cluster: the one with the highest commit index (`decided`). */
+function newestOfEachCluster(responses: readonly Introduction[]): Introduction[] {
+  const oldestFirst = responses.toSorted((a, b) => a.decided - b.decided)
+  // A later entry of the map replaces an earlier one with the same key.
+  const byCluster = new Map(oldestFirst.map((response) => [response.cluster, response]))
+  return [...byCluster.values()]
 }
 
-/** Whether a member was added at this member's peer URL, and has not started yet. */
+/** Whether a seed at the URL of one of this cluster's voters has responded for another cluster, as after a recovery. */
+function isSuperseded(
+  { cluster, membership }: Introduction,
+  clusterIdByUrl: ReadonlyMap<string | undefined, string>,
+): boolean {
+  const voterUrls = membership.voters.flatMap((id) => readContact(membership.contacts[id]).peerUrls)
+  return voterUrls.some((url) => clusterIdByUrl.has(url) && clusterIdByUrl.get(url) !== cluster)
+}
+
+/**
+ * Whether the cluster has added a member at this process's peer URL that has not started yet. Such a member is still a
+ * learner (it does not vote), and has not published a disk ID.
+ */
 function isWaitingForThisMember({ membership }: Introduction, discovery: Discovery): boolean {
   const self = memberAt(membership, discovery)
   return (
@@ -192,17 +215,16 @@ async function ask(url: string, tls: PeerTls | undefined): Promise<Introduction 
   const address = addressIn(url)
   if (address === undefined) return `${url} is not an address`
 
-  // A link that is too slow for this is too slow for the transport too.
+  // The transport's own timeout is long enough: a link that is slower would be of no use to the member anyway.
   return askForIntroduction(address, defaultLimits.connectTimeout, tls).catch(
     (error: Error) => `${url}: ${error.message}`,
   )
 }
 
-/**
- * `isUsed` is true if the member has taken part in its cluster, or has a restored state. For a member that was added
- * later, `introducers` has the contacts (names and addresses) of the members that it knew when it joined.
- */
-export type StoredIdentity = Identity & { readonly isUsed: boolean } & Pick<Peers, 'introducers'>
+export type StoredIdentity = Identity & {
+  /** Whether the member has taken part in its cluster, or has a state that was restored from a backup. */
+  readonly isUsed: boolean
+} & Pick<Peers, 'introducers'>
 
 /** Returns the identity stored in a directory, or undefined if it has none. Throws if the directory is unusable. */
 export async function storedIdentity({
@@ -217,12 +239,12 @@ export async function storedIdentity({
   const peers = await new Promise<Peers | Error | undefined>((resolve) => directory.readPeers(resolve))
   const fileNames = await new Promise<readonly string[] | Error>((resolve) => disk.list(resolve))
 
-  // A member may vote only once the others have `confirmed` its disk, so an unconfirmed one has not taken part. A
-  // directory that cannot be read counts as used: opening it will report what is wrong.
-  const isUnused = peers !== undefined && 'confirmed' in peers && !peers.confirmed
-  return {
-    ...identity,
-    introducers: peers !== undefined && 'introducers' in peers ? peers.introducers : {},
-    isUsed: !isUnused || isError(fileNames) || fileNames.some((name) => name.startsWith('snapshot-')),
-  }
+  // A member may vote only after the others have confirmed its disk, which its `peers` file records. If that file or
+  // the listing cannot be read, the directory counts as used: opening it will then report what is wrong.
+  const isUnconfirmed = peers !== undefined && 'confirmed' in peers && !peers.confirmed
+  const mayHaveSnapshot = isError(fileNames) || fileNames.some((name) => name.startsWith('snapshot-'))
+
+  // The contacts that an added member was told when it joined (see `joinAs`).
+  const introducers = peers !== undefined && 'introducers' in peers ? peers.introducers : {}
+  return { ...identity, introducers, isUsed: !isUnconfirmed || mayHaveSnapshot }
 }

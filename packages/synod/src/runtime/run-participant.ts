@@ -32,7 +32,11 @@ import { startMember, type OpeningMember, type RunningMember } from './start-mem
 import type { Identity } from './transport/peer.ts'
 import { guardedLogger, silent } from './guarded-logger.ts'
 
-/** The environment that `runParticipant` gives a protocol. It lacks signatures, because the caller holds the keys. */
+/**
+ * The environment that `runParticipant` gives a protocol. Besides messages, records and timers, the protocol can switch
+ * to another chain (`Reorganizes`), answer clients (`Responds`), read the date (`Dated`), and search for proofs of work
+ * (`Mines`). Signatures are not included, because the caller holds the keys.
+ */
 export type MachineEnvironment<Message, Durable> = ParticipantEnvironment<Message, Durable> &
   Reorganizes &
   Responds &
@@ -139,12 +143,16 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   const certificates = certificatesIn(options)
   const credentials = certificates && new OwnCredentials(certificates, guardedLog, node)
 
-  // `opened` is set when the participant is created, and `enter`, which calls into it, when it has started. The search
-  // for proofs of work uses both, but must be created first, because the protocol needs it.
-  let enter: (call: () => void) => void = nothing
+  // The protocol needs `search`, and `search` must call into the protocol when it finds a proof of work. To break that
+  // cycle, `search` refers to two variables that are assigned during the start, before it begins to run.
+  /** The participant, once it has been created. */
   let opened: OpeningParticipant<P, Message, Durable> | undefined
-  const stopped = withResolvers<void>()
+  /** Runs a call into the participant. An exception halts the participant, and after a halt the call is dropped. */
+  let enter: (call: () => void) => void = nothing
   const search = new HashSearch({ found: (timer) => enter(() => opened?.host.timeout(timer)), hashRate })
+
+  // `close` waits for this. It resolves when the records are durable, the participant halts, or the time is up.
+  const readyToClose = withResolvers<void>()
 
   try {
     const running = await startMember({
@@ -155,7 +163,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
       forgetsFormerPeers: true,
       onHalt: (reason) => {
         search.close()
-        stopped.resolve()
+        readyToClose.resolve()
         onHalt(reason)
       },
       open: (ports) => {
@@ -185,10 +193,9 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
         credentials?.close()
         clearInterval(ticker)
 
-        // Wait until the records are durable, the participant halts, or the time is up.
-        const timeout = startTimeout(() => stopped.resolve(), closeTimeout)
-        enter(() => opened?.host.onceDurable(() => stopped.resolve()))
-        await stopped.promise
+        const timeout = startTimeout(() => readyToClose.resolve(), closeTimeout)
+        enter(() => opened?.host.onceDurable(() => readyToClose.resolve()))
+        await readyToClose.promise
         clearTimeout(timeout)
 
         await running.close()
@@ -200,7 +207,7 @@ export async function runParticipant<P extends Protocol<unknown, Message, Durabl
   }
 }
 
-/** Periodically tells `joiners` how many bytes each joiner has sent. */
+/** Periodically tells `joiners` how many bytes each joiner has sent, so that it can remove those that are silent. */
 function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout {
   const receivedBytesFrom = (id: NodeId): number => running.peers.get(id)?.receivedBytes ?? 0
   const ticker = startInterval(() => running.enter(() => joiners.tick(receivedBytesFrom)), joinerTickInterval)
@@ -209,12 +216,16 @@ function watchJoiners(joiners: Joiners, running: RunningMember): NodeJS.Timeout 
   return ticker.unref()
 }
 
-/** Derives the cluster ID, which is the same on all participants. It leaves out the addresses, which may change. */
+/**
+ * Derives the cluster ID, by which participants recognize that they belong to the same group. The members' addresses
+ * are no part of it, because they may change.
+ */
 function clusterOf(group: string, members: readonly NodeId[]): string {
   const description = JSON.stringify(['participants', group, members])
   return nativeDigest(Buffer.from(description)).slice(0, 16)
 }
 
+/** A participant that has been created, and may still be reading its directory. */
 interface OpeningParticipant<P extends Protocol<unknown, Message, Durable>, Message, Durable> extends OpeningMember {
   readonly host: Participant<P, Message, Durable>
   /** Undefined if this participant is a joiner itself, or its `joinersMax` is 0. */
@@ -229,16 +240,21 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
   search: HashSearch,
 ): OpeningParticipant<P, Message, Durable> {
   const { node: id, codec, observer = {}, segmentBytes = defaultSegmentBytes } = options
-  const { role, contacts, joinersMax: max } = group
+  const { role, contacts, joinersMax } = group
   const { protocol } = codec
   const cluster = clusterOf(options.group, group.members)
+  // The protocol and `Joiners` share this array: `Joiners` adds and removes the joiners as they come and go.
   const nodes = [...group.members]
 
   const urlProblem = (url: string): string | undefined => joinerUrlProblem(url, options)
   // `left` and `isOpen` use `host`, which is created below, before either is called.
   const left = (joiner: NodeId): void => host.forget(joiner)
-  const joiners = max === 0 ? undefined : new Joiners({ ports, contacts, nodes, max, urlProblem, left })
   const isOpen = (): boolean => host.protocol.admitsJoiners === true
+  const joiners =
+    joinersMax === 0 ? undefined : new Joiners({ ports, contacts, nodes, max: joinersMax, urlProblem, left })
+
+  // The admission decides when this participant may start, and which peers may connect to it. The random disk ID is
+  // used only if the directory is new.
   const admission = new DirectoryAdmission({
     ports,
     contacts,
@@ -260,6 +276,7 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
     ports,
     contacts: { ...contacts, [id]: group.ownContact },
     admission,
+    // `overlay` returns an environment that has the methods of both objects.
     make: (env) => options.make(overlay(env, miningServices), nodes),
     codec,
     observer,
@@ -269,12 +286,13 @@ function openParticipant<P extends Protocol<unknown, Message, Durable> & OpenPro
 
   if (role !== 'member' && !isOpen())
     throw new TypeError(`join: ${protocol} has a fixed set of participants, so ${id} must be one of the members`)
+  // Nobody checks whether an observer has lost its disk, and with it the memory of its votes. So it must not vote.
   if (role === 'observer') host.protocol.abstain?.()
 
   const identity = new Promise<Identity>((resolve) => {
-    host.open((opened) => {
-      // `opened` lacks a disk ID only if the participant has halted. `startMember` then fails with the reason.
-      if (opened?.diskId !== undefined) resolve({ cluster, id, diskId: opened.diskId, protocol })
+    host.open((participant) => {
+      // There is no disk ID only if the participant has halted. `startMember` then fails with the reason for the halt.
+      if (participant?.diskId !== undefined) resolve({ cluster, id, diskId: participant.diskId, protocol })
     })
   })
   return { host, identity, joiners }

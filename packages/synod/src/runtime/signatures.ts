@@ -7,7 +7,7 @@ export function nativeDigest(bytes: Uint8Array): Digest {
   return hash('sha256', bytes, 'hex')
 }
 
-/** A signature is an encoded point, followed by a scalar of the same length. */
+/** An Ed25519 signature consists of an encoded curve point (32 bytes) and a scalar (32 bytes). */
 const pointLength = 32
 const signatureLength = 64
 
@@ -49,8 +49,8 @@ export class Ed25519Verifier implements Pick<Signs, 'verify'> {
 }
 
 /**
- * Size of the signature caches. A PBFT certificate repeats signatures that its receiver has already verified, and a
- * view change contains thousands of them.
+ * How many signatures each cache keeps. Caching pays because PBFT forwards signed votes as proof, so a node sees the
+ * same signature many times. A single change of leader can repeat thousands of them.
  */
 const cacheSize = 8192
 
@@ -59,7 +59,7 @@ export class Ed25519Signatures extends Ed25519Verifier implements Signs {
   private readonly privateKey: KeyObject
   /** The node whose public key matches `privateKey`, if any. Its own signatures enter the cache as verified. */
   private readonly self: NodeId | undefined
-  /** Maps each valid signature to its signer and statement. */
+  /** Maps each signature that is known to be valid to the text "SIGNER STATEMENT" for which it is valid. */
   private readonly verified = new Recent<string, string>(cacheSize)
   /** Maps each statement that this node has signed to its signature. */
   private readonly signed = new Recent<string, Signature>(cacheSize)
@@ -82,37 +82,38 @@ export class Ed25519Signatures extends Ed25519Verifier implements Signs {
 
   /** Signs a statement. The same statement always gives the same signature (RFC 8032). */
   sign(statement: Uint8Array): Signature {
-    const statementText = textOf(statement)
-    const known = this.signed.get(statementText)
+    const statementKey = cacheKeyOf(statement)
+    const known = this.signed.get(statementKey)
     if (known !== undefined) return known
 
     const signature = sign(null, statement, this.privateKey)
-    this.signed.set(statementText, signature)
-    if (this.self !== undefined) this.verified.set(textOf(signature), `${this.self} ${statementText}`)
+    this.signed.set(statementKey, signature)
+    if (this.self !== undefined) this.verified.set(cacheKeyOf(signature), `${this.self} ${statementKey}`)
     return signature
   }
 
   override verify(signer: NodeId, statement: Uint8Array, signature: Signature): boolean {
-    const signerAndStatement = `${signer} ${textOf(statement)}`
-    const signatureText = textOf(signature)
-    if (this.verified.get(signatureText) === signerAndStatement) return true
+    const signerAndStatement = `${signer} ${cacheKeyOf(statement)}`
+    const signatureKey = cacheKeyOf(signature)
+    if (this.verified.get(signatureKey) === signerAndStatement) return true
 
     const isValid = super.verify(signer, statement, signature)
-    if (isValid) this.verified.set(signatureText, signerAndStatement)
+    if (isValid) this.verified.set(signatureKey, signerAndStatement)
     return isValid
   }
 }
 
-/** Converts bytes to a string with one character for each, which can be the key of a map. */
-function textOf(bytes: Uint8Array): string {
+/** Converts bytes to a string with one character per byte, because a map compares arrays only by identity. */
+function cacheKeyOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1')
 }
 
 /**
- * All encodings of the points whose order is 1, 2, 4 or 8: little-endian, without the sign bit. Two points have a
- * second encoding, beyond the prime.
+ * All encodings of the curve points of small order (1, 2, 4 or 8), in hexadecimal. A point is encoded as its y
+ * coordinate, little-endian, with the sign of x in the highest bit. That bit is cleared here. The last two entries are
+ * second spellings of the first two: the same y plus the field's prime, 2^255 - 19.
  */
-const smallOrder: ReadonlySet<string> = new Set([
+const smallOrderPoints: ReadonlySet<string> = new Set([
   '0000000000000000000000000000000000000000000000000000000000000000',
   '0100000000000000000000000000000000000000000000000000000000000000',
   '26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc05',
@@ -124,12 +125,12 @@ const smallOrder: ReadonlySet<string> = new Set([
 
 /** Whether 32 bytes are an encoded point of small order. */
 export function hasSmallOrder(point: Uint8Array): boolean {
-  // A shortcut: the encodings in `smallOrder` have only four different values in byte 30.
+  // Most points can be ruled out without a copy, because every entry of `smallOrderPoints` has one of these in byte 30.
   const byte = point[30]
   if (byte !== 0x00 && byte !== 0xff && byte !== 0xfc && byte !== 0x03) return false
 
   // Clear the sign, which is the highest bit.
   const unsigned = Buffer.from(point)
   unsigned[31] = (unsigned[31] ?? 0) & 0x7f
-  return smallOrder.has(unsigned.toString('hex'))
+  return smallOrderPoints.has(unsigned.toString('hex'))
 }

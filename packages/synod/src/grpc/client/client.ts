@@ -1,12 +1,12 @@
-import { connect as connectPlain, isIP, type Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
+import type { Socket } from 'node:net'
 import { tlsFailure, type Logger } from '../../core/index.ts'
-import { checkServerName, keepAlive, lookupName, startTimeout } from '../../platform/index.ts'
+import { startTimeout } from '../../platform/index.ts'
 import { Counts } from '../counters.ts'
 import { Connection, receiveStreamWindow, type ConnectionLimits } from '../http2/connection.ts'
 import { ErrorCode, maxStreamId, preface, Setting } from '../http2/frames.ts'
 import type { HeaderList } from '../http2/hpack.ts'
 import { describeNonHttp2Answer } from '../http2/non-http2-peer.ts'
+import { connectSocket, type ChannelTls } from './connect-socket.ts'
 import { GrpcError, OutgoingCall, type CallOptions, type UnaryOptions } from './outgoing.ts'
 import {
   OutgoingStream,
@@ -17,17 +17,7 @@ import {
 import { checkMetadata, Code, codeOfHttpStatus, decodeMessage, encodeTimeout } from '../status.ts'
 import { WriteScheduler } from '../http2/write-scheduler.ts'
 
-/** A client's TLS settings. Certificates and keys are in PEM format. */
-export interface ChannelTls {
-  /** The CA certificates that verify the server. Defaults to the CAs that Node.js trusts. */
-  readonly ca?: string | undefined
-  /** The client certificate, for mutual TLS. */
-  readonly cert?: string | undefined
-  /** The client certificate's private key. */
-  readonly key?: string | undefined
-  /** Accepts any server certificate. Anyone between client and server can then read and modify all traffic. */
-  readonly insecureSkipVerify?: boolean
-}
+export type { ChannelTls }
 
 /** Options for `connect`. */
 export interface ChannelOptions {
@@ -65,30 +55,6 @@ export function connect(host: string, port: number, options: ChannelOptions = {}
   return new ClientConnection(connectSocket(host, port, options.tls), `${host}:${port}`, options)
 }
 
-function connectSocket(host: string, port: number, tls: ChannelTls | undefined): Socket {
-  if (tls === undefined) return connectPlain({ host, port, lookup: lookupName, noDelay: true, ...keepAlive })
-
-  const { insecureSkipVerify = false, ca, cert, key } = tls
-  const socket = connectTls({
-    host,
-    port,
-    lookup: lookupName,
-    // SNI must not contain an IP address (RFC 6066 §3). The certificate is still checked against the address.
-    servername: isIP(host) === 0 ? host : '',
-    rejectUnauthorized: !insecureSkipVerify,
-    ALPNProtocols: ['h2'],
-    checkServerIdentity: checkServerName,
-    // `allowPartialTrustChain` lets `ca` be an intermediate certificate, and not only a root.
-    ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
-  })
-
-  socket.setNoDelay(true)
-  socket.setKeepAlive(true, keepAlive.keepAliveInitialDelay)
-  return socket
-}
-
 /** The limits that a client applies to its server. They are higher than those that a server applies to clients. */
 const limits: ConnectionLimits = {
   headerListBytesMax: 64 * 1024,
@@ -113,14 +79,17 @@ const noFlags = 0
 /** The value of `grpc-status` for a call that has succeeded. */
 const okStatus = '0'
 
-const closedReason = 'the connection is closed'
+const genericCloseReason = 'the connection is closed'
 const abortedReason = 'the call was aborted'
 const defaultMessageBytesMax = 256 * 1024 * 1024
 const silent: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
+/** A unary call or a streaming one. `isStreaming` tells them apart. */
+type Call = OutgoingCall | OutgoingStream
+
 /** A call that is queued because the server has not sent its settings or accepts no more calls yet. */
 interface QueuedCall {
-  readonly call: OutgoingCall | OutgoingStream
+  readonly call: Call
   readonly options: CallOptions
   /** When the call was queued, as a `performance.now()` time. */
   readonly since: number
@@ -129,8 +98,10 @@ interface QueuedCall {
 }
 
 /**
- * A path's encoded header block, without timeout and metadata. It may refer to HPACK's dynamic table, so it is valid
- * only while the encoder's `generation`, which counts the changes to that table, stays the same.
+ * The encoded request headers for one method path, without timeout and metadata.
+ *
+ * HTTP/2's header compression (HPACK) replaces repeated headers by references to a table that changes over time. The
+ * encoder counts those changes in its `generation`, so a block can be reused only while that number stays the same.
  */
 interface CachedHeaders {
   readonly block: readonly number[]
@@ -138,22 +109,26 @@ interface CachedHeaders {
 }
 
 /**
- * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`. The base class handles frames
- * and flow control, and calls the `on…` methods below.
+ * The client's side of an HTTP/2 connection, which `connect` returns as a `GrpcChannel`.
  *
- * A call waits in `queue` until it can be opened, and then has a stream ID and an entry in `streams`. Every failure
+ * A call waits in `queue` until it can be opened. It then gets a stream ID and an entry in `streams`. Every failure
  * says whether the server may have received the request, because a write is safe to retry only if it has not.
+ *
+ * The base class, `Connection`, parses frames, does flow control, and calls the `on…` methods below. It also provides:
+ *
+ * - `streams`: the open calls, by stream ID.
+ * - `sender`: writes headers and messages, as far as flow control allows. They leave at the next `flush`.
+ * - `hasPeerSettings`: whether the server's first SETTINGS frame has arrived, which completes the handshake.
+ * - `ended`: whether the connection is closed.
  */
-class ClientConnection
-  extends Connection<OutgoingCall | OutgoingStream, undefined>
-  implements GrpcChannel, OutgoingStreamOwner
-{
+class ClientConnection extends Connection<Call, undefined> implements GrpcChannel, OutgoingStreamOwner {
+  /** The server's `host:port`. */
   private readonly authority: string
   private readonly scheme: 'http' | 'https'
   private readonly messageBytesMax: number
   /** The encoded request headers for each method path. */
   private readonly headerCache = new Map<string, CachedHeaders>()
-  private readonly queue = new Map<QueuedCall['call'], QueuedCall>()
+  private readonly queue = new Map<Call, QueuedCall>()
   /** Streams whose handlers will be told at the next flush that they may send again. */
   private writableStreams: OutgoingStream[] = []
   private nextStreamId = 1
@@ -162,10 +137,11 @@ class ClientConnection
   private isTlsEstablished = false
   /** Whether the connection accepts no new calls, and closes once its open calls have finished. */
   private isGoingAway = false
-  /** The error message for calls that fail because the connection is closed. */
-  private reason = closedReason
+  /** The error message for calls that fail because the connection is closing or closed. */
+  private closeReason = genericCloseReason
 
   constructor(socket: Socket, authority: string, options: ChannelOptions) {
+    // The base class updates traffic counters, which nobody reads on a client.
     super(socket, limits, new Counts([]), new WriteScheduler(), options.log ?? silent)
     this.authority = authority
     this.messageBytesMax = options.messageBytesMax ?? defaultMessageBytesMax
@@ -179,9 +155,10 @@ class ClientConnection
     })
     socket.on('error', (error) => {
       const wasReset = 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE')
-      // `onLost` replaces `closedReason` with a hint about TLS, which helps more than the name of the error.
-      const socketReason = wasReset && !this.hasPeerSettings ? closedReason : error.message
-      this.reason = tlsFailure(error) ?? socketReason
+      // A reset before the handshake often means that the TLS settings do not match. The generic reason is kept in that
+      // case, so that `onLost` replaces it with a hint, which helps more than the name of the error.
+      const socketReason = wasReset && !this.hasPeerSettings ? genericCloseReason : error.message
+      this.closeReason = tlsFailure(error) ?? socketReason
     })
 
     if (options.unref === true) socket.unref()
@@ -204,7 +181,7 @@ class ClientConnection
 
       const { timeout, signal } = options
       if (this.closed) {
-        call.fail(Code.unavailable, this.reason, certainlyNotSent)
+        call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
         return
       }
       if (signal?.aborted === true) {
@@ -213,25 +190,25 @@ class ClientConnection
       }
 
       if (timeout !== undefined) call.timer = startTimeout(() => this.expire(call), timeout)
-      if (signal !== undefined) call.abortOn(signal, () => this.abortCall(call, Code.cancelled, abortedReason))
+      if (signal !== undefined) call.listenForAbort(signal, () => this.abortCall(call, Code.cancelled, abortedReason))
 
       if (this.canOpenCall) {
-        this.open(call, path, message, options)
+        this.openUnary(call, path, message, options)
         return
       }
 
       // The caller may reuse its buffer while the call is queued.
       const copy = new Uint8Array(message)
-      const open = (remaining: CallOptions): void => this.open(call, path, copy, remaining)
+      const open = (remaining: CallOptions): void => this.openUnary(call, path, copy, remaining)
       this.queue.set(call, { call, options, since: performance.now(), open })
     })
   }
 
   ready(): Promise<void> {
     return new Promise((resolve, reject) => {
-      // This call is never sent. It only takes a place in the queue.
+      // A placeholder call waits in the queue. When its turn comes, it resolves the promise instead of being sent.
       const call = new OutgoingCall(() => resolve(), reject)
-      if (this.closed) call.fail(Code.unavailable, this.reason, certainlyNotSent)
+      if (this.closed) call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
       else if (this.canOpenCall) resolve()
       else this.queue.set(call, { call, options: {}, since: performance.now(), open: () => resolve() })
     })
@@ -242,9 +219,9 @@ class ClientConnection
     const stream = new OutgoingStream(this, handler, this.messageBytesMax)
 
     if (this.closed) {
-      const { reason } = this
+      const { closeReason } = this
       // The handler must not be called before this method has returned.
-      setImmediate(() => stream.fail(Code.unavailable, reason, certainlyNotSent))
+      setImmediate(() => stream.fail(Code.unavailable, closeReason, certainlyNotSent))
       return stream
     }
 
@@ -261,25 +238,27 @@ class ClientConnection
   }
 
   /**
-   * Whether a call can be sent now. Calls wait for the server's settings, although HTTP/2 would allow them earlier (RFC
-   * 9113 §3.4). So a server that closes the connection before that, or does not speak HTTP/2, has certainly not acted
-   * on any call. It costs a new connection one round trip.
+   * Whether a call can be sent now.
    *
-   * Calls also wait while the socket is full. Flow control does not cover headers, so a burst of calls could otherwise
-   * make both sides stop reading.
+   * Calls wait for the server's settings, although HTTP/2 would allow them earlier (RFC 9113 §3.4). That costs a new
+   * connection one round trip. In return, if the server closes the connection during the handshake or does not speak
+   * HTTP/2, it has certainly not acted on any call.
+   *
+   * Calls also wait while many bytes are unsent. Flow control does not cover headers, so a burst of calls could
+   * otherwise reach `unsentBytesMax`, at which a side stops reading. If both sides did so, neither would ever continue.
    */
   private get canOpenCall(): boolean {
     if (this.output.backlog >= limits.unsentBytesMax / 2) return false
     return this.hasPeerSettings && this.streams.size < this.concurrentStreamsMax
   }
 
-  private open(call: OutgoingCall, path: string, message: Uint8Array, options: CallOptions): void {
+  private openUnary(call: OutgoingCall, path: string, message: Uint8Array, options: CallOptions): void {
     call.id = this.takeStreamId()
     call.sendWindow = this.sender.initialStreamWindow
     call.receiveWindow = receiveStreamWindow
     this.streams.set(call.id, call)
 
-    this.sender.headers(call.id, noFlags, this.cachedHeadersOf(path, options))
+    this.sender.headers(call.id, noFlags, this.requestHeadersOf(path, options))
     this.sender.message(call, message)
     this.scheduleFlush()
   }
@@ -289,7 +268,7 @@ class ClientConnection
     stream.receiveWindow = receiveStreamWindow
     this.streams.set(id, stream)
 
-    this.sender.headers(id, noFlags, this.cachedHeadersOf(path, options))
+    this.sender.headers(id, noFlags, this.requestHeadersOf(path, options))
     stream.begin(id, this.sender.initialStreamWindow)
     this.scheduleFlush()
   }
@@ -304,24 +283,26 @@ class ClientConnection
     this.nextStreamId += 2
     if (this.nextStreamId > maxStreamId) {
       this.isGoingAway = true
-      this.reason = 'this connection has run out of stream IDs: connect again'
+      this.closeReason = 'this connection has run out of stream IDs: connect again'
       this.failQueuedCalls(Code.unavailable)
     }
     return id
   }
 
   /** Returns a request's header block. Only the timeout and the metadata are encoded for each call. */
-  private cachedHeadersOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
+  private requestHeadersOf(path: string, { timeout, metadata }: CallOptions): readonly number[] {
     const cached = this.headerCache.get(path)
     const block = cached?.generation === this.encoder.generation ? cached.block : this.encodeHeaders(path)
     if (timeout === undefined && metadata === undefined) return block
 
-    const out = [...block]
-    if (timeout !== undefined) this.encoder.literal(out, 'grpc-timeout', encodeTimeout(timeout))
-    for (const [name, value] of Object.entries(metadata ?? {})) this.encoder.indexed(out, name, value)
-    return out
+    const extendedBlock = [...block]
+    // The timeout differs from call to call, so it is not added to the compression table, as `indexed` would do.
+    if (timeout !== undefined) this.encoder.literal(extendedBlock, 'grpc-timeout', encodeTimeout(timeout))
+    for (const [name, value] of Object.entries(metadata ?? {})) this.encoder.indexed(extendedBlock, name, value)
+    return extendedBlock
   }
 
+  /** Encodes the headers that are the same for every call to `path`, and caches them if they can be reused. */
   private encodeHeaders(path: string): readonly number[] {
     const block: number[] = []
     const { generation } = this.encoder
@@ -334,24 +315,27 @@ class ClientConnection
     this.encoder.indexed(block, 'te', 'trailers')
     this.encoder.indexed(block, 'content-type', 'application/grpc')
 
-    // A block that modified the dynamic table cannot be reused, because it would mean something else next time.
+    // If encoding has added entries to the table, the block contains those additions, and must not be sent again.
     if (this.encoder.generation === generation) this.headerCache.set(path, { block, generation })
     return block
   }
 
-  private expire(call: OutgoingCall | OutgoingStream): void {
+  private expire(call: Call): void {
     this.abortCall(call, Code.deadlineExceeded, 'context deadline exceeded')
   }
 
   /** Aborts a call from this side, and reports the failure to its caller. */
-  abortCall(call: OutgoingCall | OutgoingStream, code: number, message: string): void {
+  abortCall(call: Call, code: number, message: string): void {
     const mayHaveBeenSent = call.mayHaveBeenSent
     this.resetCall(call)
     call.fail(code, message, mayHaveBeenSent)
   }
 
-  /** Aborts a call in any state. Nothing more is sent for it, and the server's later frames for it are ignored. */
-  private resetCall(call: OutgoingCall | OutgoingStream): void {
+  /**
+   * The first half of `abortCall`: stops the call without telling its caller. Nothing more is sent for it, and the
+   * server's later frames for it are ignored.
+   */
+  private resetCall(call: Call): void {
     // A call has the ID 0 while it is queued, so the server does not know it.
     if (call.id === 0) {
       this.queue.delete(call)
@@ -360,21 +344,24 @@ class ClientConnection
 
     if (this.streams.get(call.id) === call) {
       this.sendRstStream(call.id, ErrorCode.cancel)
+      // The server may already have sent more frames for this call. They must not count as a protocol error.
       if (!call.remoteClosed) this.rememberClosed(call.id)
     }
 
-    this.remove(call)
+    this.releaseStream(call)
     call.isOver = true
     this.scheduleFlush()
   }
 
   /** Forgets a call that was opened, and gives its place to a queued one. */
-  private remove(call: OutgoingCall | OutgoingStream): void {
+  private releaseStream(call: Call): void {
     this.streams.delete(call.id)
     this.sender.abandon(call)
     this.openQueuedCalls()
     if (this.isGoingAway && this.streams.size === 0) this.hangUpIfOpen()
   }
+
+  // The next three methods are called by streaming calls (see `OutgoingStreamOwner`).
 
   bytesConsumed(stream: OutgoingStream): void {
     this.replenishWindow(stream)
@@ -390,7 +377,7 @@ class ClientConnection
     this.log.error('the handler of a stream failed', { peer: this.authority, error })
   }
 
-  /** Sends queued calls. A call whose deadline has passed fails immediately. */
+  /** Opens as many queued calls as possible. The time spent in the queue is deducted from each call's timeout. */
   private openQueuedCalls(): void {
     if (this.queue.size === 0) return
 
@@ -419,18 +406,20 @@ class ClientConnection
     const status = fields.get(':status')
     if (status !== undefined) call.httpStatus = Number(status)
 
+    // Only the headers that end the response, the trailers, need further handling.
     if (!endStream) return
     call.remoteClosed = true
     this.finish(call, fields)
   }
 
   /** Ends a call whose response is complete. `fields` is the last header list, which holds the gRPC status. */
-  private finish(call: OutgoingCall | OutgoingStream, fields: ReadonlyMap<string, string>): void {
+  private finish(call: Call, fields: ReadonlyMap<string, string>): void {
     // The server may respond before it has the whole request. RST_STREAM then says that the rest will not be sent.
     if (!call.isSent) this.sendRstStream(call.id, ErrorCode.cancel)
-    this.remove(call)
+    this.releaseStream(call)
 
     const status = fields.get('grpc-status')
+    // A streaming call reports its status through `conclude`, after the messages that it has not delivered yet.
     if (status === okStatus) {
       if (call.isStreaming) call.conclude(undefined, fields)
       else call.succeed()
@@ -442,21 +431,22 @@ class ClientConnection
     else call.fail(error.code, error.message, possiblySent, fields)
   }
 
-  protected override onData(
-    call: OutgoingCall | OutgoingStream,
-    bytes: Buffer,
-    from: number,
-    to: number,
-    endStream: boolean,
-  ): void {
-    if (call.isStreaming) {
-      // A response that ends with DATA has no trailers, and thus no status. `finish` reports that as an error.
-      if (endStream) this.finish(call, new Map())
-      // The body of an HTTP error is not a gRPC message.
-      else if (call.httpStatus === 200) call.arrive(bytes, from, to)
+  protected override onData(call: Call, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+    if (call.isStreaming) this.onStreamData(call, bytes, from, to, endStream)
+    else this.onUnaryData(call, bytes, from, to, endStream)
+  }
+
+  private onStreamData(stream: OutgoingStream, bytes: Buffer, from: number, to: number, endStream: boolean): void {
+    if (endStream) {
+      this.finishWithoutTrailers(stream)
       return
     }
 
+    // The body of an HTTP error is not a gRPC message, so it is dropped.
+    if (stream.httpStatus === 200) stream.arrive(bytes, from, to)
+  }
+
+  private onUnaryData(call: OutgoingCall, bytes: Buffer, from: number, to: number, endStream: boolean): void {
     const isWithinLimit = call.collect(bytes, from, to, this.messageBytesMax)
     if (!isWithinLimit) {
       this.resetCall(call)
@@ -465,11 +455,19 @@ class ClientConnection
       return
     }
 
-    if (endStream) this.finish(call, new Map())
+    if (endStream) this.finishWithoutTrailers(call)
   }
 
-  protected override onReset(call: OutgoingCall | OutgoingStream, code: number): void {
-    this.remove(call)
+  /** A response that ends with a DATA frame has no trailers, and thus no gRPC status. The call fails. */
+  private finishWithoutTrailers(call: Call): void {
+    this.finish(call, new Map())
+  }
+
+  /**
+   * The server has ended one call with RST_STREAM. `code` is an HTTP/2 error code, which is mapped to a gRPC status.
+   */
+  protected override onReset(call: Call, code: number): void {
+    this.releaseStream(call)
     call.isOver = true
 
     if (code === ErrorCode.refusedStream) {
@@ -483,15 +481,17 @@ class ClientConnection
     }
   }
 
-  /** The server has not acted on calls after `lastStreamId`, and will respond to the others. */
+  /**
+   * The server is closing the connection. It has not acted on calls after `lastStreamId`, and will answer the others.
+   */
   protected override onGoaway(lastStreamId: number, code: number, reason: string): void {
     this.isGoingAway = true
-    this.reason = `the server is going away: ${reason === '' ? `HTTP/2 error ${code}` : reason}`
+    this.closeReason = `the server is going away: ${reason === '' ? `HTTP/2 error ${code}` : reason}`
 
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue
-      this.remove(call)
-      call.fail(Code.unavailable, this.reason, certainlyNotSent)
+      this.releaseStream(call)
+      call.fail(Code.unavailable, this.closeReason, certainlyNotSent)
     }
 
     this.failQueuedCalls(Code.unavailable)
@@ -521,7 +521,7 @@ class ClientConnection
     const isFirstResponse = !this.hasPeerSettings && !this.ended
     const wrongProtocol = isFirstResponse ? describeNonHttp2Answer(chunk) : undefined
     if (wrongProtocol !== undefined) {
-      this.reason = wrongProtocol
+      this.closeReason = wrongProtocol
       this.socket.destroy()
       return
     }
@@ -533,6 +533,7 @@ class ClientConnection
     // The client never waits for a PING acknowledgment.
   }
 
+  /** Some queued bytes may have been written, so waiting streams and queued calls may be able to continue. */
   protected override onSendProgress(): void {
     for (let stream = this.writableStreams.pop(); stream !== undefined; stream = this.writableStreams.pop())
       stream.notifyWritable()
@@ -541,13 +542,14 @@ class ClientConnection
 
   protected override flush(): void {
     super.flush()
-    // If the socket took everything at once, no `drain` event follows that would send the waiting calls.
+    // Queued calls normally continue on the socket's `drain` event. If the socket took everything at once, there will
+    // be no such event, so another flush must open them.
     if (this.queue.size > 0 && !this.closed && this.canOpenCall) this.scheduleFlush()
   }
 
-  /** True exempts the server's reset of a stream from the rate limit on resets. */
+  /** The base class limits how many streams the peer may reset per second, except for "long-lived" ones. */
   protected override isLongLived(): boolean {
-    // Only this side opens streams, so the server cannot reset more of them than this client has chosen to open.
+    // No limit is needed here, because the server can reset only the streams that this client has chosen to open.
     return true
   }
 
@@ -556,16 +558,13 @@ class ClientConnection
     return 0
   }
 
+  /** The connection is gone, so all calls fail. */
   protected override onLost(): void {
-    if (this.isTcpConnected && !this.hasPeerSettings && this.reason === closedReason) {
-      this.reason = `the server closed the connection without responding: ${this.guessTlsMismatch()}`
+    if (this.isTcpConnected && !this.hasPeerSettings && this.closeReason === genericCloseReason) {
+      this.closeReason = `the server closed the connection without responding: ${this.guessTlsMismatch()}`
     }
 
-    for (const call of this.streams.values()) {
-      this.streams.delete(call.id)
-      this.sender.abandon(call)
-      call.fail(Code.unavailable, this.reason, call.mayHaveBeenSent)
-    }
+    this.failOpenCalls(Code.unavailable)
     this.failQueuedCalls(Code.unavailable)
   }
 
@@ -575,25 +574,29 @@ class ClientConnection
     return this.isTlsEstablished ? 'it may require a different client certificate' : 'it may not use TLS (use http://)'
   }
 
+  private failOpenCalls(code: number): void {
+    for (const call of this.streams.values()) {
+      this.streams.delete(call.id)
+      this.sender.abandon(call)
+      call.fail(code, this.closeReason, call.mayHaveBeenSent)
+    }
+  }
+
   private failQueuedCalls(code: number): void {
     const calls = [...this.queue.keys()]
     this.queue.clear()
-    for (const call of calls) call.fail(code, this.reason, certainlyNotSent)
+    for (const call of calls) call.fail(code, this.closeReason, certainlyNotSent)
   }
 
   close(): void {
     if (this.ended) return
 
-    this.reason = 'the channel was closed'
-    for (const call of this.streams.values()) {
-      this.streams.delete(call.id)
-      this.sender.abandon(call)
-      call.fail(Code.cancelled, this.reason, call.mayHaveBeenSent)
-    }
+    this.closeReason = 'the channel was closed'
+    this.failOpenCalls(Code.cancelled)
     this.failQueuedCalls(Code.cancelled)
 
     // If the server has not sent its settings, the connection is closed without a GOAWAY.
-    if (this.hasPeerSettings) this.end(ErrorCode.noError, this.reason)
+    if (this.hasPeerSettings) this.end(ErrorCode.noError, this.closeReason)
     else this.socket.destroy()
   }
 }

@@ -51,14 +51,18 @@ export interface OutgoingStreamOwner {
 const notOpenedId = 0
 const noWindow = 0
 
+/** This client never accepts compressed messages. */
+const noCompression = 'identity'
 const noTrailers: ReadonlyMap<string, string> = new Map()
 
 /**
  * The client's side of a streaming call, which `GrpcChannel.stream` creates. It sends the caller's messages through the
  * connection (its `owner`), and passes the server's messages to the caller's `handler`.
  *
- * Until the connection can open the stream and calls `begin`, the caller's messages wait in the stream's queue. The
- * base classes hold that queue (`queued` is its first message), and split the received bytes into messages.
+ * Until the connection can open the stream and calls `begin`, the caller's messages wait in the stream's queue.
+ *
+ * The base classes provide that queue (`enqueue` adds to it, and `queued` is undefined while it is empty), and split
+ * the received bytes into messages. They call `sent` and the `on…` methods below.
  */
 export class OutgoingStream extends MessageStream implements ClientStream {
   private readonly owner: OutgoingStreamOwner
@@ -68,18 +72,19 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   /** Whether the caller has called `end`. */
   private isSendingClosed = false
   /** Whether the handler's `ended` has been called. */
-  private isEnded = false
+  private isEndNotified = false
   /** The error for the handler's `ended`, or undefined for the status OK. It is reported after all earlier messages. */
   private outcome: GrpcError | undefined = undefined
   private trailers: ReadonlyMap<string, string> = noTrailers
   /** Fails the call when its timeout expires. */
   timer: NodeJS.Timeout | undefined = undefined
-  /** Whether END_STREAM has been written. */
+  /** Whether this side has written its last frame, which has the flag END_STREAM. */
   isSent = false
+  /** The response's HTTP status, which the connection sets when the headers arrive. */
   httpStatus: number | undefined = undefined
 
   constructor(owner: OutgoingStreamOwner, handler: ClientStreamHandler, messageBytesMax: number) {
-    super(notOpenedId, noWindow, messageBytesMax, 'identity')
+    super(notOpenedId, noWindow, messageBytesMax, noCompression)
     this.owner = owner
     this.handler = handler
   }
@@ -89,7 +94,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     return this.id !== notOpenedId
   }
 
-  /** Called once the connection has written HEADERS. */
+  /** Called when the connection has opened the stream. Sends whatever the caller has requested in the meantime. */
   begin(id: number, sendWindow: number): void {
     this.id = id
     this.sendWindow = sendWindow
@@ -99,7 +104,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   send(message: Uint8Array): boolean {
-    if (this.isEnded || this.isSendingClosed) return false
+    if (this.isEndNotified || this.isSendingClosed) return false
 
     if (this.id === notOpenedId) this.enqueue(framed(message))
     else this.owner.sender.message(this, message)
@@ -110,11 +115,12 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   end(): void {
-    if (this.isEnded || this.isSendingClosed) return
+    if (this.isEndNotified || this.isSendingClosed) return
 
     this.isSendingClosed = true
+    // If messages are still queued, `lastFlags` makes the last of their frames end the stream. Otherwise an extra frame
+    // is needed, which `begin` writes if the stream is not open yet.
     this.lastFlags = Flag.endStream
-    // If messages are still queued, the last of their frames ends the stream.
     if (this.id !== notOpenedId && this.queued === undefined) this.writeEnd()
   }
 
@@ -126,10 +132,13 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   cancel(): void {
-    if (!this.isEnded) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
+    if (!this.isEndNotified) this.owner.abortCall(this, Code.cancelled, 'the call was cancelled')
   }
 
-  /** Called after each frame of this stream is written. A waiting caller resumes at half of `unsentBytesMax`. */
+  /**
+   * Called after each frame of this stream is written. A caller that waits for `writable` is woken once the unsent
+   * bytes have fallen to half of the limit.
+   */
   override sent(): void {
     if (this.isSendingClosed) {
       if (this.queued === undefined) this.isSent = true
@@ -140,7 +149,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   notifyWritable(): void {
-    if (!this.isEnded) this.guard(() => this.handler.writable?.())
+    if (!this.isEndNotified) this.callHandler(() => this.handler.writable?.())
   }
 
   /** Records the server's status, which is reported after the pending messages. */
@@ -148,7 +157,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
     this.outcome = outcome
     this.trailers = trailers
     this.remoteClosed = true
-    // No more bytes: this only delivers the pending messages, and then the end.
+    // `arrive` delivers the pending messages, and then calls `onEnd`. There are no new bytes to pass to it.
     this.arrive(Buffer.alloc(0), 0, 0)
   }
 
@@ -159,9 +168,10 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   private notifyEnded(): void {
-    if (this.isEnded) return
+    if (this.isEndNotified) return
 
-    this.isEnded = true
+    this.isEndNotified = true
+    // This stops the base class from delivering further messages.
     this.isOver = true
     clearTimeout(this.timer)
 
@@ -173,7 +183,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   protected override onMessage(message: Uint8Array): void {
-    this.guard(() => this.handler.message(message))
+    this.callHandler(() => this.handler.message(message))
   }
 
   protected override onEnd(): void {
@@ -189,7 +199,7 @@ export class OutgoingStream extends MessageStream implements ClientStream {
   }
 
   /** Runs a method of the handler. If it throws, the call fails. */
-  private guard(run: () => void): void {
+  private callHandler(run: () => void): void {
     try {
       run()
     } catch (error) {

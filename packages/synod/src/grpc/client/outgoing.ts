@@ -41,12 +41,13 @@ export interface UnaryOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Once the server has responded, it has certainly received the call. This is a value for `mayHaveBeenSent`. */
+/** The value of `mayHaveBeenSent` for a call that the server has answered, and so has certainly received. */
 const wasSent = true
 
 /**
  * The client's side of a unary call. The connection sends the request, passes the response's bytes to `collect`, and
- * finally calls `succeed` or `fail`, which settle the promise that `GrpcChannel.unary` returned.
+ * finally calls `succeed` or `fail`, which settle the promise that `GrpcChannel.unary` returned. The base class holds
+ * the HTTP/2 stream's ID and flow-control state.
  */
 export class OutgoingCall extends Stream {
   override readonly isStreaming = false
@@ -54,14 +55,15 @@ export class OutgoingCall extends Stream {
   private readonly reject: (error: GrpcError) => void
   /** The response body so far. It starts with the message's prefix: a compressed flag (1 byte) and a length (4). */
   private readonly pieces: Buffer[] = []
-  private length = 0
+  private bodyLength = 0
   /** Fails the call when its timeout expires. */
   timer: NodeJS.Timeout | undefined = undefined
   private removeAbortListener: (() => void) | undefined = undefined
   /** Whether the whole request has been written. */
   isSent = false
-  /** The request ends with its one message. */
+  /** The flags of the request's last frame. A unary request has only one message, so that frame ends the stream. */
   override lastFlags: number = Flag.endStream
+  /** The response's HTTP status, which the connection sets when the headers arrive. */
   httpStatus: number | undefined = undefined
 
   constructor(resolve: (message: Uint8Array) => void, reject: (error: GrpcError) => void) {
@@ -72,12 +74,12 @@ export class OutgoingCall extends Stream {
   }
 
   /** Calls `abort` when the signal is aborted, unless the call has already ended. */
-  abortOn(signal: AbortSignal, abort: () => void): void {
+  listenForAbort(signal: AbortSignal, abort: () => void): void {
     signal.addEventListener('abort', abort)
     this.removeAbortListener = () => signal.removeEventListener('abort', abort)
   }
 
-  private stopWaiting(): void {
+  private cancelTimerAndListener(): void {
     clearTimeout(this.timer)
     this.removeAbortListener?.()
   }
@@ -87,22 +89,22 @@ export class OutgoingCall extends Stream {
     this.isSent = true
   }
 
-  /** Whether the whole request has been sent. A server acts only on complete messages. */
+  /** A server acts only on complete messages, so a request that was written only in part counts as not sent. */
   get mayHaveBeenSent(): boolean {
     return this.isSent
   }
 
   /** Keeps a copy of `bytes[from, to)`. Returns false if the response's message is longer than `lengthMax`. */
   collect(bytes: Buffer, from: number, to: number, lengthMax: number): boolean {
-    this.length += to - from
-    if (this.length > messagePrefixLength + lengthMax) return false
+    this.bodyLength += to - from
+    if (this.bodyLength > messagePrefixLength + lengthMax) return false
     if (to > from) this.pieces.push(Buffer.from(bytes.subarray(from, to)))
     return true
   }
 
-  /** Called when the status is OK. Resolves with the response, unless the body is not exactly one plain message. */
+  /** Called when the status is OK. Resolves with the response, or fails unless that is one uncompressed message. */
   succeed(): void {
-    this.stopWaiting()
+    this.cancelTimerAndListener()
 
     const body = this.pieces.length === 1 ? this.pieces[0] : Buffer.concat(this.pieces)
     if (body === undefined || body.length < messagePrefixLength) {
@@ -122,7 +124,7 @@ export class OutgoingCall extends Stream {
   }
 
   fail(code: number, message: string, mayHaveBeenSent: boolean, trailers?: ReadonlyMap<string, string>): void {
-    this.stopWaiting()
+    this.cancelTimerAndListener()
     this.reject(new GrpcError(code, message, mayHaveBeenSent, trailers))
   }
 }

@@ -7,8 +7,8 @@ import { createDirectory, type Enter, NodeDisk } from './node-disk.ts'
 /** A data directory that this process has locked. */
 export interface DataDirectory {
   /**
-   * Opens the directory's files. Every callback of the disk runs inside `enter`. While `mayBlock` returns false, no
-   * sync runs on the main thread.
+   * Opens the directory's files. The disk runs each of its callbacks inside `enter`, which halts the member if the
+   * callback throws. The disk may run a quick sync on the main thread, but only while `mayBlock` returns true.
    */
   openDisk(enter: Enter, mayBlock?: () => boolean): Disk & { close(): Promise<void> }
   /** Unlocks the directory. */
@@ -36,7 +36,10 @@ export const dataDirectories: DataDirectories = {
 /** How many unexpected files a warning lists. */
 const listedFilesMax = 10
 
-/** Throws if the directory holds another store's data, because a new member would present it as an empty store. */
+/**
+ * Throws if the directory holds the data of another store, such as etcd. A new member would ignore that data and start
+ * empty, as if the data were lost. Files that are not recognized cause only a warning.
+ */
 function refuseForeignData(directory: string, log: Logger): void {
   const found = findForeignData(directory)
   if (found !== undefined) {

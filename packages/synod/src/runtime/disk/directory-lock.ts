@@ -9,23 +9,34 @@ export interface DirectoryLock {
   release(): void
 }
 
+/*
+ * Node.js has no call that locks a file, so the lock is taken in whichever way the process can:
+ *
+ * - With SQLite (Node.js 22.13 and later), it is SQLite's lock on the file `.lock`.
+ * - Without SQLite, on macOS, the BSDs and Windows, it is an exclusive open of `.lock`. That conflicts with SQLite's
+ *   lock.
+ * - Without SQLite, on Linux, it is an flock on the file `.lock-owner`.
+ *
+ * On Linux, an flock does not conflict with SQLite's lock, and two competing processes may have different means. So a
+ * process with both means takes both locks, and a process with only the flock makes `.lock` unusable for SQLite.
+ *
+ * A file with a process ID would not do as a lock: it cannot tell a dead owner from a reused ID, and two processes
+ * could both take over a stale file. The kernel's locks end with their process, and work between containers that share
+ * a volume. The owner's ID is stored in `.lock-owner` only for error messages.
+ */
+
 /**
- * A holder that has no SQLite writes this notice into `.lock`. SQLite cannot open the text as a database, so it keeps
- * out the processes that lock with SQLite alone: those without the `flock` program, and 0.1.0 before build d088bcb2.
+ * The text with which a process that has only the flock makes `.lock` unusable for SQLite, which cannot open it as a
+ * database. This keeps out processes that take only SQLite's lock: those on a system without the `flock` program, and
+ * builds of Synod 0.1.0 before d088bcb2.
  */
 const flockNotice = 'This directory is locked with flock on .lock-owner.\n'
 
 /**
  * Makes this process the only one that works in `directory`, or throws `StartFailed`.
  *
- * A file with a process id would not do: it cannot tell a dead owner from a reused id, and two processes could both
- * take over a stale file. The kernel drops its locks with their process, and they work between containers that share a
- * volume. The owner's id is stored only for error messages.
- *
- * The lock is SQLite's lock on `.lock`. Node.js before 22.13 has no SQLite, and uses what the system offers instead: on
- * Linux an flock on `.lock-owner`, and elsewhere an exclusive open of `.lock`.
- *
- * This process must not open `.lock` in any other way: closing any descriptor of a file drops all fcntl locks on it.
+ * This process must not open `.lock` in any other way. SQLite locks with fcntl, and closing any descriptor of a file
+ * drops all of a process's fcntl locks on that file.
  */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   const path = join(directory, '.lock')
@@ -47,13 +58,13 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     const ownerDescriptor = fs.openSync(ownerFile(directory), fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600)
     held.push({ release: () => fs.closeSync(ownerDescriptor) })
 
-    // On Linux a process takes both locks if it can, because the next one may be able to take only one of them.
+    // First lock `.lock-owner`, where that is possible.
     const hasFlock = process.platform === 'linux' && tryHold(lockWithFlock(ownerDescriptor))
     if (hasFlock) removeStaleNotice(path)
 
+    // Then claim `.lock`, with SQLite or else in a way that excludes the processes that use SQLite.
     let isLocked = tryHold(lockWithSqlite(path))
     if (!isLocked) {
-      // There is no SQLite. With the flock, it remains to exclude processes that use only SQLite's lock.
       const fallback = hasFlock ? keepSqliteOut(path, directory) : lockByOpening(path)
       isLocked = tryHold(fallback)
     }
@@ -88,14 +99,20 @@ function createPrivately(path: string): void {
   }
 }
 
-/** Removes a `flockNotice`, recognized by its size. The caller holds the flock, so whoever wrote it has ended. */
+/**
+ * Removes a `flockNotice` that a crashed process has left. The caller holds the flock, so the notice's writer has
+ * ended. The notice is recognized by its size, because reading it would mean opening and closing `.lock`.
+ */
 function removeStaleNotice(path: string): void {
   if (fs.statSync(path).size === flockNotice.length) fs.truncateSync(path)
 }
 
 /**
- * Writes `flockNotice` into `.lock`, unless another process has SQLite's lock. It checks again afterward, so that of
- * two processes that start at once, at least one sees the other. Releasing the returned lock removes the notice.
+ * Writes `flockNotice` into `.lock`, unless the kernel's list of locks shows that another process has SQLite's lock.
+ * Releasing the returned lock removes the notice.
+ *
+ * Another process may take SQLite's lock between the check and the write, so the list is checked again afterward. Then
+ * either that process sees the notice, or this process sees its lock.
  */
 function keepSqliteOut(path: string, directory: string): LockAttempt {
   const isLocked = (): boolean => isListedAsLocked(path, lockOwner(directory))

@@ -24,21 +24,26 @@ export function lockWithSqlite(path: string): LockAttempt {
 
   const database = new Database(path)
   try {
-    // Without this, a journal file would come and go beside the lock.
+    // With the default journal mode, SQLite would create and delete a journal file beside the lock.
     database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
     return { release: () => database.close() }
   } catch (error) {
     database.close()
 
-    // Deno passes on SQLite's message, but not its result code.
+    // The error is recognized by its message, because Deno does not pass on SQLite's result code.
     const { message } = systemFailure(error)
     if (message.includes('database is locked')) return 'busy'
-    if (!message.includes('file is not a database')) throw error
-    throw new Error(`${path} is not empty: remove it if no member is running here`, { cause: error })
+    if (message.includes('file is not a database'))
+      throw new Error(`${path} is not empty: remove it if no member is running here`, { cause: error })
+    throw error
   }
 }
 
-/** Node.js 22 warns that its SQLite is experimental. An operator cannot act on that, so the warning is suppressed. */
+/**
+ * Loads SQLite, or returns undefined if this runtime has none. Node.js 22 warns on loading that its SQLite is
+ * experimental. An operator cannot act on that, so `process.emitWarning` is replaced for the moment to drop the
+ * warning.
+ */
 function loadDatabase(): typeof DatabaseSync | undefined {
   const emitWarning = Reflect.get(process, 'emitWarning') as (...warning: unknown[]) => void
   process.emitWarning = (...warning: unknown[]): void => {
@@ -55,11 +60,12 @@ function loadDatabase(): typeof DatabaseSync | undefined {
 }
 
 /**
- * Linux: the `flock` program of util-linux or BusyBox locks a descriptor that it inherits, and exits. The lock belongs
- * to the open file, and is held until this process closes the descriptor. It does not conflict with SQLite's lock.
+ * Linux: locks an open file by running the `flock` program of util-linux or BusyBox. The program inherits the
+ * descriptor, locks it, and exits. The lock outlives the program, because it belongs to the open file: it is held until
+ * this process closes the descriptor. An flock does not conflict with SQLite's lock.
  */
 export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' = 'exclusive'): LockAttempt {
-  // Deno would stop to ask for permission to run a program. It always has SQLite.
+  // Deno would stop to ask for permission to run a program. It does not need this lock, because it always has SQLite.
   if (process.versions['deno'] !== undefined) return 'unavailable'
 
   try {
@@ -71,8 +77,10 @@ export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' =
     })
     // There is nothing to release: the lock ends when the caller closes the descriptor.
     if (status === 0) return { release: () => undefined }
-    // BusyBox exits with 1 for every failure, but is silent only about a conflict.
-    return status === 1 && stderr.length === 0 ? 'busy' : 'unavailable'
+
+    // BusyBox exits with 1 for every failure. A conflict is the only failure for which it prints no message.
+    const isConflict = status === 1 && stderr.length === 0
+    return isConflict ? 'busy' : 'unavailable'
   } catch (error) {
     // The permission model of Node.js may forbid child processes.
     if (systemFailure(error).code === 'ERR_ACCESS_DENIED') return 'unavailable'
@@ -81,24 +89,29 @@ export function lockWithFlock(descriptor: number, kind: 'exclusive' | 'shared' =
 }
 
 /**
- * Linux: whether another program holds an exclusive flock on the file. It tries to take a shared lock, and consults the
- * kernel's list of locks only if that is unavailable, because the list omits the processes of other containers.
+ * Linux: whether another program holds an exclusive flock on the file. The reliable test is to try to take a shared
+ * lock. The kernel's list of locks is only the fallback, because it omits the processes of other containers.
  */
 export function hasExclusiveFlock(path: string): boolean {
   const descriptor = fs.openSync(path, 'r')
   try {
     const attempt = lockWithFlock(descriptor, 'shared')
-    return attempt === 'unavailable' ? isListedAsLocked(path, undefined) : attempt === 'busy'
+    if (attempt === 'unavailable') return isListedAsLocked(path)
+    return attempt === 'busy'
   } finally {
     fs.closeSync(descriptor)
   }
 }
 
 /**
- * Linux: whether the kernel lists a lock on the file. It lists only the processes that this container can see. Btrfs
- * and OverlayFS list another device than `stat` returns, so a lock on the same inode also counts if its PID is `owner`.
+ * Linux: whether the kernel's list of locks, /proc/locks, has a lock on the file. The list shows only the processes
+ * that this container can see.
+ *
+ * The list identifies a file by its device and inode. On Btrfs and OverlayFS, however, the listed device differs from
+ * the one that `stat` returns. So a lock on the same inode also counts if it is held by `expectedPid`, the process that
+ * is believed to have locked the file.
  */
-export function isListedAsLocked(path: string, owner: number | undefined): boolean {
+export function isListedAsLocked(path: string, expectedPid?: number): boolean {
   if (!fs.existsSync('/proc/locks')) return false
 
   const { dev, ino } = fs.statSync(path, { bigint: true })
@@ -110,13 +123,12 @@ export function isListedAsLocked(path: string, owner: number | undefined): boole
   // A line has the PID, the device and the inode: "1: POSIX  ADVISORY  WRITE 4711 fd:01:131090 0 EOF".
   const locks = fs.readFileSync('/proc/locks', 'utf8').matchAll(/ (-?\d+) ([\da-f]+:[\da-f]+):(\d+) /g)
   return [...locks].some(([, pid, listedDevice, inode]) => {
-    return inode === String(ino) && (listedDevice === device || Number(pid) === owner)
+    return inode === String(ino) && (listedDevice === device || Number(pid) === expectedPid)
   })
 }
 
-/**
- * The flags that make `open` lock the file, which `fs.constants` lacks: the BSDs' O_EXLOCK, and libuv's for Windows.
- */
+// The flags that make `open` lock the file. `fs.constants` lacks them: they are the BSDs' O_EXLOCK, and libuv's
+// equivalent for Windows. O_NONBLOCK makes the BSDs fail instead of waiting for the lock.
 const bsdExclusiveLock = 0x20
 const windowsExclusiveLock = 0x1000_0000
 const bsdExclusive = bsdExclusiveLock | fs.constants.O_NONBLOCK

@@ -9,7 +9,10 @@ import { isError } from '../../core/index.ts'
  */
 export interface ForeignData {
   /**
-   * `bbolt`: a file in etcd's database format, such as a saved snapshot. `synod`: a member's directory further down.
+   * - `etcd`: etcd's data directory.
+   * - `bbolt`: a single file in etcd's database format, such as a saved snapshot.
+   * - `synod`: the directory of another Synod member, somewhere below the new member's.
+   * - `other`: anything else that is recognized.
    */
   readonly kind: 'etcd' | 'bbolt' | 'synod' | 'other'
   /** The other program's data directory, or the file. */
@@ -18,7 +21,7 @@ export interface ForeignData {
   readonly description: string
 }
 
-/** Paths by which the data directories of other stores are recognized. */
+/** A directory belongs to a store if it contains that store's marker, a path that the store always creates. */
 const markers: readonly (readonly [marker: string, kind: ForeignData['kind'], description: string])[] = [
   ['member/snap', 'etcd', "etcd's data"],
   ['member/wal', 'etcd', "etcd's data"],
@@ -28,11 +31,12 @@ const markers: readonly (readonly [marker: string, kind: ForeignData['kind'], de
   ['PG_VERSION', 'other', "PostgreSQL's data"],
 ]
 
-/** How far below the directory the search goes, and how many entries of each directory it visits. */
+/** How many levels below the directory the search goes. */
 const depthMax = 2
+/** How many entries of each directory the search visits. */
 const entriesMax = 100
 
-/** A bbolt file has this number after the header of its first page. */
+/** A file in etcd's database format (bbolt) has this 32-bit value at this offset. */
 const bboltMagic = { offset: 16, value: 0xed0cdaed }
 
 /**
@@ -43,12 +47,12 @@ export function findForeignData(directory: string): ForeignData | undefined {
   if (hasMember(directory)) return undefined
 
   const path = resolve(directory)
-  const enclosing = findEnclosingEtcd(path)
-  if (enclosing !== undefined) return enclosing
+  const aroundPath = findEnclosingEtcd(path)
+  if (aroundPath !== undefined) return aroundPath
 
   // A symbolic link may lead into etcd's directory.
-  const enclosingTarget = existsSync(path) ? findEnclosingEtcd(realpathSync(path)) : undefined
-  return enclosingTarget ?? findStoreBelow(path, 0) ?? findEtcdFile(path)
+  const aroundRealPath = existsSync(path) ? findEnclosingEtcd(realpathSync(path)) : undefined
+  return aroundRealPath ?? findStoreBelow(path, 0) ?? findEtcdFile(path)
 }
 
 /**
@@ -56,25 +60,27 @@ export function findForeignData(directory: string): ForeignData | undefined {
  * a member has already run in the directory.
  */
 export function strayEntries(directory: string): string[] {
-  // Only a member creates `openings`. If it is there without the identity file, the member will halt, not start empty.
+  // Only a member creates the file `openings`. If that file exists but the identity file does not, the directory is
+  // damaged and the member will halt, so a warning that it starts empty would be wrong.
   if (hasMember(directory) || existsSync(join(directory, 'openings'))) return []
 
+  // Hidden files, the directories that file systems create, and Synod's own files.
   const expected = /^(\.|lost\+found$|\$RECYCLE\.BIN$|System Volume Information$|(identity|peers|journal)\b)/
   const names = entriesOf(directory).map(({ name }) => name)
   return names.filter((name) => !expected.test(name))
 }
 
 /**
- * Whether a member has run in this directory. After an interrupted `--force-new-cluster`, the identity file is still in
- * a subdirectory.
+ * Whether a member has run in this directory, which its file `identity` shows. If the recovery with
+ * `--force-new-cluster` was interrupted, that file is still in the subdirectory `new-cluster`.
  */
 export function hasMember(directory: string): boolean {
   return ['identity', 'new-cluster/identity'].some((name) => existsSync(join(directory, name)))
 }
 
 /**
- * Searches upward, for the case that the path is inside etcd's data. etcd owns the subdirectory `member` of its data
- * directory and everything in it, but a directory beside `member` may be used.
+ * Searches upward for an etcd data directory that `path` is part of. etcd keeps all its data in the subdirectory
+ * `member`, so `etcd-data/member/x` is part of it, while `etcd-data/synod` is free to use.
  */
 function findEnclosingEtcd(path: string): ForeignData | undefined {
   const parent = dirname(path)
@@ -84,7 +90,7 @@ function findEnclosingEtcd(path: string): ForeignData | undefined {
   return found?.kind === 'etcd' ? found : findEnclosingEtcd(parent)
 }
 
-/** Recognizes this very directory by its marker. */
+/** Returns the store whose data directory is exactly `path`, if any. */
 function storeAt(path: string): ForeignData | undefined {
   for (const [marker, kind, description] of markers) {
     if (mayExist(join(path, marker))) return { kind, path, description }
@@ -93,8 +99,9 @@ function storeAt(path: string): ForeignData | undefined {
 }
 
 /**
- * Whether a marker exists, or could be hidden by permissions. etcd's `member` has the mode 0700, so another user sees
- * that directory but not its contents. An unreadable `member` therefore counts as containing the marker.
+ * Whether a marker exists, or could be hidden by permissions. etcd's markers are inside its directory `member`, which
+ * has the mode 0700: another user can see that directory, but not its contents. So a `member` that cannot be listed is
+ * assumed to contain the marker.
  */
 function mayExist(path: string): boolean {
   if (existsSync(path)) return true
@@ -103,17 +110,22 @@ function mayExist(path: string): boolean {
   if (basename(parent) !== 'member') return false
 
   const isDirectory = ifAccessible(() => statSync(parent).isDirectory()) === true
-  return isDirectory && ifAccessible(() => readdirSync(parent)) === undefined
+  const isListable = (): boolean => ifAccessible(() => readdirSync(parent)) !== undefined
+  return isDirectory && !isListable()
 }
 
 /** Searches a directory and its subdirectories. Another program's data is reported in preference to Synod's. */
 function findStoreBelow(path: string, depth: number): ForeignData | undefined {
   const here = storeAt(path)
-  // Synod's marker in the top directory is this member's own. It has lost its identity file, which is reported later.
-  if (here !== undefined) return depth === 0 && here.kind === 'synod' ? undefined : here
+  if (here !== undefined) {
+    // Synod's marker in the top directory is the member's own. The member has lost its identity file, and will report
+    // that when it opens the directory.
+    const isOwnData = depth === 0 && here.kind === 'synod'
+    return isOwnData ? undefined : here
+  }
   if (depth === depthMax) return undefined
 
-  // File systems keep copies of the directory in hidden ones, such as .snapshot and .zfs.
+  // Hidden directories are skipped, because file systems keep copies of the directory in them (.snapshot, .zfs).
   const below = entriesOf(path).filter((entry) => !entry.isFile() && !/^(\.|lost\+found$)/.test(entry.name))
   const found = below.slice(0, entriesMax).flatMap(({ name }) => findStoreBelow(join(path, name), depth + 1) ?? [])
   return found.find(({ kind }) => kind !== 'synod') ?? found[0]
@@ -132,6 +144,7 @@ function findEtcdFile(path: string): ForeignData | undefined {
 }
 
 function isBbolt(file: string): boolean {
+  // If the file is unreadable or too short, `head` keeps its zeros, which do not match.
   const head = Buffer.alloc(bboltMagic.offset + 4)
   ifAccessible(() => {
     const descriptor = openSync(file, 'r')
@@ -148,7 +161,10 @@ function entriesOf(path: string): Dirent[] {
   return ifAccessible(() => readdirSync(path, { withFileTypes: true })) ?? []
 }
 
-/** Returns undefined if a system call fails. If the data directory itself is unreadable, opening it reports that. */
+/**
+ * Returns the result of `read`, or undefined if a system call fails. Such failures can be ignored during the search: if
+ * the data directory itself is unreadable, the member reports that when it opens the directory.
+ */
 function ifAccessible<Result>(read: () => Result): Result | undefined {
   try {
     return read()

@@ -1,11 +1,12 @@
 import { type Disk, type DiskError, doublingBounds, Histogram } from '../../core/index.ts'
 
-/** Counters of the operations on a member's files: plain numbers that only grow. */
+/** Measurements of the operations on a member's files, since its start. The journal is its write-ahead log. */
 export interface DiskCounters {
   /** How long each sync of the journal took, in seconds. */
   readonly journalSync: Histogram
-  /** How long each write to the journal took until the system had the bytes, in seconds. */
+  /** How long each write to the journal took, in seconds. A write only copies the bytes to the page cache. */
   readonly journalWrite: Histogram
+  /** The total size of those writes. */
   readonly journalBytes: number
   /** How long each sync of another file took, in seconds: a snapshot, or a small file of the member. */
   readonly otherSync: Histogram
@@ -21,18 +22,18 @@ export class MeteredDisk implements Disk, DiskCounters {
   readonly otherSync: Histogram = new Histogram(durationBounds)
   journalBytes = 0
   private readonly disk: Disk
-  private readonly beforeJournal: () => void
+  private readonly beforeJournalWrite: () => void
 
-  /** `beforeJournal` is called before each write to the journal. Its time does not count as part of the write. */
-  constructor(disk: Disk, beforeJournal: () => void = () => undefined) {
+  /** `beforeJournalWrite` is called before each write to the journal. Its time does not count as part of the write. */
+  constructor(disk: Disk, beforeJournalWrite: () => void = () => undefined) {
     this.disk = disk
-    this.beforeJournal = beforeJournal
+    this.beforeJournalWrite = beforeJournalWrite
   }
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
     if (!isJournal(name)) return this.disk.write(name, offset, bytes)
 
-    this.beforeJournal()
+    this.beforeJournalWrite()
     const began = performance.now()
     const error = this.disk.write(name, offset, bytes)
     this.journalWrite.record((performance.now() - began) / 1000)

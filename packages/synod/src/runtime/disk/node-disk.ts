@@ -8,41 +8,42 @@ import { isSyncUnsupported, openForSync, syncDirectory } from './sync-directory.
 import { systemFailure } from '../system-error.ts'
 import { fillWithZeros } from './zero-fill.ts'
 
-/** Runs a disk callback as a call into the member. An exception halts the member, and such calls must not be nested. */
+/**
+ * Runs one of the disk's callbacks on behalf of the member, and halts the member if the callback throws. Such calls
+ * must not be nested, so the disk never calls back from within the method that started the operation.
+ */
 export type Enter = (call: () => void) => void
-
-/** Whether `open` creates a file that is missing. */
-const createIfMissing = true
-const mustExist = false
 
 /** A new file's name has this prefix until the file is filled with zeros. */
 const fillingPrefix = '.filling-'
 
-/** How many files are kept open. A snapshot may have hundreds of files, and clients need the descriptors. */
+/** How many files are kept open. A snapshot may have hundreds of files, and client connections need descriptors too. */
 const openFilesMax = 32
 
-/** How often, and at which interval, a rename is retried on Windows. */
+/** How often a rename is retried on Windows. */
 const replaceRetries = 100
+/** The pause before each of those retries. */
 const replaceRetryMs = 20
 
 /**
- * The files of one directory, over the file system of Node.js. Writes go into the page cache at once, on this thread;
- * everything that may wait for the device runs in libuv's pool. Names that begin with a dot belong to the runtime and
- * are not listed.
+ * The `Disk` of a real member: the files of one directory, on the file system of Node.js. Names that begin with a dot,
+ * such as the lock file, are not the member's, and are hidden from it.
  *
- * This is the `Disk` port of a real member. Each asynchronous operation starts with `begin` and calls back through
- * `complete`, so that `close` can wait for it.
+ * `write` is synchronous, because it only copies into the page cache. Every other operation may wait for the device, so
+ * it is asynchronous, and has up to three layers:
+ *
+ * - `begin` counts the operation as in flight, so that `close` can wait for it.
+ * - `inOrder` makes an operation on the directory itself (a rename, a removal or a sync) wait for the previous one.
+ * - `complete` ends the operation, and runs the caller's callback.
  */
 export class NodeDisk implements Disk {
   readonly directory: string
   private readonly enter: Enter
   /** Whether a sync that is likely to be quick may run on the main thread. */
   private readonly mayBlock: () => boolean
-  private readonly files = new Map<string, OpenFile>()
-  /**
-   * Renames, removals and directory syncs that wait for their turn. They run one at a time, because the threads of the
-   * pool would run them in any order.
-   */
+  /** The open files by name, in the order in which they were added. */
+  private readonly openFiles = new Map<string, OpenFile>()
+  /** The queue of `inOrder`. Without it, the threads of libuv's pool would run these operations in any order. */
   private readonly directoryOperations: (() => void)[] = []
   private isDirectoryBusy = false
   /** Kept open for syncing the directory. Undefined on Windows, which cannot sync one. */
@@ -50,6 +51,7 @@ export class NodeDisk implements Disk {
   /** The number of asynchronous operations that have not called back yet. */
   private inFlight = 0
   private closed = false
+  /** Set by `close`, to run when no operation is in flight anymore. */
   private whenIdle: (() => void) | undefined
 
   /** The directory must exist (see `createDirectory`). Throws `StartFailed` if it cannot be used. */
@@ -72,14 +74,13 @@ export class NodeDisk implements Disk {
   list(done: (outcome: readonly string[] | DiskError) => void): void {
     this.begin(() => {
       fs.readdir(this.directory, (error, names) => {
-        const visible = error ? undefined : names.filter((name) => !name.startsWith('.')).toSorted()
-        this.complete(() => done(visible ?? diskError(error, 'list', this.directory)))
+        this.complete(() => done(error ? diskError(error, 'list', this.directory) : visibleNames(names)))
       })
     })
   }
 
   size(name: string, done: (outcome: number | DiskError) => void): void {
-    const path = this.path(name)
+    const path = this.pathOf(name)
     this.begin(() => {
       fs.stat(path, (error, stats) => {
         this.complete(() => done(error ? diskError(error, 'stat', path) : stats.size))
@@ -89,7 +90,7 @@ export class NodeDisk implements Disk {
 
   read(name: string, offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
     this.begin(() => {
-      const file = this.open(name, mustExist)
+      const file = this.open(name, 'must exist')
       if (file instanceof DiskError) this.completeLater(() => done(file))
       else file.read(offset, length, (outcome) => this.complete(() => done(outcome)))
     })
@@ -113,45 +114,47 @@ export class NodeDisk implements Disk {
     })
   }
 
-  /** Gives a filled file its final name. The file that had the name before is closed. */
+  /**
+   * Renames a filled file to `name`, and keeps it open. If that replaces a file that was open, the old one is closed.
+   */
   private giveFinalName(file: OpenFile, name: string, done: (error: DiskError | undefined) => void): void {
     const temporaryPath = file.path
-    this.inOrder((next) => {
+    this.inOrder((startNext) => {
       this.renameWithRetries(temporaryPath, name, (error) => {
         if (error) {
           file.close()
         } else {
           this.closeFile(name)
-          file.path = this.path(name)
-          this.files.set(name, file)
+          file.path = this.pathOf(name)
+          this.openFiles.set(name, file)
         }
 
-        next()
+        startNext()
         done(error ? diskError(error, 'rename', temporaryPath) : undefined)
       })
     })
   }
 
   write(name: string, offset: number, bytes: Uint8Array): DiskError | undefined {
-    const file = this.open(name, createIfMissing)
+    const file = this.open(name, 'create if missing')
     return file instanceof DiskError ? file : file.write(offset, bytes)
   }
 
   sync(name: string, done: (error: DiskError | undefined) => void): void {
     this.begin(() => {
-      const file = this.open(name, mustExist)
+      const file = this.open(name, 'must exist')
       if (file instanceof DiskError) this.completeLater(() => done(file))
       else file.sync((error) => this.complete(() => done(error)), this.mayBlock())
     })
   }
 
   rename(from: string, to: string, done: (error: DiskError | undefined) => void): void {
-    const path = this.path(from)
+    const path = this.pathOf(from)
     this.begin(() => {
-      this.inOrder((next) => {
+      this.inOrder((startNext) => {
         this.renameWithRetries(path, to, (error) => {
           if (!error) this.trackRename(from, to)
-          next()
+          startNext()
           this.complete(() => done(error ? diskError(error, 'rename', path) : undefined))
         })
       })
@@ -159,12 +162,12 @@ export class NodeDisk implements Disk {
   }
 
   remove(name: string, done: (error: DiskError | undefined) => void): void {
-    const path = this.path(name)
+    const path = this.pathOf(name)
     this.begin(() => {
-      this.inOrder((next) => {
+      this.inOrder((startNext) => {
         fs.unlink(path, (error) => {
           if (!error) this.closeFile(name)
-          next()
+          startNext()
           this.complete(() => done(error ? diskError(error, 'remove', path) : undefined))
         })
       })
@@ -173,12 +176,14 @@ export class NodeDisk implements Disk {
 
   syncDirectory(done: (error: DiskError | undefined) => void): void {
     this.begin(() => {
-      this.inOrder((next) => {
+      this.inOrder((startNext) => {
         const synced = (error?: Error | null): void => {
-          next()
+          startNext()
           const hasFailed = error !== null && error !== undefined && !isSyncUnsupported(error)
           this.complete(() => done(hasFailed ? diskError(error, 'sync', this.directory) : undefined))
         }
+
+        // Windows has nothing to sync, but the callback must still come in a later tick.
         if (this.directoryDescriptor === undefined) setImmediate(synced)
         else fs.fsync(this.directoryDescriptor, synced)
       })
@@ -192,7 +197,7 @@ export class NodeDisk implements Disk {
 
     return new Promise((done) => {
       this.whenIdle = () => {
-        for (const name of this.files.keys()) this.closeFile(name)
+        for (const name of this.openFiles.keys()) this.closeFile(name)
         if (this.directoryDescriptor !== undefined) fs.closeSync(this.directoryDescriptor)
         done()
       }
@@ -200,7 +205,8 @@ export class NodeDisk implements Disk {
     })
   }
 
-  private path(name: string): string {
+  /** Returns the path of one of the member's files. Its name must not contain a slash or NUL, or begin with a dot. */
+  private pathOf(name: string): string {
     assert(
       /^[^./\0][^/\0]*$/u.test(name),
       `${JSON.stringify(name)} is a plain file name that does not begin with a dot`,
@@ -208,18 +214,19 @@ export class NodeDisk implements Disk {
     return join(this.directory, name)
   }
 
-  private open(name: string, create: boolean): OpenFile | DiskError {
+  /** Returns the file with this name, and opens it if it is not open yet. */
+  private open(name: string, mode: 'must exist' | 'create if missing'): OpenFile | DiskError {
     assert(!this.closed, 'a closed disk is not asked')
 
-    const known = this.files.get(name)
+    const known = this.openFiles.get(name)
     if (known !== undefined) return known
 
-    const path = this.path(name)
+    const path = this.pathOf(name)
     this.closeExcessFiles()
     try {
-      const flags = create ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDWR
+      const flags = mode === 'create if missing' ? fs.constants.O_RDWR | fs.constants.O_CREAT : fs.constants.O_RDWR
       const file = new OpenFile(path, fs.openSync(path, flags, 0o600))
-      this.files.set(name, file)
+      this.openFiles.set(name, file)
       return file
     } catch (error) {
       return diskError(error, 'open', path)
@@ -228,26 +235,27 @@ export class NodeDisk implements Disk {
 
   /** Closes the oldest files that have no unsynced writes or pending operations, until another one may be opened. */
   private closeExcessFiles(): void {
-    // A rename may be in progress. A file that was closed now could not be reopened under its old name.
+    // If a rename is in progress, `openFiles` still has the file under its old name. Once closed, the file could not be
+    // opened again under that name.
     if (this.isDirectoryBusy) return
 
-    for (const [name, file] of this.files) {
-      if (this.files.size >= openFilesMax && file.isSettled) this.closeFile(name)
+    for (const [name, file] of this.openFiles) {
+      if (this.openFiles.size >= openFilesMax && file.isSafeToClose) this.closeFile(name)
     }
   }
 
   /**
-   * Renames the file at `path` to `name`. Windows refuses to replace a file that is open: in this process, or for a
-   * moment in a virus scanner.
+   * Renames the file at `path` to `name`. Windows refuses to replace a file that is open. There, this process first
+   * closes its own descriptor, and retries for a while in case another program, such as a virus scanner, has one.
    */
   private renameWithRetries(path: string, name: string, done: fs.NoParamCallback, retries = replaceRetries): void {
     if (process.platform !== 'win32') {
-      fs.rename(path, this.path(name), done)
+      fs.rename(path, this.pathOf(name), done)
       return
     }
 
     this.closeFile(name)
-    fs.rename(path, this.path(name), (error) => {
+    fs.rename(path, this.pathOf(name), (error) => {
       const isOpen = ['EPERM', 'EACCES', 'EBUSY'].includes(error?.code ?? '')
       if (isOpen && retries > 0) setTimeout(() => this.renameWithRetries(path, name, done, retries - 1), replaceRetryMs)
       else done(error)
@@ -255,25 +263,25 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Updates the open files after a rename: closes the one that was replaced, and files the other under its new name.
+   * Updates `openFiles` after a rename: the file that was replaced is closed, and the renamed file gets its new name.
    */
   private trackRename(from: string, to: string): void {
     this.closeFile(to)
-    const file = this.files.get(from)
+    const file = this.openFiles.get(from)
     if (file === undefined) return
 
-    this.files.delete(from)
-    file.path = this.path(to)
-    this.files.set(to, file)
+    this.openFiles.delete(from)
+    file.path = this.pathOf(to)
+    this.openFiles.set(to, file)
   }
 
   private closeFile(name: string): void {
-    this.files.get(name)?.close()
-    this.files.delete(name)
+    this.openFiles.get(name)?.close()
+    this.openFiles.delete(name)
   }
 
-  /** Queues an operation on the directory. It must call `next` when it has finished. */
-  private inOrder(operation: (next: () => void) => void): void {
+  /** Runs an operation on the directory after all earlier ones. It must call `startNext` when it has finished. */
+  private inOrder(operation: (startNext: () => void) => void): void {
     this.directoryOperations.push(() => {
       operation(() => {
         this.isDirectoryBusy = false
@@ -309,7 +317,7 @@ export class NodeDisk implements Disk {
     this.notifyIfIdle()
   }
 
-  /** Calls back in a later tick, even if the result is known immediately. */
+  /** Like `complete`, for a result that is known immediately. */
   private completeLater(call: () => void): void {
     setImmediate(() => this.complete(call))
   }
@@ -323,11 +331,17 @@ export class NodeDisk implements Disk {
   }
 }
 
+/** Sorts a directory's names, and leaves out those that begin with a dot. */
+function visibleNames(names: readonly string[]): string[] {
+  return names.filter((name) => !name.startsWith('.')).toSorted()
+}
+
 /** Creates a directory that only its owner can use, and makes its name and those of its parents durable. */
 export function createDirectory(directory: string): void {
   const path = resolve(directory)
   try {
-    // Not with `recursive`: if the system refuses a name with ENOENT, as below /proc, Node.js then never returns.
+    // Find the missing levels, outermost first, to create them one by one. `mkdir` with `recursive` is avoided, because
+    // it never returns if the system refuses a name with ENOENT, as it does below /proc.
     const missing: string[] = []
     for (let level = path; !fs.existsSync(level); level = dirname(level)) {
       // On Windows even the root may be missing.

@@ -6,41 +6,48 @@ import { loopTime, QuickSyncs } from './quick-syncs.ts'
 type SyncDone = (error: DiskError | undefined) => void
 
 /**
- * One of `NodeDisk`'s open files. Only one sync runs at a time, and all requests that arrive during it share the next
- * one. A sync runs in libuv's pool, unless `QuickSyncs` expects it to be cheaper on the main thread.
+ * One of `NodeDisk`'s open files.
+ *
+ * Only one sync runs at a time, and all requests that arrive during it share the next one. A sync normally runs in
+ * libuv's thread pool. If `QuickSyncs` expects it to take less time than switching threads would, it runs on the main
+ * thread instead. Either way, every callback comes in a later tick than its request.
  */
 export class OpenFile {
+  /** For error messages. `NodeDisk` updates it when it renames the file. */
   path: string
   private readonly descriptor: number
   /** The file's size in bytes. */
-  private length: number
-  /** The next sync must include the metadata: the file is new to this process, or has grown. */
+  private size: number
+  /**
+   * Whether the next sync must be an `fsync`, which includes all metadata, instead of the cheaper `fdatasync`. That is
+   * so if this process has never synced the file, or if the file has grown.
+   */
   private needsMetadataSync = true
   /** Bytes that were written since the last sync began. */
   private unsyncedBytes = 0
   private readonly quickSyncs = new QuickSyncs()
   private syncing = false
-  /** The callbacks for the next sync. */
-  private waiting: SyncDone[] = []
+  private waitingForNextSync: SyncDone[] = []
   /**
    * The first failure of a sync, which every later sync reports too. After a failed sync, the kernel may mark the lost
    * pages as clean, so a later success would not prove that they are on the disk.
    */
   private syncFailure: DiskError | undefined
+  /** The reads and syncs that are using the descriptor. */
   private operationsInFlight = 0
   private closing = false
 
   constructor(path: string, descriptor: number) {
     this.path = path
     this.descriptor = descriptor
-    this.length = fs.fstatSync(descriptor).size
+    this.size = fs.fstatSync(descriptor).size
   }
 
   /**
    * Whether the file is safe to close: it is idle, and all its writes were synced successfully. Closing it earlier
    * could hide an error, because the kernel may report a failed write only to a descriptor that was open at the time.
    */
-  get isSettled(): boolean {
+  get isSafeToClose(): boolean {
     return this.operationsInFlight === 0 && this.unsyncedBytes === 0 && this.syncFailure === undefined
   }
 
@@ -60,8 +67,9 @@ export class OpenFile {
       return diskError(error, `write ${bytes.length} bytes at offset ${offset} to`, this.path)
     } finally {
       this.unsyncedBytes += written
-      if (offset + written > this.length) {
-        this.length = offset + written
+      // Even a write that has failed may have changed the file.
+      if (offset + written > this.size) {
+        this.size = offset + written
         this.needsMetadataSync = true
       }
     }
@@ -69,10 +77,20 @@ export class OpenFile {
 
   /** Reads up to `length` bytes into a new array. The result is shorter if the file ends first. */
   read(offset: number, length: number, done: (outcome: Uint8Array | DiskError) => void): void {
-    const bytes = new Uint8Array(Math.max(0, Math.min(length, this.length - offset)))
-    let filled = 0
+    const available = Math.max(0, this.size - offset)
+    const bytes = new Uint8Array(Math.max(0, Math.min(length, available)))
     this.operationsInFlight++
 
+    if (bytes.length === 0) {
+      setImmediate(() => {
+        this.endOperation()
+        done(bytes)
+      })
+      return
+    }
+
+    // The system may return fewer bytes than requested. It returns none at the end of the file.
+    let filled = 0
     const readMore = (): void => {
       fs.read(this.descriptor, bytes, filled, bytes.length - filled, offset + filled, (error, count) => {
         if (!error && count > 0 && filled + count < bytes.length) {
@@ -84,16 +102,7 @@ export class OpenFile {
         done(error ? readError(error, offset, this.path) : bytes.subarray(0, filled + count))
       })
     }
-    if (bytes.length > 0) {
-      readMore()
-      return
-    }
-
-    // The callback must come in a later tick, even if there is nothing to read.
-    setImmediate(() => {
-      this.endOperation()
-      done(bytes)
-    })
+    readMore()
   }
 
   /**
@@ -101,13 +110,13 @@ export class OpenFile {
    * it. `mayBlock` allows the sync to run on the main thread.
    */
   sync(done: SyncDone, mayBlock = true): void {
-    this.waiting.push(done)
+    this.waitingForNextSync.push(done)
     if (!this.syncing) this.startSync(mayBlock)
   }
 
   private startSync(mayBlock: boolean): void {
-    const callbacks = this.waiting
-    this.waiting = []
+    const callbacks = this.waitingForNextSync
+    this.waitingForNextSync = []
     this.syncing = true
     this.operationsInFlight++
 
@@ -117,26 +126,27 @@ export class OpenFile {
     this.needsMetadataSync = false
     this.unsyncedBytes = 0
 
-    const finished = (error?: Error | null): void => {
+    const reportResult = (error?: Error | null): void => {
       this.syncing = false
       if (error) this.syncFailure ??= diskError(error, 'sync', this.path)
-      // Start the next sync before the callbacks run, because they take time. It goes to the pool (`mayBlock` is
-      // false).
-      if (this.waiting.length > 0) this.startSync(false)
+
+      // Start the next sync before the callbacks run, because they take time. It must not block them.
+      const mayNextBlock = false
+      if (this.waitingForNextSync.length > 0) this.startSync(mayNextBlock)
       for (const done of callbacks) done(this.syncFailure)
       this.endOperation()
     }
 
-    const recordAndFinish = (error?: Error | null): void => {
+    const onSyncEnded = (error?: Error | null): void => {
       this.quickSyncs.ended(began, loopTime())
-      // The callback must come in a later tick, wherever the sync ran.
-      if (isOnMainThread) setImmediate(finished, error)
-      else finished(error)
+      // A sync on the main thread ends within the call that requested it, which is too early for the callbacks.
+      if (isOnMainThread) setImmediate(reportResult, error)
+      else reportResult(error)
     }
 
-    if (isOnMainThread) recordAndFinish(this.syncOnMainThread())
-    else if (needsMetadataSync) fs.fsync(this.descriptor, recordAndFinish)
-    else fs.fdatasync(this.descriptor, recordAndFinish)
+    if (isOnMainThread) onSyncEnded(this.syncOnMainThread())
+    else if (needsMetadataSync) fs.fsync(this.descriptor, onSyncEnded)
+    else fs.fdatasync(this.descriptor, onSyncEnded)
   }
 
   private syncOnMainThread(): Error | undefined {
@@ -152,13 +162,15 @@ export class OpenFile {
   close(): void {
     assert(!this.closing, 'a file is closed once')
     this.closing = true
-    // As an operation of its own, this closes the descriptor now if no other is in flight.
-    this.operationsInFlight++
-    this.endOperation()
+    this.closeIfUnused()
   }
 
   private endOperation(): void {
     this.operationsInFlight--
+    this.closeIfUnused()
+  }
+
+  private closeIfUnused(): void {
     if (this.operationsInFlight === 0 && this.closing) fs.closeSync(this.descriptor)
   }
 }

@@ -78,7 +78,7 @@ export class ReadOnlyDisk implements Disk {
   }
 }
 
-/** The caller chooses the code for EIO, because during a read it means that the data is unreadable. */
+/** `codeForEio` is 'unreadable' when a file's contents are being read, because EIO then means a damaged sector. */
 function toDiskError(error: NodeJS.ErrnoException, codeForEio: 'io' | 'unreadable' = 'io'): DiskError {
   if (error.code === 'ENOENT') return new DiskError('not-found', error.message, error)
   if (error.code === 'EIO') return new DiskError(codeForEio, error.message, error)

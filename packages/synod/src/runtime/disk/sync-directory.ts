@@ -2,8 +2,8 @@ import fs from 'node:fs'
 import { systemFailure } from '../system-error.ts'
 
 /**
- * Windows refuses to sync a directory. NTFS logs changes to names, and commits that log when a file on the volume is
- * synced.
+ * Windows refuses to sync a directory, but does not need it: NTFS logs changes to names, and commits that log whenever
+ * any file on the volume is synced.
  */
 function canSyncDirectories(): boolean {
   return process.platform !== 'win32'

@@ -5,24 +5,24 @@ import { diskError } from './disk-error.ts'
 /** The file is filled in slices of this size. All the writes of one slice are in flight at the same time. */
 const sliceBytes = 1024 * 1024
 /**
- * The source of each write, which is small on purpose. Linux caches a file in units ("folios") as large as the write
- * that creates them. Each later write and sync of a few bytes would process a whole large folio, and be charged for it
- * in `/proc/PID/io`.
+ * Each write has at most this many zeros, which is few on purpose. Linux caches a file in units ("folios") as large as
+ * the write that created them. With large units, every later write and sync of a few bytes would process a whole unit,
+ * and would be charged for it in `/proc/PID/io`.
  */
 const zeros = new Uint8Array(16 * 1024)
 /**
- * The file is synced after each this many bytes. One long sync at the end would delay the journal's syncs meanwhile.
+ * The file is synced whenever this many bytes were written. One long sync at the end would delay other files' syncs.
  */
 const bytesPerSync = 8 * sliceBytes
 
 /**
  * Writes a file of `size` zeros and syncs it, for `NodeDisk.allocate`. Calls `done` with its descriptor or an error.
  *
- * Real zeros, and not a sparse file or `fallocate`: a later write then finds its blocks allocated and initialised, and
- * its sync has no metadata to write.
+ * The zeros are really written, instead of making a sparse file or using `fallocate`. A later write then finds its
+ * blocks allocated and initialized, so its sync has no metadata to write.
  *
- * On failure the file is left as it is. On success it stays open for reading and writing: if the descriptor were
- * closed, there might be none left later.
+ * On failure, the partial file is left for the caller to remove. On success, the file stays open for reading and
+ * writing, because the process might have no descriptor left to open it again later.
  */
 export function fillWithZeros(path: string, size: number, done: (outcome: number | DiskError) => void): void {
   fs.open(path, 'w+', 0o600, (failure, descriptor) => {
@@ -38,50 +38,56 @@ export function fillWithZeros(path: string, size: number, done: (outcome: number
   })
 }
 
+/** Writes one slice after the other, with a sync after every `bytesPerSync` bytes and at the end. */
 function fill(descriptor: number, size: number, done: (error: Error | null) => void): void {
-  let at = 0
-  let synced = 0
+  let offset = 0
+  let syncedUpTo = 0
 
-  // Runs after each slice: finishes, writes the next slice, or syncs first.
-  const step = (): void => {
-    if (at >= size) {
+  // Runs at the start and after each slice.
+  const nextStep = (): void => {
+    if (offset >= size) {
       fs.fsync(descriptor, done)
-    } else if (at - synced < bytesPerSync) {
+    } else if (offset - syncedUpTo < bytesPerSync) {
       writeSlice()
     } else {
-      synced = at
+      syncedUpTo = offset
       fs.fdatasync(descriptor, (error) => (error ? done(error) : writeSlice()))
     }
   }
 
   // Starts all writes of one slice, and continues when the last one has ended.
   const writeSlice = (): void => {
-    const end = Math.min(size, at + sliceBytes)
+    const end = Math.min(size, offset + sliceBytes)
     let inFlight = 0
     let failure: Error | null = null
-    const written = (error: Error | null): void => {
+    const onWriteEnded = (error: Error | null): void => {
       failure ??= error
       inFlight--
       if (inFlight > 0) return
 
       if (failure) done(failure)
-      else step()
+      else nextStep()
     }
 
-    for (; at < end; at += zeros.length) {
+    for (; offset < end; offset += zeros.length) {
       inFlight++
-      writeZeros(descriptor, at, Math.min(end, at + zeros.length), written)
+      writeZeros(descriptor, offset, Math.min(end, offset + zeros.length), onWriteEnded)
     }
   }
 
-  step()
+  nextStep()
 }
 
+/** Writes zeros to the range `[from, to)` of the file. */
 function writeZeros(descriptor: number, from: number, to: number, done: (error: Error | null) => void): void {
   fs.write(descriptor, zeros, 0, to - from, from, (error, written) => {
-    if (error || from + written === to) done(error)
-    else if (written === 0) done(new Error('the file accepts no more bytes'))
-    // A short write is continued: the next one fails with the reason, if there is one.
-    else writeZeros(descriptor, from + written, to, done)
+    if (error || from + written === to) {
+      done(error)
+    } else if (written === 0) {
+      done(new Error('the file accepts no more bytes'))
+    } else {
+      // Only a part was written. If the cause is an error, such as a full disk, the write of the rest reports it.
+      writeZeros(descriptor, from + written, to, done)
+    }
   })
 }

@@ -9,27 +9,26 @@ const retryMs = 10_000
 export interface FileStates {
   /** In the order of the paths. If `stat` fails for a file, its entry is the error message. */
   readonly stats: readonly (Stats | string)[]
-  /** Their inodes, sizes, and modification and change times. */
+  /** A text that changes whenever a file does. It is made of the files' inodes, sizes and timestamps. */
   readonly fingerprint: string
-  /** Set if these very files have already failed to load. */
+  /** Set if the files have not changed since they last failed to load. */
   readonly isRetry?: true
 }
 
 /**
- * Decides when a certificate, its key and its CA are read again. If the new files cannot be used, the old ones stay in
- * effect, so connections still succeed while the operator fixes the problem.
+ * Decides when the files with a certificate, its key and its CA are read again. If the new files cannot be used, the
+ * old ones stay in effect, so connections still succeed while the operator fixes the problem.
  *
- * Its owner calls `check` periodically. If that returns the files' states, it reads the files and calls `load`.
+ * The owner calls `check` periodically. When `check` returns the files' states, the owner reads the files, and calls
+ * `load` with those states and a function that parses the contents.
  */
 export class CertificateFiles {
   /** The states before the files were first read. */
   readonly initial: FileStates
   private readonly paths: readonly string[]
   private readonly log: Logger
-  /** The fingerprint at the last attempt to load the files. */
-  private triedFingerprint: string
-  /** The fingerprint at the last check. */
-  private seenFingerprint: string
+  private fingerprintAtLastLoad: string
+  private fingerprintAtLastCheck: string
   /** When the last attempt failed, if it did. */
   private failedAt: number | undefined
 
@@ -38,8 +37,8 @@ export class CertificateFiles {
     this.paths = paths
     this.log = log
     this.initial = this.examineSync()
-    this.triedFingerprint = this.initial.fingerprint
-    this.seenFingerprint = this.initial.fingerprint
+    this.fingerprintAtLastLoad = this.initial.fingerprint
+    this.fingerprintAtLastCheck = this.initial.fingerprint
   }
 
   /** Returns the files' current states. It blocks the main thread. */
@@ -65,37 +64,40 @@ export class CertificateFiles {
     for (const path of this.paths) stats.push(await stat(path).catch(messageOf))
 
     const states = statesOf(stats)
-    const isNew = states.fingerprint !== this.triedFingerprint
-    const isSettled = states.fingerprint === this.seenFingerprint
-    this.seenFingerprint = states.fingerprint
+    const hasChanged = states.fingerprint !== this.fingerprintAtLastLoad
+    const isStable = states.fingerprint === this.fingerprintAtLastCheck
+    this.fingerprintAtLastCheck = states.fingerprint
 
-    if (isForced || (isNew && isSettled)) return states
-    if (!isNew && this.isRetryDue) return { ...states, isRetry: true }
+    if (isForced || (hasChanged && isStable)) return states
+    if (!hasChanged && this.isRetryDue) return { ...states, isRetry: true }
     return undefined
   }
 
   /**
-   * Returns the result of `parse`. If that throws, this logs why and returns undefined. `until` is the old
-   * certificate's expiry date, for that message.
+   * Runs `parse` and returns its result. If `parse` throws, this logs the reason and returns undefined, and `check`
+   * will ask for another attempt later. `oldExpiry` is the expiry date of the certificate in use, which the log
+   * mentions.
    */
-  load<Loaded>(states: FileStates, until: string, parse: () => Loaded): Loaded | undefined {
-    this.triedFingerprint = states.fingerprint
+  load<Loaded>(states: FileStates, oldExpiry: string, parse: () => Loaded): Loaded | undefined {
+    this.fingerprintAtLastLoad = states.fingerprint
     try {
       const loaded = parse()
       this.failedAt = undefined
       return loaded
     } catch (error) {
       this.failedAt = Date.now()
+      // The operator has already been told about a failure that merely repeats.
       const level = states.isRetry === true ? 'debug' : 'error'
       this.log[level](
-        `cannot use the new certificates; the old ones stay in effect (until ${until}): ${messageOf(error)}`,
+        `cannot use the new certificates; the old ones stay in effect (until ${oldExpiry}): ${messageOf(error)}`,
       )
       return undefined
     }
   }
 
   private get isRetryDue(): boolean {
-    // The difference is negative if the operator has set the clock back, which may be what makes the certificate valid.
+    // `abs` makes a retry due also if the clock was set back, because correcting the clock may make a certificate
+    // valid.
     return this.failedAt !== undefined && Math.abs(Date.now() - this.failedAt) >= retryMs
   }
 }

@@ -7,7 +7,7 @@ interface Reloadable {
 
 /** How often the files are checked. One check is a handful of `stat` calls. */
 const checkMs = 1000
-/** A check that lasts for this many intervals is reported. */
+/** If one check lasts for this many intervals of `checkMs`, the files' mount seems to hang, and an error is logged. */
 const stalledIntervals = 10
 
 /**
@@ -32,7 +32,7 @@ export class CertificatePoller {
     this.timer = setInterval(() => this.tick(), checkMs).unref()
   }
 
-  /** Reloads all files, whether or not they have changed. If a check is in progress, the next one does so. */
+  /** Reloads all files, whether or not they have changed: at once, or with the next check if one is in progress. */
   reloadSoon(): void {
     this.isReloadWanted = true
     if (!this.isChecking) void this.check()

@@ -27,26 +27,27 @@ const fileOptions = ['certFile', 'keyFile', 'caFile'] as const
 export class OwnCredentials {
   private readonly log: Logger
   private readonly member: string | undefined
-  /** The files, or undefined if the options had the contents, which cannot be reloaded. */
-  private readonly source: { readonly paths: TlsFiles; readonly files: CertificateFiles } | undefined
+  /** Where the credentials are reloaded from. Undefined if the options had the contents instead of paths. */
+  private readonly source: { readonly paths: TlsFiles; readonly changes: CertificateFiles } | undefined
   private readonly listeners = new Set<() => void>()
   private material: Material
   private poller: CertificatePoller | undefined
 
   /**
-   * `member` is the name that a renewed certificate must have, if any. Throws a `TypeError` that says what to change.
+   * Throws a `TypeError` that says what to change. If `member` is given, a renewed certificate is accepted only if it
+   * was issued to the member with that name.
    */
   constructor(tls: MemberTls | TlsFiles, log: Logger, member?: string) {
     this.log = log
     this.member = member
-    if (!namesFiles(tls)) {
-      this.material = materialOf(tls)
-      return
-    }
 
-    const paths = checkedPaths(tls)
-    this.source = { paths, files: new CertificateFiles(Object.values(paths), log) }
-    this.material = materialOf(contentsOf(paths, (path) => readFileSync(path, 'utf8')))
+    if (namesFiles(tls)) {
+      const paths = checkedPaths(tls)
+      this.source = { paths, changes: new CertificateFiles(Object.values(paths), log) }
+      this.material = materialOf(contentsOf(paths, (path) => readFileSync(path, 'utf8')))
+    } else {
+      this.material = materialOf(tls)
+    }
   }
 
   get certificate(): X509Certificate {
@@ -63,6 +64,7 @@ export class OwnCredentials {
 
   readonly context = (): SecureContext => this.material.context
 
+  /** Calls `listener` after each reload. The returned function removes the listener. */
   readonly onRenewed = (listener: () => void): (() => void) => {
     this.listeners.add(listener)
     return () => this.listeners.delete(listener)
@@ -79,17 +81,18 @@ export class OwnCredentials {
     this.poller?.stop()
   }
 
-  /** Reloads the files if they have changed, and can be used. */
+  /** Reloads the files if they have changed, or if the check `isForced`. Files that cannot be used are only logged. */
   async check(isForced = false): Promise<void> {
     if (this.source === undefined) return
-    const { paths, files } = this.source
-    const states = await files.check(isForced)
-    if (states === undefined) return
 
+    const { paths, changes } = this.source
+    const changedStates = await changes.check(isForced)
+    if (changedStates === undefined) return
+
+    // `load` runs `parse`. If that throws, it logs the reason with the old certificate's expiry, and returns undefined.
     const contentOfFile = await readAll(paths)
-    const renewed = files.load(states, this.certificate.validTo, () =>
-      this.parseRenewal(paths, contentsOf(paths, contentOfFile)),
-    )
+    const parse = (): Material => this.parseRenewal(paths, contentsOf(paths, contentOfFile))
+    const renewed = changes.load(changedStates, this.certificate.validTo, parse)
     if (renewed === undefined) return
 
     this.material = renewed
@@ -99,8 +102,8 @@ export class OwnCredentials {
   }
 
   /**
-   * Parses reloaded files, and throws unless peers would accept them, so that the old ones stay in effect. The
-   * constructor checks less, because it has no older files to fall back on.
+   * Parses reloaded files. Throws if peers would refuse them, because it is then better to keep the old ones. The
+   * constructor does not make these checks, since it has no older files to fall back on.
    */
   private parseRenewal(paths: TlsFiles, contents: MemberTls): Material {
     // OpenSSL would silently ignore a CA certificate that is cut off, as in a file that is still being written.
@@ -117,6 +120,7 @@ export class OwnCredentials {
     if (this.member !== undefined && !memberNamesIn(certificate).includes(this.member))
       throw new Error(`${paths.certFile} was not issued to member ${this.member}`)
 
+    // The certificate file may include intermediate certificates. One of them all must come from a trusted CA.
     const authorities = certificatesIn(contents.ca)
     const chain = certificatesIn(contents.cert)
     const isTrusted = chain.some((link) => authorities.some((authority) => isOf(link, authority)))
@@ -125,8 +129,9 @@ export class OwnCredentials {
   }
 }
 
-/** The paths are resolved now, because the process may change its directory. */
+/** Checks the option `tlsFiles`, and makes its paths absolute, because the process may change its directory later. */
 function checkedPaths(tls: TlsFiles): TlsFiles {
+  // `checkOptions` rejects unknown fields and wrong types, and `checkValue` also rejects a field that is missing.
   checkOptions('tlsFiles', tls, { certFile: aString, keyFile: aString, caFile: aString })
   for (const name of fileOptions) checkValue(`tlsFiles.${name}`, tls[name], aString)
   return { certFile: resolve(tls.certFile), keyFile: resolve(tls.keyFile), caFile: resolve(tls.caFile) }
@@ -150,6 +155,7 @@ async function readAll(paths: TlsFiles): Promise<(path: string) => string> {
   }
 }
 
+/** Gets the three files' contents from `read`. Throws a `TypeError` if one is unreadable or not in PEM format. */
 function contentsOf(paths: TlsFiles, read: (path: string) => string): MemberTls {
   const contentOf = (name: (typeof fileOptions)[number]): string => {
     let text: string
@@ -158,7 +164,7 @@ function contentsOf(paths: TlsFiles, read: (path: string) => string): MemberTls 
     } catch (error) {
       throw new TypeError(`tlsFiles.${name} cannot be read: ${messageOf(error)}`, { cause: error })
     }
-    // With an empty `ca`, Node.js would trust the public authorities.
+    // This also rejects an empty CA file, with which Node.js would trust the public authorities.
     if (!text.includes('-----BEGIN')) throw new TypeError(`tlsFiles.${name}: ${paths[name]} is not in PEM format`)
     return text
   }

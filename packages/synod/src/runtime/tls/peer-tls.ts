@@ -7,7 +7,7 @@ export function peerTls({ options, context, onRenewed }: OwnCredentials, names: 
     options,
     context,
     onRenewed,
-    // This maps IDs to the names in certificates. Here, an initial member's ID is its name.
+    // The initial members' names by their IDs. In the library, unlike the server, such a member's ID is its name.
     firstNames: Object.fromEntries(names.map((name) => [name, name])),
     // No certificate that the CA has issued is refused.
     refuses: () => undefined,

@@ -12,20 +12,22 @@ import { contactIn } from './contact.ts'
 export interface PeerTls {
   /** Returns the current certificate, key and CA. They may be replaced while the member runs. */
   readonly options: () => SecureContextOptions
-  /** The context for outgoing connections. It is made from `options`, unless they use a separate certificate. */
+  /** The TLS context for outgoing connections. It has the certificate of `options`, or a separate one for dialing. */
   readonly context: () => SecureContext
   /** Calls `listener` when the certificates have been replaced. The returned function removes the listener. */
   readonly onRenewed: (listener: () => void) => () => void
-  /** The names of the initial members by ID, for use until each has published its own. */
+  /** The names of the initial members, by ID. Such a name is used until the member has published its own. */
   readonly firstNames: Readonly<Record<NodeId, string>>
   /**
-   * Whether a certificate that names no member is accepted for the member whose host it names, as etcd's certificates
-   * require. Never set this if members may be Byzantine: members on one host can then act as each other.
+   * A certificate normally contains the name of its member. etcd's certificates contain only hosts, and this option
+   * accepts such a certificate for any member at one of those hosts. Never set it if members may be Byzantine, because
+   * members on the same host can then act as each other.
    */
   readonly identifiesByHost?: boolean
   /**
-   * Whether a certificate that names no member may be valid only for servers or only for clients, instead of for both.
-   * Set this only if something else keeps the certificates of clients out, such as a separate CA.
+   * A certificate without a member's name must normally be valid both for servers and for clients, which tells it from
+   * a mere client's. This option drops that rule. Set it only if something else keeps clients out, such as a separate
+   * CA.
    */
   readonly acceptsOneUsage?: boolean
   /** Connections are only encrypted. No certificate is verified, so every process that can connect is trusted. */
@@ -51,12 +53,15 @@ export interface HostDirectory {
 }
 
 /**
- * Checks that a peer is the member that it claims to be. The CA's signature shows that the peer belongs to this cluster
- * or may join it, and the name in the certificate shows which member it is. Certificates cannot contain IDs, because a
- * member that is added later gets its ID from the cluster. Both ends of a connection check this during its handshake.
+ * Checks that a peer is the member that it claims to be. Both ends of a connection do this during its handshake.
  *
- * With `identifiesByHost`, the CA's signature shows less, because clients have it too. A certificate that names no
- * member must then be valid for both servers and clients, and name a host at which the member is known to be.
+ * The peer claims an ID, but a certificate cannot contain one, because a member that is added later gets its ID from
+ * the cluster. So the ID is looked up in the membership, and the result is compared with the certificate:
+ *
+ * - Normally the certificate contains a member's name, which must be the name of that ID (`nameProblem`).
+ * - With `identifiesByHost`, it may contain only hosts, one of which must be the host of that ID (`hostProblem`).
+ *
+ * Each function named `…Problem` returns the reason to refuse the peer, or undefined to accept it.
  */
 export class Authentication {
   readonly tls: PeerTls
@@ -69,7 +74,6 @@ export class Authentication {
     this.contacts = contacts
   }
 
-  /** Returns why this peer cannot be that member, or undefined if it can. */
   identityProblem(socket: Socket, claim: Claim): string | undefined {
     if (this.tls.trustsAnybody === true) return undefined
 
@@ -83,9 +87,9 @@ export class Authentication {
   }
 
   /**
-   * Checks a certificate that names no member: it must name a host at which the member is known to be. The address that
-   * the peer claims does not count, because a client could claim the host in its own certificate. Returns the problem,
-   * or undefined if there is none.
+   * Checks a certificate without a member's name. It must be valid for a host at which the member is known to be. The
+   * address in the peer's own claim does not count: clients have certificates from the same CA, and a client could
+   * simply claim the host that its certificate has.
    */
   private hostProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
@@ -93,36 +97,40 @@ export class Authentication {
     const hosts = this.directory.hostsOf(id, name)
     if (hosts.some((host) => namesHost(certificate, host))) return undefined
 
+    // The member may have been added or moved recently. The peer will try again, and may then be recognized.
     this.directory.refresh()
     if (hosts.length > 0) return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
     return `its certificate names no member, and no known member has confirmed the address of ${id} yet`
   }
 
-  /** Checks a certificate that names one or more members. Returns the problem, or undefined if there is none. */
+  /** Checks a certificate that contains the names of one or more members. */
   private nameProblem(certificate: X509Certificate, { id, contact }: Claim): string | undefined {
     const contacts = this.contacts()
     const knownContact = Object.hasOwn(contacts, id) ? contacts[id] : undefined
     const certifiedNames = memberNamesIn(certificate)
     const issuedTo = `its certificate was issued to member ${certifiedNames.join(' and ')}`
 
+    // The usual case: the name of this ID is known, and the certificate must have it.
     const name = this.nameOf(id, knownContact)
     if (name !== '') return certifiedNames.includes(name) ? undefined : `${issuedTo}, but member ${id} is named ${name}`
 
-    // The member has not published a name yet, or is unknown here: it is checked by the address with which it was
-    // added, or which it claims.
+    // No name is known, because the member was added recently. Then the certificate must be valid for the member's
+    // host: the one with which it was added, or, if this member has not heard of the addition yet, the one that it
+    // claims.
     const parsed = contactIn(knownContact ?? contact)
     const hosts = parsed?.peerUrls.flatMap((url) => addressIn(url)?.host ?? []) ?? []
     if (!hosts.some((host) => namesHost(certificate, host)))
       return `its certificate is not valid for ${hosts.join(' or ')}, where member ${id} is`
 
-    // A member that is unknown here may claim no name, or one that its certificate has.
+    // If the ID is not in the local membership, the peer must at least not claim a name that its certificate lacks.
     if (knownContact === undefined) {
       const claimedName = parsed?.name ?? ''
       if (claimedName === '' || certifiedNames.includes(claimedName)) return undefined
       return `${issuedTo}, but it claims to be ${claimedName}`
     }
 
-    // The member is known but has no name yet. Another member on the same host must not pose as it.
+    // The ID is in the membership. Another member on the same host would have passed the check of the host too, so make
+    // sure that the certificate does not have another member's name.
     const isCertified = (other: NodeId): boolean => certifiedNames.includes(this.nameOf(other, contacts[other]))
     const actualId = Object.keys(contacts).find((other) => other !== id && isCertified(other))
     return actualId === undefined ? undefined : `${issuedTo}, whose ID is ${actualId}, not ${id}`
@@ -145,23 +153,27 @@ function certificateProblem(certificate: X509Certificate, tls: PeerTls): string 
 
   if (tls.identifiesByHost !== true)
     return 'its certificate names no member: create a member certificate with `synod certificates create`'
-  if (tls.acceptsOneUsage !== true && !isForBothSides(certificate))
+  if (tls.acceptsOneUsage !== true && !isForServersAndClients(certificate))
     return 'its certificate is not a peer certificate, which has the extended key usages serverAuth and clientAuth'
   if (!alternativeNames(certificate).some((entry) => /^(DNS|IP Address):/.test(entry)))
     return 'its certificate names neither a member nor a host'
   return tls.refuses(certificate)
 }
 
-/** serverAuth and clientAuth (RFC 5280 §4.2.1.12). */
-const bothSides = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']
+/** The object identifiers of the extended key usages serverAuth and clientAuth (RFC 5280 §4.2.1.12). */
+const serverAndClientUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']
 
-function isForBothSides(certificate: X509Certificate): boolean {
-  // Undefined without the extension, although the types of Node.js say otherwise. Every usage is then allowed.
+function isForServersAndClients(certificate: X509Certificate): boolean {
+  // `keyUsage` lists the extended key usages. Despite its type, it is undefined if the certificate does not restrict
+  // them.
   const usages: readonly string[] | undefined = certificate.keyUsage
-  return usages === undefined || bothSides.every((usage) => usages.includes(usage))
+  return usages === undefined || serverAndClientUsages.every((usage) => usages.includes(usage))
 }
 
-/** Returns why the peer cannot be any member, or undefined if it can. It suits a connection that claims no ID. */
+/**
+ * Returns why the peer's certificate cannot belong to any member, or undefined if it can. Unlike `identityProblem`,
+ * this does not ask which member the peer is, so it can be used before the peer has claimed an ID.
+ */
 export function membershipProblem(socket: Socket, tls: PeerTls): string | undefined {
   if (tls.trustsAnybody === true) return undefined
 
@@ -170,8 +182,8 @@ export function membershipProblem(socket: Socket, tls: PeerTls): string | undefi
 }
 
 function certificateOf(socket: Socket): X509Certificate | undefined {
-  // The bundled command loads `node:tls` on first use. Testing for `encrypted` first avoids that for a plaintext
-  // socket.
+  // The bundled command loads `node:tls` only when it is first used. Testing for `encrypted` before mentioning
+  // `TLSSocket` keeps a plaintext member from loading it.
   const isSecure = 'encrypted' in socket && socket instanceof TLSSocket
   return isSecure ? verifiedCertificate(socket) : undefined
 }
@@ -183,8 +195,8 @@ export function dialProblem({ secure }: Address, tls: PeerTls | undefined): stri
 }
 
 /**
- * Begins to connect, as the peer's URL says. Throws an `Error` if there is a `dialProblem`. `ready` is the event after
- * which bytes may be sent.
+ * Begins to connect to a peer, with TLS if its URL is https://. Returns the socket, and the name of the event after
+ * which bytes may be sent. Throws an `Error` if there is a `dialProblem`.
  */
 export function dialPeer(
   address: Address,
@@ -198,7 +210,7 @@ export function dialPeer(
   }
 
   if (tls === undefined) throw new Error(dialProblem(address, tls))
-  // No SNI for an IP address (RFC 6066 §3).
+  // The server name (SNI) must be left empty for an IP address (RFC 6066 §3).
   const servername = isIP(host) === 0 ? host : ''
   const socket = connectTls({
     host,
@@ -208,7 +220,8 @@ export function dialPeer(
     secureContext: tls.context(),
     rejectUnauthorized: tls.trustsAnybody !== true,
     checkServerIdentity: (_, certificate) => {
-      // Node.js falls back to the common name, which must not identify a member's host.
+      // Node.js also accepts a host that is only in the certificate's common name (CN). If hosts identify members, that
+      // is too weak, so the common name is hidden from the check.
       const subject = tls.identifiesByHost === true ? { ...certificate.subject, CN: '' } : certificate.subject
       return checkServerName(withoutZone(host), { ...certificate, subject })
     },

@@ -11,11 +11,11 @@ const scheme = 'synod:member:'
 
 /** The subject alternative name that identifies a member in its certificate, such as `synod:member:a`. */
 export function memberUri(name: string): string {
-  // Node.js would quote a name with an apostrophe (see `alternativeNames`), and `encodeURIComponent` leaves those.
+  // `encodeURIComponent` leaves apostrophes, but Node.js would put a name with one in quotes when it lists the names.
   return `${scheme}${encodeURIComponent(name).replaceAll("'", '%27')}`
 }
 
-/** The members that a certificate names: several while one of them is being renamed. */
+/** The member names in a certificate. There is normally one, but there are several while a member is being renamed. */
 export function memberNamesIn(certificate: X509Certificate): string[] {
   const prefix = `URI:${scheme}`
   const entries = alternativeNames(certificate).filter((entry) => entry.startsWith(prefix))
@@ -24,13 +24,16 @@ export function memberNamesIn(certificate: X509Certificate): string[] {
 }
 
 /**
- * Lists the subject alternative names, such as `DNS:a.example` and `IP Address:10.0.0.1`. Node.js separates them with
- * commas, and quotes those with special characters, which a `memberUri` never has.
+ * Lists a certificate's subject alternative names, such as `DNS:a.example` and `IP Address:10.0.0.1`. Node.js provides
+ * them as one text, separated by commas. It puts a name with special characters in double quotes, which are kept here.
+ * A `memberUri` has no such characters.
  */
 export function alternativeNames(certificate: X509Certificate): string[] {
   const text = certificate.subjectAltName ?? ''
-  // An entry runs up to the next comma that is not inside double quotes.
-  return Array.from(text.matchAll(/(?:^|, )((?:[^",]|"(?:[^"\\]|\\.)*")+)/g), ([, entry = '']) => entry)
+  // An entry starts at the beginning or after ", ". It consists of plain characters and of quoted strings, which may
+  // contain commas and backslash escapes.
+  const entryPattern = /(?:^|, )((?:[^",]|"(?:[^"\\]|\\.)*")+)/g
+  return Array.from(text.matchAll(entryPattern), ([, entry = '']) => entry)
 }
 
 function decodeName(text: string): string | undefined {

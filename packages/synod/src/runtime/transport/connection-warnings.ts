@@ -13,13 +13,14 @@ export class ConnectionWarnings {
   private readonly logged = new Set<string>()
   private suppressed = 0
 
-  /** `role` says which of the member's two addresses the connections were made to. */
+  /** A member has one address for its peers and one for its clients. `role` says which one these warnings are about. */
   constructor(log: Logger, role: 'peer' | 'client' = 'peer') {
     this.role = role
     this.log = log
   }
 
   warn(message: string, fields: { readonly from: NodeId | undefined; readonly address?: string | undefined }): void {
+    // Two warnings count as the same if they have the same text and concern the same peer.
     const warning = `${fields.from} ${message}`
     if (this.logged.has(warning) || this.logged.size >= warningsMax) {
       this.suppressed++

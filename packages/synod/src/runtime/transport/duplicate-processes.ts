@@ -1,57 +1,64 @@
+/**
+ * When a member connects while a connection from another process of the same member is still open, that older
+ * connection is called its rival. There are two explanations:
+ *
+ * - The member has restarted, and the rival is left over from its dead process. The new connection must replace it.
+ * - Two processes are running on copies of one data directory. The new one must be refused, or else the two would keep
+ *   taking over each other's connections.
+ *
+ * To tell them apart, the rival is watched for a few ticks of the transport's timer. Only a live process keeps sending.
+ *
+ * @module
+ */
 import type { NodeId } from '../../core/index.ts'
 
 /** What a connection shows of the process at its other end. */
 export interface ProcessConnection {
   /** The member that the process claims to be. */
   readonly from: NodeId | undefined
-  /** A random ID for each start of a process. The first release (0.1.0, build 78bc5fe) sends none. */
+  /** A random ID for each start of a process. Undefined if the peer runs the first release, which sends none. */
   readonly process: string | undefined
   /** Bytes received so far. A live process sends something in nearly every tick. */
   readonly received: number
 }
 
 /**
- * The older process counts as alive once it has sent something in this many ticks of the transport's timer. One is not
- * enough, since bytes of a dead process may still have been in flight when the newer process connected.
+ * The rival counts as alive once it has sent something in this many ticks. One tick would not prove it, because bytes
+ * from a dead process may still have been in transit when the new process connected.
  */
 const activeTicksMin = 2
-/** After this many ticks without that proof, the older process counts as dead, and the newer one replaces it. */
+/** If the rival has not proved to be alive within this many ticks, it counts as dead. */
 const waitedTicksMax = 5
 
-/** A new connection that waits until it is clear whether the member's older process, its rival, is alive. */
+/** A new connection that waits until it is clear whether its rival is alive. */
 interface PendingCheck<Connection> {
   readonly newer: Connection
   readonly answer: (rival: Connection | undefined) => void
-  /** The rival's `received` at the last tick. */
-  received: number
+  /** How many bytes had arrived from the rival at the last tick. */
+  rivalReceived: number
   /** The number of ticks in which the rival has sent something. */
   activeTicks: number
   waitedTicks: number
 }
 
-/**
- * Distinguishes a restarted member from two processes that run on copies of one directory. The second process is
- * refused while the first is alive. Otherwise they would keep taking over each other's connections.
- *
- * The transport calls `ask` for each connection that a peer opens, and `tick` from its timer.
- */
+/** The transport calls `ask` for each connection that a peer opens, and `tick` from its timer. */
 export class DuplicateProcesses<Connection extends ProcessConnection> {
-  private readonly current: (from: NodeId) => Connection | undefined
+  private readonly connectionOf: (from: NodeId) => Connection | undefined
   private pendingChecks: PendingCheck<Connection>[] = []
 
-  /** `current`: returns the present connection of a member, if there is one. */
-  constructor(current: (from: NodeId) => Connection | undefined) {
-    this.current = current
+  /** `connectionOf` returns the accepted connection from a member, if there is one. */
+  constructor(connectionOf: (from: NodeId) => Connection | undefined) {
+    this.connectionOf = connectionOf
   }
 
   /**
-   * Calls `answer` with the connection of another live process of the same member, or with undefined if there is none.
-   * If there may be one, the answer takes a few ticks.
+   * Calls `answer` with the connection's rival if that is alive, and otherwise with undefined. If there is a rival, the
+   * answer takes a few ticks.
    */
   ask(newer: Connection, answer: (rival: Connection | undefined) => void): void {
-    const rival = this.duplicateOf(newer)
+    const rival = this.rivalOf(newer)
     if (rival === undefined) answer(undefined)
-    else this.pendingChecks.push({ newer, answer, received: rival.received, activeTicks: 0, waitedTicks: 0 })
+    else this.pendingChecks.push({ newer, answer, rivalReceived: rival.received, activeTicks: 0, waitedTicks: 0 })
   }
 
   tick(): void {
@@ -59,20 +66,26 @@ export class DuplicateProcesses<Connection extends ProcessConnection> {
     this.pendingChecks = []
 
     for (const check of pendingChecks) {
-      const rival = this.duplicateOf(check.newer)
-      if (rival !== undefined && rival.received > check.received) check.activeTicks++
-      check.received = rival?.received ?? 0
+      const rival = this.rivalOf(check.newer)
+      if (rival === undefined) {
+        // The rival's connection has closed in the meantime.
+        check.answer(undefined)
+        continue
+      }
+
+      if (rival.received > check.rivalReceived) check.activeTicks++
+      check.rivalReceived = rival.received
       check.waitedTicks++
 
-      if (rival !== undefined && check.activeTicks >= activeTicksMin) check.answer(rival)
-      else if (rival === undefined || check.waitedTicks >= waitedTicksMax) check.answer(undefined)
+      if (check.activeTicks >= activeTicksMin) check.answer(rival)
+      else if (check.waitedTicks >= waitedTicksMax) check.answer(undefined)
       else this.pendingChecks.push(check)
     }
   }
 
-  /** Returns the member's current connection if both have a process ID and the IDs differ, and otherwise undefined. */
-  private duplicateOf({ from = '', process }: Connection): Connection | undefined {
-    const current = this.current(from)
+  /** Returns the same member's accepted connection, if it is known to come from a different process. */
+  private rivalOf({ from = '', process }: Connection): Connection | undefined {
+    const current = this.connectionOf(from)
     const isOther = process !== undefined && current?.process !== undefined && current.process !== process
     return isOther ? current : undefined
   }

@@ -1,8 +1,9 @@
 import { Malformed } from '../../core/index.ts'
 
 /*
- * After its handshake, a connection between members carries frames: a length of four bytes, and then that many bytes.
- * `IncomingConnection` reads them with `FrameReader`, and `OutgoingConnection` writes them with `FrameBatch`.
+ * After its handshake, a connection between members carries frames. A frame is a head, which is a length of four bytes,
+ * followed by a body of that many bytes. A frame with an empty body is a probe, with which the sender tests the
+ * connection. `FrameReader` is the receiving side, and `FrameBatch` the sending side.
  */
 
 /** The greatest length of a frame, in both directions. Builds of 0.1.0 before d088bcb2 accept only 16 MiB. */
@@ -12,40 +13,47 @@ export const frameMax: number = 40 * 1024 * 1024
 export const frameHead = 4
 
 /**
- * Splits a stream of chunks into frames. A frame within one chunk is a view of it, and a frame that spans chunks is
- * copied once into its own buffer. No buffer is reused, so the receiver may keep its frames. An empty frame is a probe,
- * which is counted but not delivered.
+ * Splits the chunks that arrive from a socket into frames, and delivers their bodies. Probes are only counted.
+ *
+ * A chunk may end anywhere, so a head or a body may be split between chunks. A body within one chunk is delivered as a
+ * view of that chunk, and a split body is collected in a buffer of its own. No buffer is reused, so the receiver may
+ * keep what it gets.
  */
 export class FrameReader {
   /** Collects a frame's head if it spans chunks. `headLength` of its bytes have arrived. */
   private readonly head = new Uint8Array(frameHead)
   private headLength = 0
-  /** The frame that spans chunks, and how much of it has arrived. */
+  /** Collects a body that spans chunks. `partialLength` of its bytes have arrived. */
   private partial: Uint8Array | undefined
   private partialLength = 0
   /** How many empty frames have arrived. */
   probes = 0
 
-  /** Throws `Malformed` if the announced length of a frame is too large; nothing can be read after that. */
+  /** Delivers each frame that this chunk completes. Throws `Malformed` if one is too large, which ends the stream. */
   push(chunk: Uint8Array, deliver: (frame: Uint8Array) => void): void {
     let at = this.finishPartial(chunk, deliver)
     while (at < chunk.length) {
-      const isHeadSplit = this.headLength > 0 || chunk.length - at < frameHead
-      if (isHeadSplit) {
-        this.head[this.headLength] = chunk[at] ?? 0
-        this.headLength++
-        at++
-        if (this.headLength < frameHead) continue
+      const hasWholeHead = this.headLength === 0 && chunk.length - at >= frameHead
+      if (hasWholeHead) {
+        at = this.readBody(chunk, at + frameHead, lengthAt(chunk, at), deliver)
+        continue
+      }
 
+      // The head is split between chunks, so it is collected byte by byte.
+      this.head[this.headLength] = chunk[at] ?? 0
+      this.headLength++
+      at++
+      if (this.headLength === frameHead) {
         this.headLength = 0
         at = this.readBody(chunk, at, lengthAt(this.head, 0), deliver)
-      } else {
-        at = this.readBody(chunk, at + frameHead, lengthAt(chunk, at), deliver)
       }
     }
   }
 
-  /** Delivers the frame whose bytes start at `at`, or keeps its beginning. Returns the offset after it. */
+  /**
+   * Delivers the body of `length` bytes that starts at `at`. If the chunk ends first, this keeps the body's beginning.
+   * Returns the offset of the chunk's first unread byte.
+   */
   private readBody(chunk: Uint8Array, at: number, length: number, deliver: (frame: Uint8Array) => void): number {
     if (length > frameMax) throw new Malformed(`a frame of ${length} bytes exceeds the limit of ${frameMax}`)
     if (length === 0) {
@@ -82,20 +90,21 @@ export class FrameReader {
   }
 }
 
+/** Reads a frame's head: an unsigned 32-bit number, little-endian. */
 function lengthAt(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)) >>> 0
   )
 }
 
-/**
- * A part of at least this size may be shared instead of copied. A smaller one costs less to copy than to write alone.
- */
+/** Only a part of at least this size is worth sharing. A smaller one costs less to copy than to write separately. */
 const sharedMin = 32 * 1024
 
-/** The sizes of a batch's buffer: at first, at most after `replace`, and at most after `clear`. */
+/** The size of a new batch's buffer, which grows as needed. */
 const initialCapacity = 16 * 1024
+/** The largest buffer that `replace` allocates. */
 const replacedCapacityMax = 256 * 1024
+/** The largest buffer that `clear` keeps for reuse. */
 const keptCapacityMax = 1024 * 1024
 
 /** A part that is sent from the caller's memory, without a copy. It belongs after the first `at` copied bytes. */
@@ -105,8 +114,14 @@ interface SharedPart {
 }
 
 /**
- * Collects the frames of one tick, so that they cost one write. The caller passes each frame as a list of parts. These
- * are copied into one buffer, except for large parts that will never change, which are shared.
+ * Collects outgoing frames, so that many of them cost only one write to the socket.
+ *
+ * The caller passes each frame's body as a list of parts. These are normally copied into one buffer, because the caller
+ * may reuse its memory at once, while a socket may need the bytes for a long time. The exception is a large part that
+ * will never change: it is "shared", which means that the batch only refers to it.
+ *
+ * There are two ways to send a batch. If it `hasSharedParts`, write each of `takePieces()`. Otherwise write
+ * `gathered()`, and then call `clear` if the socket is done with those bytes, or `replace` if it still needs them.
  */
 export class FrameBatch {
   private bytes: Uint8Array
@@ -125,12 +140,13 @@ export class FrameBatch {
   }
 
   /**
-   * Adds one frame, whose parts have `size` bytes in all. It copies them, because the caller may reuse them at once,
-   * while a socket may keep its bytes for long. `isPayloadConstant` promises that the parts after the first will never
-   * change, so large ones among them are shared instead.
+   * Adds one frame, whose parts have `size` bytes in all. The parts after the first are the payload, and
+   * `isPayloadConstant` promises that they will never change, so that they may be shared.
    */
   add(parts: readonly Uint8Array[], size: number, isPayloadConstant = false): void {
     this.length += frameHead + size
+
+    // Write the head. Each assignment keeps only the lowest byte of its value.
     this.reserve(frameHead)
     const { bytes, copied: at } = this
     bytes[at] = size
@@ -157,7 +173,10 @@ export class FrameBatch {
     return this.bytes.subarray(0, this.copied)
   }
 
-  /** Empties the batch. Returns its bytes in order, as copies and shared parts, which a socket may keep. */
+  /**
+   * Empties the batch, and returns its bytes as a list of pieces that a socket may keep. Pieces of copied bytes
+   * alternate with the shared parts, in the order in which they were added.
+   */
   takePieces(): Uint8Array[] {
     const copy = this.bytes.slice(0, this.copied)
     const pieces: Uint8Array[] = []
@@ -191,11 +210,12 @@ export class FrameBatch {
     if (this.hasSharedParts) this.shared = []
   }
 
+  /** Grows the buffer, if necessary, so that `more` bytes can be appended. */
   private reserve(more: number): void {
     const needed = this.copied + more
     if (needed <= this.bytes.length) return
 
-    // The extra `frameHead` leaves space for the probe that follows a large frame, so it causes no second copy.
+    // A large frame is often followed by a probe. The extra `frameHead` keeps that from growing the buffer once more.
     const larger = new Uint8Array(Math.max(this.bytes.length * 2, needed + frameHead))
     larger.set(this.bytes.subarray(0, this.copied))
     this.bytes = larger

@@ -12,19 +12,26 @@ import {
 } from '../../core/index.ts'
 
 /*
- * The handshake between two peers. The side that dials sends a greeting, and the other side answers it once:
+ * The handshake between two peers. The side that dials sends a greeting, and the other side answers it once.
  *
- * - greeting: `'SYNP'`, u32 lowest version, u32 highest version, u32 length, and a body with cluster, from, to, diskId,
- *   channel, contact, protocol, process and the receiver's watermark (the latest progress of the receiver's disk that
- *   the sender has seen, from which the receiver can tell that it was started on an old copy of its directory)
- * - answer: `'SYNA'`, u32 chosen version (0 for a refusal), u32 length, and a body that is empty or has the refusal's
- *   code and message
+ * The greeting is `'SYNP'`, the lowest and the highest version that the sender supports, the body's length, and a body:
  *
- * Once accepted, the dialing side sends frames, each prefixed with a u32 length. An empty frame is a probe. The other
- * side periodically sends receipts: the number of bytes that it has read since its answer, as a u53.
+ * - the IDs of the cluster, the sender, the receiver, and the sender's disk
+ * - the channel that this connection is for
+ * - the sender's contact (the text in which it publishes its name and URLs), and the name of its engine (`protocol`)
+ * - optionally, the ID of the sender's process
+ * - optionally, after that, a watermark (`lastSeen`): how far the receiver's disk had progressed when the sender last
+ *   heard from it. A receiver whose disk is now behind that point knows that it runs on an old copy of its directory.
  *
- * Numbers are little-endian, strings have a u32 length, and a channel is one byte. These layouts are the same in every
- * version, so that any two versions can refuse each other with a reason. A later version may append to a body.
+ * The answer is `'SYNA'`, the chosen version, the body's length, and a body. If the greeting is accepted, the body is
+ * empty. If it is refused, the version is 0, and the body has the refusal's code and message.
+ *
+ * Once accepted, the dialing side sends frames, each prefixed with its length. The other side periodically sends
+ * receipts: the number of bytes that it has read since its answer, as an integer of up to 53 bits in eight bytes.
+ *
+ * Other numbers are u32, a channel is one byte, and a string begins with its length. Everything is little-endian. These
+ * layouts are the same in every version, so that any two versions can refuse each other with a reason. A later version
+ * may append to a body.
  */
 
 /** The first message of a connection. */
@@ -45,15 +52,15 @@ export type Answer = { readonly version: number } | { readonly refusal: Refusal 
 /** The "version" in an answer that is a refusal. */
 const refusalVersion = 0
 
-/** A message's head is its magic and the numbers before its body. These are their lengths in bytes. */
+/** The length of the four letters with which a message begins. */
 const magicLength = 4
+/** The length of everything before a greeting's body: the magic and three numbers. */
 const greetingHead = 16
+/** The length of everything before an answer's body: the magic and two numbers. */
 const answerHead = 12
-/**
- * The greatest length of a body: six ids of at most 64 bytes and a contact, or the text of a refusal, and space for
- * what later versions append.
- */
+/** The greatest length of a body. It is generous, to leave space for what later versions append. */
 const bodyMax = 16 * 1024
+/** The greatest length of an ID, in bytes. */
 const idMax = 64
 /** The greatest length of a refusal's message, in bytes. */
 const textMax = 900
@@ -64,7 +71,7 @@ export const handshakeMax: number = greetingHead + bodyMax
 /** A channel is sent as its index in this list. */
 const channels: readonly Channel[] = ['urgent', 'bulk', 'snapshot']
 
-const refusals: readonly Refusal['code'][] = [
+const refusalCodes: readonly Refusal['code'][] = [
   'cluster-mismatch',
   'engine-mismatch',
   'unknown-member',
@@ -118,16 +125,21 @@ function encodeMessage(magic: string, numbers: readonly number[], body: Writer):
   return out.control.slice(0, out.length)
 }
 
-/** Cuts a text to `textMax` bytes, and ends it with "...". UTF-8 takes at most three bytes for each UTF-16 unit. */
+/** Shortens a text that exceeds `textMax` bytes in UTF-8, and ends it with "...". */
 function truncate(text: string): string {
   if (encodeUtf8(text).length <= textMax) return text
-  return `${text.slice(0, Math.floor(textMax / 3) - 3).toWellFormed()}...`
+
+  // Each UTF-16 unit of a string takes at most three bytes in UTF-8, so this many units always fit.
+  const unitsMax = Math.floor(textMax / 3)
+  const ellipsis = '...'
+  // The cut may split a surrogate pair, which `toWellFormed` repairs.
+  return text.slice(0, unitsMax - ellipsis.length).toWellFormed() + ellipsis
 }
 
-/** The first bytes of a greeting. If the peer has no common version, its body is not read. */
+/** The start of a greeting. It is read on its own, because the body is not needed if there is no common version. */
 export interface GreetingHead {
   readonly versions: VersionRange
-  /** The whole greeting, head included. */
+  /** The length of the whole greeting, including this head. */
   readonly length: number
 }
 
@@ -152,16 +164,18 @@ export function readGreeting(bytes: Uint8Array, head: GreetingHead): Greeting {
   const from = readId(input, 'sender')
   const to = readId(input, 'receiver')
   const diskId = readId(input, 'disk')
-  const code = input.u8()
-  const channel = channels[code]
-  if (channel === undefined) throw new Malformed(`unknown channel ${code}`)
+  const channelIndex = input.u8()
+  const channel = channels[channelIndex]
+  if (channel === undefined) throw new Malformed(`unknown channel ${channelIndex}`)
   const contact = input.text()
   const protocol = readId(input, 'engine')
   const greeting = { versions: head.versions, hello: { cluster, from, to, diskId, protocol, contact }, channel }
 
-  // The first release ends the greeting here. The watermark after the process ID is optional too.
-  const isAtEnd = (): boolean => input.at === head.length - greetingHead
+  // Two optional fields follow: the process ID, which the first release does not send, and the watermark.
+  const bodyLength = head.length - greetingHead
+  const isAtEnd = (): boolean => input.at === bodyLength
   if (isAtEnd()) return greeting
+
   const process = readId(input, 'process')
   const hello = isAtEnd() ? greeting.hello : { ...greeting.hello, lastSeen: readWatermark(input) }
   return { ...greeting, hello, process }
@@ -180,7 +194,7 @@ export function readAnswer(bytes: Uint8Array): { answer: Answer; length: number 
 
   const body = new Reader(bytes.subarray(answerHead, length))
   const codeText = body.text()
-  const code = refusals.find((known) => known === codeText)
+  const code = refusalCodes.find((known) => known === codeText)
   const reason = body.text()
   // A later version may have other codes. They are treated as 'busy', which is a temporary refusal.
   const refusal: Refusal =
@@ -188,6 +202,7 @@ export function readAnswer(bytes: Uint8Array): { answer: Answer; length: number 
   return { answer: { refusal }, length }
 }
 
+/** Throws unless the bytes that have arrived so far match the beginning of `magic`. */
 function expectMagic(bytes: Uint8Array, magic: string): void {
   for (let i = 0; i < Math.min(magic.length, bytes.length); i++) {
     if (bytes[i] !== magic.charCodeAt(i)) throw new Malformed(`it begins with ${printable(bytes)} instead of ${magic}`)
@@ -206,6 +221,7 @@ function readBodyLength(input: Reader): number {
   return length
 }
 
+/** Reads a string, after checking that its length is valid for an ID. `whose` is for the error message. */
 function readId(input: Reader, whose: string): string {
   const bytes = input.u32()
   if (bytes === 0 || bytes > idMax) throw new Malformed(`the ${whose}'s ID has ${bytes} bytes, expected 1 to ${idMax}`)

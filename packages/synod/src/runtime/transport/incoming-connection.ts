@@ -16,7 +16,10 @@ import type { TransportContext } from './peer.ts'
 
 /** The events that an incoming connection reports to its transport. */
 export interface IncomingEvents {
-  /** Asks whether another process is running as the same member. The response may take several ticks. */
+  /**
+   * Asks whether another live process is already connected as the same member. `answer` receives that process's
+   * connection (the rival), or undefined. It may be called several seconds later.
+   */
   findRival(incoming: IncomingConnection, answer: (rival: IncomingConnection | undefined) => void): void
   /** The peer was accepted. This connection replaces any older one of the same peer and channel. */
   welcomed(incoming: IncomingConnection): void
@@ -25,7 +28,7 @@ export interface IncomingEvents {
   lost(from: NodeId): void
   /** Logs a problem with a connection. These warnings are rate-limited. */
   warn(message: string, fields: { readonly from: NodeId | undefined }): void
-  /** The number of the current event loop iteration. Paused connections are resumed when the next one begins. */
+  /** Returns the number of the event loop's current iteration, or "turn". */
   turn(): number
   /** The connection has paused its socket, and must be resumed in the next iteration. */
   paused(incoming: IncomingConnection): void
@@ -34,32 +37,31 @@ export interface IncomingEvents {
 /** The first byte of a TLS handshake (RFC 8446 §5.1). */
 const tlsHandshake = 22
 
-/**
- * Received bytes count toward the limit for one event loop iteration (`turnBytesMax`) only in steps of this size,
- * because counting costs a callback at the end of the iteration.
- */
-const bytesPerCount = 4096
+/** Received bytes are added to a turn's total only in steps of at least this size (see `pauseIfTurnIsUsedUp`). */
+const countingStep = 4096
 
 /**
  * - `greeting`: the peer's greeting has not arrived completely.
  * - `checking`: the transport and the member are deciding whether to accept the peer.
  * - `open`: the peer was accepted, and sends frames.
- * - `refused`: the last response has been sent, and the connection is about to close.
+ * - `ending`: the last response has been sent, and the connection is about to close.
  */
-type State = 'greeting' | 'checking' | 'open' | 'refused' | 'closed'
+type State = 'greeting' | 'checking' | 'open' | 'ending' | 'closed'
 
 /**
- * One channel from one peer, which `Transport` creates for each socket that it accepts. After the handshake, the peer
- * sends frames, which go to the member. This side sends only receipts, which say how many bytes it has read: at once
- * for a probe (an empty frame), and otherwise on the transport's timer (`tick`).
+ * One channel from one peer. `Transport` creates one of these for each socket that it accepts.
+ *
+ * The peer begins with a greeting, which passes through `collectGreeting`, `checkGreeting` and `askMember`. Once it is
+ * accepted, the peer sends frames, which go to the member (`context.host`).
+ *
+ * This side then sends only receipts, which say how many bytes it has read. It sends one at once if the peer asks for
+ * it with a probe (an empty frame), and otherwise at each tick of the transport's timer.
  */
 export class IncomingConnection {
-  /** Known once the greeting was read. */
+  /** The peer's ID. Like `channel` and `process`, it is set when the greeting has been read. */
   from: NodeId | undefined
   channel: Channel | undefined
-  /**
-   * A random ID of the peer's process. It is undefined for the first release (0.1.0, build 78bc5fe), which has none.
-   */
+  /** A random ID of the peer's process. It stays undefined if the peer runs Synod's first release, which sends none. */
   process: string | undefined
   /** The peer's address, saved because a socket that has failed no longer knows it. */
   readonly address: string
@@ -74,20 +76,24 @@ export class IncomingConnection {
   private timer: NodeJS.Timeout | undefined
   /** The part of the greeting that has arrived. */
   private buffered: Uint8Array = new Uint8Array(0)
+
   /** Bytes received since the handshake. */
   received = 0
-  /** The count in the last receipt. */
+  /** The value of `received` that the last receipt reported. */
   private acknowledged = 0
-  /** The values of `received` and `acknowledged` at the last tick of the transport's timer. */
+
+  // `tick` uses these to see what has happened since the previous tick.
   private receivedAtTick = 0
   private acknowledgedAtTick = 0
   /** For how many ticks in a row nothing has arrived. */
   private silentTicks = 0
-  /** An iteration of the event loop, and how many bytes this connection has delivered in it. */
+
+  // `pauseIfTurnIsUsedUp` uses these to limit the bytes per turn of the event loop.
+  /** The turn for which `bytesInTurn` counts. */
   private turn = 0
   private bytesInTurn = 0
-  /** The value of `received` when `bytesInTurn` was last updated. */
-  private receivedAtCount = 0
+  /** How many of the `received` bytes have been counted toward some turn. */
+  private counted = 0
 
   constructor(socket: Socket, context: TransportContext, events: IncomingEvents) {
     this.socket = socket
@@ -102,7 +108,7 @@ export class IncomingConnection {
     )
 
     socket.on('data', (bytes: Uint8Array) => this.receive(bytes))
-    // 'close' follows, and it is up to the peer to connect again.
+    // An error needs no handling: 'close' follows, and it is up to the peer to connect again.
     socket.on('error', (error) => context.log.debug(`a peer connection failed: ${error.message}`, this.logFields()))
     socket.on('close', () => {
       const wasOpen = this.state === 'open'
@@ -137,13 +143,15 @@ export class IncomingConnection {
       return
     }
 
-    if (this.acknowledged === this.acknowledgedAtTick) this.acknowledge()
+    const hasSentReceipt = this.acknowledged !== this.acknowledgedAtTick
+    if (!hasSentReceipt) this.acknowledge()
     this.acknowledgedAtTick = this.acknowledged
   }
 
   private acknowledge(): void {
-    // A peer that does not read its receipts gets no more of them.
-    if (this.received === this.acknowledged || this.socket.writableLength > 0) return
+    if (this.received === this.acknowledged) return
+    // If the last receipt is still queued, the peer is not reading. More receipts would only use up memory.
+    if (this.socket.writableLength > 0) return
 
     const receipt = new Writer(receiptLength)
     receipt.u53(this.received)
@@ -152,7 +160,7 @@ export class IncomingConnection {
     this.acknowledged = this.received
   }
 
-  /** Closes the connection, because the transport needs its slot or the peer has violated the protocol. */
+  /** Closes the connection with a warning: the peer has violated the protocol, or too many connections are waiting. */
   reject(reason: string): void {
     if (this.state === 'closed') return
     this.events.warn(`a connection to the peer address was closed: ${reason}`, this.logFields())
@@ -161,25 +169,28 @@ export class IncomingConnection {
 
   private receive(bytes: Uint8Array): void {
     try {
-      if (this.state === 'greeting') this.readGreeting(bytes)
+      if (this.state === 'greeting') this.collectGreeting(bytes)
       else if (this.state === 'checking')
         throw new Malformed(`${bytes.length} bytes arrived before the handshake completed`)
       else if (this.state === 'open') this.readFrames(bytes)
-      // Bytes from a refused peer are read and dropped. Closing a socket with unread bytes would discard the refusal.
+      // While `ending`, bytes are read and dropped. Closing a socket with unread bytes would discard the last response.
     } catch (error) {
       if (!(error instanceof Malformed)) throw error
       this.reject(error.message)
     }
   }
 
-  /** Collects the first bytes until they are a complete greeting, or a joining process's request for the membership. */
-  private readGreeting(bytes: Uint8Array): void {
-    // One byte beyond the longest greeting is enough to notice below that the peer has sent too much.
+  /**
+   * Collects the first bytes until they form a complete message. That is normally a greeting, but a process that wants
+   * to join the cluster sends a question about the membership instead.
+   */
+  private collectGreeting(bytes: Uint8Array): void {
+    // Memory is limited by keeping just enough of a long chunk to notice below that it is longer than any greeting.
     const buffered = Buffer.concat([this.buffered, bytes.subarray(0, handshakeMax + 1)])
     this.buffered = buffered
     if (buffered[0] === tlsHandshake) throw new Malformed('it uses TLS, but this member listens on http://')
 
-    // For this check and the next, undefined means that more bytes are needed.
+    // Both `isQuestion` and `readGreetingHead` return undefined if they need more bytes.
     const asksForMembership = isQuestion(buffered)
     if (asksForMembership === undefined) return
     if (asksForMembership) {
@@ -192,9 +203,7 @@ export class IncomingConnection {
 
     this.version = commonVersion(head.versions, formatVersions)
     if (this.version === undefined) {
-      const theirs = `${head.versions.lowest} to ${head.versions.highest}`
-      const message = `the connecting member supports peer protocol versions ${theirs}, but the listening member supports ${formatVersions.lowest} to ${formatVersions.highest}: upgrade the older member, one release at a time`
-      this.refuse({ code: 'version', message })
+      this.refuseVersions(head.versions)
       return
     }
 
@@ -203,9 +212,15 @@ export class IncomingConnection {
     this.checkGreeting(readGreeting(buffered, head), this.version)
   }
 
-  /** Sends the membership to a process that wants to join, and closes. 'refused' only means that nothing follows. */
+  private refuseVersions({ lowest, highest }: Greeting['versions']): void {
+    const theirs = `${lowest} to ${highest}`
+    const message = `the connecting member supports peer protocol versions ${theirs}, but the listening member supports ${formatVersions.lowest} to ${formatVersions.highest}: upgrade the older member, one release at a time`
+    this.refuse({ code: 'version', message })
+  }
+
+  /** Sends the membership to a process that wants to join, and closes. */
   private introduce(): void {
-    this.state = 'refused'
+    this.state = 'ending'
     this.socket.end(encodeIntroduction(this.context.host.introduce()))
   }
 
@@ -232,6 +247,7 @@ export class IncomingConnection {
     }
 
     this.events.findRival(this, (rival) => {
+      // The connection may have closed while it waited for the answer.
       if (this.state !== 'checking') return
       if (rival === undefined) {
         this.askMember(greeting, version)
@@ -245,10 +261,10 @@ export class IncomingConnection {
     })
   }
 
-  /** The member has the last word, because it knows the cluster's ID, its members and their disks. */
+  /** Lets the member make the final decision, because only it knows the cluster's ID, its members and their disks. */
   private askMember(greeting: Greeting, version: number): void {
     this.context.host.greeted(greeting.hello, (refusal) => {
-      // The member has already answered, or the connection has closed in the meantime.
+      // Ignore a second answer, and an answer that comes after the connection has closed.
       if (this.state !== 'checking') return
       if (refusal !== undefined) {
         this.refuse(refusal)
@@ -264,8 +280,10 @@ export class IncomingConnection {
 
   private refuse(refusal: Refusal): void {
     this.events.warn(`a peer was refused (${refusal.code}): ${refusal.message}`, this.logFields())
-    this.state = 'refused'
+    this.state = 'ending'
     this.socket.end(encodeAnswer({ refusal }))
+
+    // The peer should now close the connection. If it does not, this side does.
     clearTimeout(this.timer)
     this.timer = startTimeout(() => this.destroy(), this.context.limits.connectTimeout)
   }
@@ -280,21 +298,28 @@ export class IncomingConnection {
 
     // A probe is acknowledged at once, because the peer may be measuring the round trip.
     if (this.frames.probes > probesBefore) this.acknowledge()
-    if (this.received - this.receivedAtCount >= bytesPerCount) this.limitTurn()
+    if (this.received - this.counted >= countingStep) this.pauseIfTurnIsUsedUp()
   }
 
-  /** Pauses the connection once it has delivered its share of this event loop iteration. */
-  private limitTurn(): void {
+  /**
+   * Keeps one busy connection from starving the others. Once it has delivered about `turnBytesMax` bytes in one turn of
+   * the event loop, it is paused, and the transport resumes it for the next turn.
+   *
+   * Asking for the turn makes the transport schedule a callback. To save that cost for small messages, this method runs
+   * only once for every `countingStep` bytes.
+   */
+  private pauseIfTurnIsUsedUp(): void {
     const turn = this.events.turn()
-
     if (turn !== this.turn) {
       this.turn = turn
       this.bytesInTurn = 0
     }
-    this.bytesInTurn += this.received - this.receivedAtCount
-    this.receivedAtCount = this.received
+    this.bytesInTurn += this.received - this.counted
+    this.counted = this.received
 
-    if (this.bytesInTurn + bytesPerCount < this.context.limits.turnBytesMax) return
+    const hasRoomForAnotherStep = this.bytesInTurn + countingStep < this.context.limits.turnBytesMax
+    if (hasRoomForAnotherStep) return
+
     this.socket.pause()
     this.events.paused(this)
   }

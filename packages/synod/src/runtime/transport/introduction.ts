@@ -15,8 +15,8 @@ import { startTimeout } from '../../platform/index.ts'
 import { dialPeer, membershipProblem, type PeerTls } from './authentication.ts'
 
 /*
- * The request with which a joining process, which knows only the addresses of seed peers, learns the cluster's
- * membership. It connects to a peer address, sends a question, and gets one answer:
+ * A process that wants to join a cluster knows only the peer addresses of some members, called seeds. To learn the
+ * cluster's membership, it connects to a seed, sends a question, and gets one answer:
  *
  * - question: `'SYNQ'`, u32 version
  * - answer, or "introduction": `'SYNI'`, u32 version (0 if the membership is not known yet), u32 length, and a body
@@ -30,8 +30,9 @@ const version = 2
 /** The "version" in the answer of a seed that is still starting. */
 const stillStarting = 0
 const questionLength = 8
+/** The length of everything before an answer's body. */
 const answerHead = 12
-/** More than a membership of thousands needs. */
+/** The greatest length of an answer's body. It is more than a membership of thousands needs. */
 const bodyMax = 4 * 1024 * 1024
 
 /** Starts a message with its magic and some u32 numbers. The bytes are in the writer's buffer, named `control`. */
@@ -42,7 +43,10 @@ function writeHead(magic: string, ...numbers: readonly number[]): Writer {
   return out
 }
 
-/** Whether the connection begins with a question instead of a greeting. Returns undefined if more bytes are needed. */
+/**
+ * Whether the first bytes of a connection are a question. If they are not, they should be a member's normal handshake.
+ * Returns undefined if more bytes are needed.
+ */
 export function isQuestion(bytes: Uint8Array): boolean | undefined {
   for (let i = 0; i < Math.min(questionMagic.length, bytes.length); i++) {
     if (bytes[i] !== questionMagic.charCodeAt(i)) return false
@@ -61,6 +65,7 @@ export function encodeIntroduction(introduction: Introduction | undefined): Uint
   }
 
   const out = writeHead(answerMagic, introduction === undefined ? stillStarting : version)
+  // `bytes` writes the body's length, and then the body.
   out.bytes(body.control.subarray(0, body.length))
   return out.control.slice(0, out.length)
 }
@@ -93,7 +98,10 @@ export function readIntroduction(bytes: Uint8Array): { readonly said: Introducti
   return { said: { cluster, protocol, decided, membership } }
 }
 
-/** Returns the answers on whose cluster, engine and membership at least `witnesses` seeds agree. */
+/**
+ * Returns those answers that at least `witnesses` seeds have given, counting answers as equal if they have the same
+ * cluster, engine and membership. This keeps a lying seed from misleading a joining process.
+ */
 export function saidBy(witnesses: number, answers: readonly Introduction[]): readonly Introduction[] {
   return answers.filter(({ cluster, protocol, membership }) => {
     const agreeing = answers.filter(
@@ -106,7 +114,7 @@ export function saidBy(witnesses: number, answers: readonly Introduction[]): rea
 
 /**
  * Asks the member at this address for the members of its cluster. Rejects with an `Error` whose message says why there
- * was no answer. The connection, the TLS handshake and the response each take a round trip, and each has `timeoutMs`.
+ * was no answer. The timeout applies to each step separately: connecting, the TLS handshake, and the answer.
  */
 export async function askForIntroduction(address: Address, timeoutMs: number, tls?: PeerTls): Promise<Introduction> {
   const { socket, ready } = dialPeer(address, tls)
@@ -119,16 +127,19 @@ export async function askForIntroduction(address: Address, timeoutMs: number, tl
     if (problem !== undefined) throw new Error(`the process at this address is not a member: ${problem}`)
     socket.write(writeHead(questionMagic, version).control.slice(0, questionLength))
 
+    // Read until the answer is complete.
     let received: Uint8Array = new Uint8Array(0)
     for await (const chunk of socket) {
       received = Buffer.concat([received, chunk as Uint8Array])
       const response = readIntroduction(received)
       if (response === undefined) continue
+
       if (response.said === undefined) throw new Error('it is still starting')
       return response.said
     }
     throw new Error('it closed the connection')
   } catch (error) {
+    // OpenSSL's errors are cryptic. `tlsFailure` explains those that it knows.
     const tlsProblem = isError(error) ? tlsFailure(error) : undefined
     throw tlsProblem === undefined ? error : new Error(tlsProblem, { cause: error })
   } finally {

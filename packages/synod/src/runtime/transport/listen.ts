@@ -2,6 +2,7 @@ import type { Server } from 'node:net'
 import { StartFailed } from '../start-failed.ts'
 import { systemFailure } from '../system-error.ts'
 
+/** What to tell the operator, by the system's error code. */
 const adviceFor = (role: string): Readonly<Record<string, string>> => ({
   EADDRINUSE: `the address is in use; stop the other process, or give this member another ${role} address`,
   EADDRNOTAVAIL: 'this machine has no such address; listen on one of its own addresses',
@@ -27,6 +28,8 @@ export function listen(
     server.once('error', failed)
     server.listen({ host: at.host, port: at.port }, () => {
       server.off('error', failed)
+
+      // The port may differ from the requested one: for port 0, the system chooses a free port.
       const address = server.address()
       resolve(typeof address === 'object' && address !== null ? address.port : at.port)
     })

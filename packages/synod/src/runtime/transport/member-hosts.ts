@@ -20,11 +20,12 @@ interface MemberHostsOptions {
 }
 
 /**
- * The hosts of the members' peer URLs, from the local membership, the operator's settings, and the other members.
- * `Authentication` needs them to check a certificate that names a host but no member.
+ * Knows at which hosts the members are. `Authentication` needs this to check a certificate that contains a host but no
+ * member's name. The hosts come from the local membership, from the operator's settings, and from the other members.
  *
- * The local membership is not enough. A member that was down may have missed that the present leader was added or has
- * moved, and only that leader would send it the change. It therefore asks the members that it does know.
+ * The other members are asked because the local membership may be out of date. Suppose that the present leader was
+ * added or moved while this member was down. This member would refuse the leader's certificate, and so never receive
+ * the change, which only the leader sends.
  */
 export class MemberHosts implements HostDirectory {
   private readonly options: MemberHostsOptions
@@ -64,7 +65,7 @@ export class MemberHosts implements HostDirectory {
     this.isAsking = false
   }
 
-  /** Returns the contacts that this member reports. They are empty if it does not respond, or is in another cluster. */
+  /** Returns the contacts that the member at `address` reports, or none if it is silent or in another cluster. */
   private async ask(address: Address): Promise<Contacts> {
     const { cluster, timeoutMs, tls, log } = this.options
     try {
@@ -77,6 +78,7 @@ export class MemberHosts implements HostDirectory {
   }
 }
 
+/** Like `record[key]`, but a key from a peer, such as "constructor", cannot reach the object's prototype. */
 function entryOf<T>(record: Readonly<Record<string, T>>, key: string): T | undefined {
   return Object.hasOwn(record, key) ? record[key] : undefined
 }

@@ -19,22 +19,22 @@ import type { Peer, TransportContext } from './peer.ts'
 import { Probes } from './probes.ts'
 import type { Traffic } from './traffic.ts'
 
-/**
- * A receipt is a count of received bytes, as a little-endian u53. After the handshake, the receiver sends nothing else.
- */
+/** The length of a receipt, in which the peer reports how many bytes it has read. It is a little-endian integer. */
 export const receiptLength = 8
 
 /** How long a member that stops waits for its last frames to leave, in milliseconds. */
 const closeTimeout = 500
 
 /** For a peer that was never reached, a warning is logged after this many failures in a row: about two seconds. */
-const reportedFailure = 5
+const failuresBeforeWarning = 5
 
-/**
- * On the bulk channel, a probe (an empty frame) is sent after this many bytes. If the peer is distant, one is also sent
- * after this many milliseconds.
- */
-const probeAfter = { bytes: 64 * 1024, time: 50 }
+/** How often the bulk channel measures its backlog with a probe. */
+const probeAfter = {
+  /** A probe follows whenever this many bytes were sent. */
+  bytes: 64 * 1024,
+  /** If the peer is distant, a probe also follows when this many milliseconds have passed since the last one. */
+  time: 50,
+}
 
 /** An attempt goes through the first four states in order. A failure leads back to 'waiting', and 'closed' is final. */
 type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
@@ -50,14 +50,22 @@ type State = 'waiting' | 'connecting' | 'greeting' | 'open' | 'closed'
 type WarningPolicy = 'on every channel' | 'once' | 'if it lasts'
 
 /**
- * One channel to one peer. This side opens the connection, reopens it when it breaks, and only sends on it.
+ * One channel to one peer. This side opens the connection, reopens it when it breaks, and sends frames on it.
  *
- * The kernel accepts bytes for a dead peer for a quarter of an hour, and a suspended peer's kernel accepts more. The
- * receiver therefore acknowledges what its process has read, and the connection is closed if acknowledgements stop.
+ * `Transport` has three of these connections to each peer: `urgent` for small messages such as votes, `bulk` for log
+ * entries, and `snapshot`. The urgent one also stands for the peer as a whole: it alone tells the member and the
+ * metrics whether the peer is connected. The transport calls `flush` after frames were queued, and `tick` from its
+ * timer.
  *
- * An acknowledgement is called a receipt. A probe is an empty frame, which the receiver acknowledges at once, so it
- * also measures delays. `Transport` has three of these connections to each peer: `urgent` for small messages such as
- * votes, `bulk` for entries, and `snapshot`. It calls `tick` from its timer, and `flush` after messages were sent.
+ * TCP is slow to notice a failed peer: the kernel accepts bytes for a dead one for a quarter of an hour, and a
+ * suspended process's kernel even acknowledges them. So the peer's process itself sends receipts, which say how many
+ * bytes it has read. If the receipts stop, the connection is reopened.
+ *
+ * A probe is an empty frame, for which the peer sends a receipt at once. Probes have three uses:
+ *
+ * - On an idle connection, they show both sides that it still works (`probeIdle`).
+ * - On the urgent channel, they are timed to measure the round trip (`measureRoundTrip`).
+ * - On the bulk channel, they are timed to measure how long data is in transit (`measureBacklog`).
  */
 export class OutgoingConnection {
   /** The transport replaces this when the peer's name changes. */
@@ -65,14 +73,17 @@ export class OutgoingConnection {
   readonly channel: Channel
   /** The format version that the peer chose in the last handshake. */
   version: number | undefined
+  /** The timed probes, and the measurements that result from them. */
   probes: Probes = new Probes()
   private readonly context: TransportContext
-  /** Schedules `flush` for the end of this callback. */
+  /** Asks the transport to call `flush` as soon as the current callback of the event loop has returned. */
   private readonly flushSoon: (outgoing: OutgoingConnection) => void
+  /** The peer's counters for the metrics, which its three channels share. */
+  private readonly traffic: ReturnType<Traffic['of']>
+
+  // Connecting.
   private state: State = 'waiting'
   private socket: Socket | undefined
-  /** Whether the socket could not send the last write at once, and so still refers to its bytes. */
-  private socketKeeps = false
   /** Either the timeout for the current step of connecting, or the delay until the next attempt. */
   private timer: NodeJS.Timeout | undefined
   /** The delay before the next attempt, in milliseconds. It doubles with each failure. */
@@ -83,9 +94,16 @@ export class OutgoingConnection {
   private isReported = false
   /** The last attempt did not lead to a connection, and the next one has not begun. */
   private isBackingOff = false
+
+  // Writing and reading.
+  /** The frames that wait for `flush`. */
   private readonly batch = new FrameBatch()
+  /** Whether the socket could not pass the last write to the kernel at once, and had to queue its bytes. */
+  private wasLastWriteQueued = false
   /** The start of a handshake response or a receipt that has not arrived completely. */
   private buffered: Uint8Array = new Uint8Array(0)
+
+  // Watching the peer.
   /** The bytes written since the handshake. */
   private sent = 0
   /** The value of `sent` at the last tick of the transport's timer. */
@@ -94,9 +112,10 @@ export class OutgoingConnection {
   private acknowledged = 0
   /** For how many ticks in a row bytes have been outstanding without any new receipt. */
   private unacknowledgedTicks = 0
-  private readonly traffic: ReturnType<Traffic['of']>
-  /** On the urgent channel, ticks since the round trip was measured. On the others, idle ticks since the last probe. */
-  private ticksUnprobed = 0
+  /** On the urgent channel: the ticks since the round trip was last measured. */
+  private ticksSinceMeasurement = 0
+  /** On the other channels: the idle ticks since `probeIdle` last sent a probe. */
+  private idleTicks = 0
 
   constructor(
     peer: Peer,
@@ -141,7 +160,7 @@ export class OutgoingConnection {
     return queued === 0 || queued + frameHead + size <= this.context.limits.queueBytesMax[this.channel]
   }
 
-  /** Writes everything that was sent since the last call, at once. */
+  /** Writes all frames that `send` has queued since the last call. */
   flush(): void {
     if (this.batch.length === 0) return
     if (this.state !== 'open' || this.socket === undefined) {
@@ -152,28 +171,33 @@ export class OutgoingConnection {
     if (this.channel === 'bulk') this.measureBacklog()
     this.sent += this.batch.length
     this.traffic.sentBytes += this.batch.length
-    if (this.batch.hasSharedParts) {
-      this.writePieces(this.socket)
-      return
-    }
+    if (this.batch.hasSharedParts) this.writePieces(this.socket)
+    else this.writeBuffer(this.socket)
+  }
 
+  /**
+   * Writes a batch whose bytes are all in the batch's own buffer. That buffer is reused for later frames, so it must
+   * not be overwritten while the socket still has it queued.
+   */
+  private writeBuffer(socket: Socket): void {
+    // If the socket queued the last write, it will probably queue this one too (a TLS socket always does). In that case
+    // it gets a copy, so that the batch can keep its buffer.
     const bytes = this.batch.gathered()
-    const keptBefore = this.socketKeeps
-    // A socket that held on to the last write, as a TLS socket always does, gets a copy, so the batch keeps its buffer.
-    this.socket.write(keptBefore ? Buffer.from(bytes) : bytes)
+    const writesCopy = this.wasLastWriteQueued
+    socket.write(writesCopy ? Buffer.from(bytes) : bytes)
 
-    // If nothing is queued, the kernel has copied everything, and the batch's buffer can be reused.
-    this.socketKeeps = this.socket.writableLength > 0
-    if (this.socketKeeps && !keptBefore) this.batch.replace()
+    // If the socket has queued the buffer itself, the batch needs a new one.
+    this.wasLastWriteQueued = socket.writableLength > 0
+    if (this.wasLastWriteQueued && !writesCopy) this.batch.replace()
     else this.batch.clear()
   }
 
-  /** The socket may keep these pieces for as long as it needs them. */
+  /** Writes a batch that refers to large payloads instead of copying them. The socket may keep all of these pieces. */
   private writePieces(socket: Socket): void {
     socket.cork()
     for (const piece of this.batch.takePieces()) socket.write(piece)
     socket.uncork()
-    this.socketKeeps = socket.writableLength > 0
+    this.wasLastWriteQueued = socket.writableLength > 0
   }
 
   /**
@@ -181,11 +205,12 @@ export class OutgoingConnection {
    * would send its receipt only at its next tick.
    */
   private measureBacklog(): void {
-    const { last } = this.probes
-    // The round trip is 0 unless the peer is distant.
-    const roundTrip = this.context.roundTrip(this.peer.id)
-    const isLarge = this.sent + this.batch.length - last.end >= probeAfter.bytes
-    const isDue = isLarge || (roundTrip !== 0 && performance.now() - last.at >= probeAfter.time)
+    const { last: lastProbe } = this.probes
+    // On a local network, the round trip is reported as 0.
+    const isPeerDistant = this.context.roundTrip(this.peer.id) !== 0
+    const bytesSinceProbe = this.sent + this.batch.length - lastProbe.end
+    const isDue =
+      bytesSinceProbe >= probeAfter.bytes || (isPeerDistant && performance.now() - lastProbe.at >= probeAfter.time)
     if (!isDue) return
 
     // A frame without bytes is a probe.
@@ -199,9 +224,7 @@ export class OutgoingConnection {
     return present(addresses[this.failures % addresses.length], 'a peer has an address')
   }
 
-  /**
-   * Reconnects immediately. The peer has connected to this member, so it is back, and backing off would only delay it.
-   */
+  /** Skips the delay before the next attempt. Called when the peer has connected to this member, and so must be up. */
   endBackoff(): void {
     if (!this.isBackingOff) return
     clearTimeout(this.timer)
@@ -209,6 +232,7 @@ export class OutgoingConnection {
     this.dial()
   }
 
+  /** Begins an attempt to connect. `ready` is the socket's event after which the greeting can be sent. */
   dial(): void {
     if (this.state === 'closed') return
     this.isBackingOff = false
@@ -224,12 +248,12 @@ export class OutgoingConnection {
     this.state = 'connecting'
     const { socket, ready } = dialPeer(this.address, authentication?.tls)
     this.socket = socket
-    this.socketKeeps = false
-    this.reconnectAfter(connectTimeout, `no connection within ${connectTimeout} ms`)
+    this.wasLastWriteQueued = false
+    this.setStepTimeout(connectTimeout, `no connection within ${connectTimeout} ms`)
 
     // The listeners ignore a socket that has since been replaced or closed.
     socket.on('connect', () => {
-      if (this.socket === socket) this.reconnectAfter(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
+      if (this.socket === socket) this.setStepTimeout(handshakeTimeout, `no handshake within ${handshakeTimeout} ms`)
     })
     socket.on(ready, () => {
       if (this.socket === socket) this.sendGreeting(socket, ready === 'secureConnect')
@@ -241,13 +265,14 @@ export class OutgoingConnection {
       if (this.socket === socket) this.reconnect(tlsFailure(error) ?? systemFailure(error).message)
     })
     socket.on('close', () => {
-      if (this.socket === socket) this.reconnect(this.closedByPeer)
+      if (this.socket === socket) this.reconnect(this.reasonForClose)
     })
   }
 
   /** Checks the peer's certificate, if there is one, and starts the handshake. */
   private sendGreeting(socket: Socket, isSecure: boolean): void {
     if (isSecure) {
+      // This side chose whom to dial, so the peer has claimed no contact of its own.
       const problem = this.context.authentication?.identityProblem(socket, { id: this.peer.id, contact: '' })
       if (problem !== undefined) {
         this.reconnect(`a different member is at this address: ${problem}`, 'once')
@@ -257,9 +282,11 @@ export class OutgoingConnection {
 
     const { handshakeTimeout } = this.context.limits
     this.state = 'greeting'
-    this.reconnectAfter(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
+    this.setStepTimeout(handshakeTimeout, `no handshake response within ${handshakeTimeout} ms`)
 
     const { cluster, id, diskId, protocol } = this.context.identity
+    // The greeting tells the peer how far its disk had progressed when this member last heard from it. From that, the
+    // peer can notice that it has lost data.
     const lastSeen = this.context.host.lastSeen(this.peer.id)
     const hello = { cluster, from: id, to: this.peer.id, diskId, protocol, contact: this.context.contact(), lastSeen }
     const greeting = { versions: formatVersions, hello, channel: this.channel, process: this.context.process }
@@ -270,16 +297,13 @@ export class OutgoingConnection {
    * The reason to log when the peer closes the connection. With TLS 1.3, the side that dials finishes its TLS handshake
    * before the other side checks its certificate, so a rejected certificate shows only as a close during the greeting.
    */
-  private get closedByPeer(): string {
+  private get reasonForClose(): string {
     const mayBeCertificate = this.address.secure && this.state === 'greeting'
     const hint = mayBeCertificate ? '; see its log, it may have rejected the certificate' : ''
     return `the peer closed the connection${hint}`
   }
 
-  /**
-   * Checks for acknowledgements. On an idle connection it sends a probe, to detect a dead connection before it is
-   * needed.
-   */
+  /** Reconnects if the peer has stopped sending receipts, and sends the probes that are due. */
   tick(): void {
     if (this.state !== 'open') return
 
@@ -301,14 +325,16 @@ export class OutgoingConnection {
   }
 
   /**
-   * Probes an idle connection. The urgent channel does so in every tick, to show the peer that this process is alive.
-   * The others do so only five times within the silence after which the peer would close them, to wake it less often.
+   * Probes an idle connection. That detects a dead connection early, and keeps the peer from closing a silent one.
+   *
+   * The urgent channel probes in every tick, because the peer judges by it whether this process is alive. The other
+   * channels wake the peer less often: five times within the silence that the peer tolerates.
    */
   private probeIdle(): void {
     if (this.channel !== 'urgent') {
-      this.ticksUnprobed++
-      if (this.ticksUnprobed < this.context.limits.silentTicksMax / 5) return
-      this.ticksUnprobed = 0
+      this.idleTicks++
+      if (this.idleTicks < this.context.limits.silentTicksMax / 5) return
+      this.idleTicks = 0
     }
     this.sendProbe()
   }
@@ -317,12 +343,12 @@ export class OutgoingConnection {
   private measureRoundTrip(): void {
     if (this.channel !== 'urgent' || this.state !== 'open') return
 
-    this.ticksUnprobed++
-    if (this.ticksUnprobed >= this.context.limits.probeTicks || this.probes.needsSamples) this.sendTimedProbe()
+    this.ticksSinceMeasurement++
+    if (this.ticksSinceMeasurement >= this.context.limits.probeTicks || this.probes.needsSamples) this.sendTimedProbe()
   }
 
   private sendTimedProbe(): void {
-    this.ticksUnprobed = 0
+    this.ticksSinceMeasurement = 0
     this.sendProbe()
     this.probes.sent(this.sent)
   }
@@ -336,7 +362,7 @@ export class OutgoingConnection {
       return
     }
 
-    this.close()
+    this.markClosed()
     const giveUp = startTimeout(() => socket.destroy(), closeTimeout)
     await new Promise<void>((done) => {
       socket.once('close', done)
@@ -348,12 +374,12 @@ export class OutgoingConnection {
   /** Closes at once; nothing more is sent. */
   destroy(): void {
     const socket = this.socket
-    this.close()
+    this.markClosed()
     socket?.destroy()
   }
 
-  /** Ignores all later events of the socket. */
-  private close(): void {
+  /** Gives up the socket without closing it, which is left to the caller. Its later events are ignored. */
+  private markClosed(): void {
     this.state = 'closed'
     if (this.channel === 'urgent') this.traffic.connected = false
     this.socket = undefined
@@ -364,11 +390,12 @@ export class OutgoingConnection {
   private sendProbe(): void {
     this.sent += frameHead
     this.traffic.sentBytes += frameHead
+    // An empty frame consists only of its length, which is zero.
     this.socket?.write(new Uint8Array(frameHead))
   }
 
-  /** Reconnects unless the next step of the handshake succeeds in time. */
-  private reconnectAfter(timeout: number, reason: string): void {
+  /** Sets the deadline for the current step of connecting. If the step takes longer, the attempt fails. */
+  private setStepTimeout(timeout: number, reason: string): void {
     clearTimeout(this.timer)
     this.timer = startTimeout(() => this.reconnect(reason), timeout)
   }
@@ -489,9 +516,10 @@ export class OutgoingConnection {
   }
 
   private logFailure(reason: string, policy: WarningPolicy, wasOpen: boolean): void {
-    const isDue = wasOpen || policy === 'once' || this.failures >= reportedFailure
-    const isWarning = policy === 'on every channel' || (this.channel === 'urgent' && isDue && !this.isReported)
-    this.isReported ||= isDue
+    const deservesWarning = wasOpen || policy === 'once' || this.failures >= failuresBeforeWarning
+    const isFirstToDeserveIt = deservesWarning && !this.isReported
+    const isWarning = policy === 'on every channel' || (this.channel === 'urgent' && isFirstToDeserveIt)
+    this.isReported ||= deservesWarning
 
     const message = `${wasOpen ? 'lost' : 'no'} connection to ${this.peer.name}, retrying: ${reason}`
     if (isWarning) this.context.log.warn(message, this.logFields())

@@ -14,27 +14,32 @@ export interface Peer {
   readonly addresses: readonly Address[]
 }
 
-/** Peer URLs by member name, or by public key for a signing member that has not published its name yet. */
+/**
+ * The peer URLs that the operator has configured. The key is a member's name. For a member of a Byzantine cluster that
+ * has not published its name yet, the key is its public key.
+ */
 export type AddressBook = Readonly<Record<string, readonly string[]>>
 
 /**
  * Returns the peer that a contact describes, or undefined if the contact has no address or is unreadable. A contact is
- * the text in which a member publishes its name and URLs. An address that the operator has `given` for that name is
- * tried last, because the member may have moved while it could not tell the cluster.
+ * the text in which a member publishes its name and URLs. The name is empty until the member has first started.
  */
-export function peerOf(id: NodeId, text: string, given: AddressBook = {}): Peer | undefined {
-  const contact = contactIn(text)
+export function peerOf(id: NodeId, contactText: string, configured: AddressBook = {}): Peer | undefined {
+  const contact = contactIn(contactText)
   if (contact === undefined) return undefined
+  const hasPublishedName = contact.name !== ''
 
-  const addressBookKey = contact.name === '' ? (signerIn(text) ?? '') : contact.name
-  const givenUrls = Object.hasOwn(given, addressBookKey) ? (given[addressBookKey] ?? []) : []
-  const urls = new Set([...contact.peerUrls, ...givenUrls])
+  // The configured URLs are tried after the published ones. They help if the member has moved while it could not tell
+  // the cluster.
+  const addressBookKey = hasPublishedName ? contact.name : (signerIn(contactText) ?? '')
+  const configuredUrls = Object.hasOwn(configured, addressBookKey) ? (configured[addressBookKey] ?? []) : []
+  const urls = new Set([...contact.peerUrls, ...configuredUrls])
   const addresses = [...urls].map(addressIn).filter((address) => address !== undefined)
   if (addresses.length === 0) return undefined
 
   // Until the member has published its name, use the one that the operator has configured for its address.
-  const configuredName = Object.keys(given).find((key) => given[key]?.some((url) => urls.has(url)) === true)
-  const name = contact.name === '' ? (configuredName ?? id) : contact.name
+  const configuredName = Object.keys(configured).find((key) => configured[key]?.some((url) => urls.has(url)) === true)
+  const name = hasPublishedName ? contact.name : (configuredName ?? id)
   return { id, name, addresses }
 }
 
@@ -43,9 +48,9 @@ export interface Identity {
   /** Cluster id, as 16 hexadecimal digits. */
   readonly cluster: string
   readonly id: NodeId
-  /** Random, made when the directory was formatted. */
+  /** A random ID that was chosen when the data directory was created. A new ID shows that the old data is lost. */
   readonly diskId: string
-  /** The engine that it runs. */
+  /** The name of the member's consensus engine. */
   readonly protocol: string
 }
 

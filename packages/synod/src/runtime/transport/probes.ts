@@ -1,14 +1,28 @@
 import { significantRoundTrip, type Milliseconds } from '../../core/index.ts'
 
-/** The round trip is the shortest of this many measurements, because a busy process delays some of them. */
+/** The round trip is taken to be the shortest of this many recent samples, because a busy process delays some. */
 const samplesMax = 32
-/** With fewer measurements than this, more are needed: the first ones are taken while both processes are starting. */
+/** At least this many samples are needed, because the first ones are taken while both processes are still starting. */
 const samplesMin = 4
 /**
- * Tells a longer network route from load: load delays probes unevenly, and distance evenly. The route has changed if
- * `samples` measurements in a row are more than `factor` times the shortest, and within `spread` times each other.
+ * When probes become slow, the cause is either load or a longer network route. Load delays probes unevenly, while
+ * distance delays them all alike. So the route counts as longer only if several probes in a row are equally slow.
  */
-const longerRoute = { samples: 3, factor: 1.5, spread: 1.15 }
+const longerRoute = {
+  /** How many slow samples in a row are needed. */
+  samples: 3,
+  /** A sample is slow if it exceeds the shortest one by this factor. */
+  factor: 1.5,
+  /** The slow samples are alike if they differ from each other by at most this factor. */
+  spread: 1.15,
+}
+
+interface SentProbe {
+  /** The offset in the connection's byte stream at which the probe ends. */
+  readonly end: number
+  /** When it was sent. */
+  readonly at: Milliseconds
+}
 
 /**
  * Times the probes on one `OutgoingConnection`. A probe is an empty frame, which the peer acknowledges as soon as it
@@ -17,21 +31,25 @@ const longerRoute = { samples: 3, factor: 1.5, spread: 1.15 }
 export class Probes {
   /** The round-trip time to the peer, or 0 if it is unknown or as short as on a local network. */
   roundTrip: Milliseconds = 0
-  /** Where in the stream the last probe ended, and when it was sent. */
-  last: { readonly end: number; readonly at: Milliseconds } = { end: 0, at: -Infinity }
+  /** The probe that was sent last. */
+  last: SentProbe = { end: 0, at: -Infinity }
   /** The unacknowledged probes, the oldest first. */
-  private readonly inFlight: Probes['last'][] = []
+  private readonly inFlight: SentProbe[] = []
+  /** The recent measurements of the round trip, the oldest first. */
   private samples: Milliseconds[] = []
-  /** The latest measurements, while they suggest a longer route. */
-  private longer: Milliseconds[] = []
+  /** The current run of equally slow samples, while it is too short to prove a longer route. */
+  private slowRun: Milliseconds[] = []
 
   get needsSamples(): boolean {
     return this.samples.length < samplesMin
   }
 
-  /** Whether another probe should follow at once, to confirm that a new route is long, or has become longer. */
+  /**
+   * Whether another probe should follow at once, because a long round trip was measured but is not certain yet. Either
+   * the route seems to have become longer, or the connection is new and its peer seems to be distant.
+   */
   get needsConfirmation(): boolean {
-    return this.longer.length > 0 || (this.needsSamples && this.roundTrip > 0)
+    return this.slowRun.length > 0 || (this.needsSamples && this.roundTrip > 0)
   }
 
   /** The shortest recent measurement. Unlike `roundTrip`, it is not rounded to 0 on a local network. */
@@ -56,30 +74,35 @@ export class Probes {
    * acknowledges, or undefined if it acknowledges none.
    */
   acknowledged(bytes: number): Milliseconds | undefined {
-    let newest: Probes['last'] | undefined
-    while ((this.inFlight[0]?.end ?? Infinity) <= bytes) newest = this.inFlight.shift()
+    let newest: SentProbe | undefined
+    while (this.inFlight[0] !== undefined && this.inFlight[0].end <= bytes) newest = this.inFlight.shift()
     if (newest === undefined) return undefined
 
     const took = performance.now() - newest.at
     this.samples.push(took)
     if (this.samples.length > samplesMax) this.samples.shift()
-    this.followRoute(took)
+    this.detectLongerRoute(took)
     // `significantRoundTrip` rounds a time of a few milliseconds down to 0.
     this.roundTrip = significantRoundTrip(this.shortest)
     return took
   }
 
-  /** Discards the old samples once the route has become longer. Otherwise their minimum would hide that for long. */
-  private followRoute(took: Milliseconds): void {
-    const longer = [...this.longer, took]
-    this.longer = []
+  /**
+   * Discards the old samples once the route has become longer. Otherwise `shortest` would keep reporting the old route
+   * until `samplesMax` new samples had arrived.
+   */
+  private detectLongerRoute(took: Milliseconds): void {
+    const run = [...this.slowRun, took]
+    const isSlow = significantRoundTrip(took) > longerRoute.factor * this.shortest
+    const isUneven = Math.max(...run) > longerRoute.spread * Math.min(...run)
 
-    const isMuchLonger = significantRoundTrip(took) > longerRoute.factor * this.shortest
-    if (!isMuchLonger) return
-    const isUneven = Math.max(...longer) > longerRoute.spread * Math.min(...longer)
-    if (isUneven) return
-
-    if (longer.length < longerRoute.samples) this.longer = longer
-    else this.samples = longer
+    if (!isSlow || isUneven) {
+      this.slowRun = []
+    } else if (run.length < longerRoute.samples) {
+      this.slowRun = run
+    } else {
+      this.slowRun = []
+      this.samples = run
+    }
   }
 }

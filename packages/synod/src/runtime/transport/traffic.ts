@@ -8,7 +8,7 @@ export interface PeerTraffic {
   readonly sendFailures: number
   /** Number of established connections to the peer that were lost. */
   readonly disconnections: number
-  /** Seconds from a probe to its acknowledgement by the peer's process. */
+  /** Round-trip times in seconds: from sending an empty frame until the peer's process has acknowledged it. */
   readonly roundTrip: Histogram
   /** The latest round-trip time in seconds, or undefined before the first measurement. */
   readonly lastRoundTrip?: number | undefined

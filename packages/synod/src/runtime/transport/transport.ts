@@ -25,13 +25,14 @@ import { Traffic } from './traffic.ts'
 
 /** The options of a transport. */
 export interface TransportOptions {
+  /** The member that uses the transport. It receives the frames that arrive, and decides which peers to accept. */
   readonly host: GuardedHost
   readonly listen: { readonly host: string; readonly port: number; readonly secure?: boolean }
   /** Further addresses to listen on, with TLS if `listen` has it. */
   readonly alsoListen?: readonly { readonly host: string; readonly port: number }[] | undefined
   /** Needed if this member listens, or reaches a peer, with TLS. */
   readonly tls?: PeerTls | undefined
-  /** Addresses that the operator has set, in addition to the membership. */
+  /** Peer URLs that the operator has configured. They are tried in addition to those in the membership. */
   readonly given?: AddressBook
   readonly log: Logger
   readonly random: () => number
@@ -48,23 +49,28 @@ export interface TransportOptions {
 /** The period for which warnings are rate-limited, in ticks of the transport's timer. It is a minute by default. */
 const warningPeriodTicks = 120
 
+const socketOptions = { noDelay: true, ...keepAlive }
+
 /**
  * Links to the peers over TCP. Each pair of members has one connection per channel and direction, opened by the sender.
  * There are three channels, `urgent`, `bulk` and `snapshot`, so that a vote never waits behind entries, nor entries
  * behind a snapshot.
  *
- * This is the `Links` port of a real member, which `startMember` creates. The member names its peers in `reconfigure`,
- * and sends through `OutgoingConnection`s. Each `IncomingConnection` passes the frames that arrive to `options.host`.
+ * This is the network of a real member. The member names its peers in `reconfigure`, and the transport keeps three
+ * `OutgoingConnection`s to each of them.
+ *
+ * A connection that a peer opens passes through three collections: it is in `tlsHandshakes` during its TLS handshake
+ * (if any), in `awaitingAcceptance` until the member has accepted its greeting, and then in `accepted`.
  */
 export class Transport implements Links {
   private readonly options: TransportOptions
   private readonly limits: TransportLimits
   readonly traffic: Traffic = new Traffic()
   private readonly outgoing = new Map<NodeId, Readonly<Record<Channel, OutgoingConnection>>>()
-  /** Incoming connections whose greeting has not been accepted. */
-  private readonly pending = new Set<IncomingConnection>()
+  /** Incoming connections whose greeting has not been accepted yet, the oldest first. */
+  private readonly awaitingAcceptance = new Set<IncomingConnection>()
   /** Connections whose TLS handshake is in progress, by remote address and port. */
-  private readonly handshakes = new Map<string, Socket>()
+  private readonly tlsHandshakes = new Map<string, Socket>()
   /** Incoming connections that deliver frames, by `connectionKey`. */
   private readonly accepted = new Map<string, IncomingConnection>()
   /** Outgoing connections that have frames waiting for `flush`. */
@@ -72,21 +78,24 @@ export class Transport implements Links {
   /** Incoming connections that have used up their share of this iteration of the event loop. */
   private readonly paused: IncomingConnection[] = []
   private readonly servers: Server[] = []
-  /** Each removes a listener for renewed certificates. */
-  private readonly unwatchers: (() => void)[] = []
-  /** Set by `start`. */
+  /** One function for each TLS server, which stops it from following renewals of the certificates. */
+  private readonly renewalUnsubscribers: (() => void)[] = []
+  /** What all connections share. It is undefined until `start` has finished. */
   private context: TransportContext | undefined
   /** Each member's contact: the text in which it publishes its name and peer URLs. */
   private contacts: Readonly<Record<NodeId, string>> = {}
   private ticker: NodeJS.Timeout | undefined
-  /**
-   * Numbers the iterations ("turns") of the event loop. It advances only after one in which a connection has read it.
-   */
+  /** The number of the event loop's current iteration, or "turn" (see `currentTurn`). */
   private turn = 1
   private isTurnEndScheduled = false
   private readonly warnings: ConnectionWarnings
-  /** It watches a peer's urgent connection, on which a live process sends something in nearly every tick. */
-  private readonly duplicateProcesses = new DuplicateProcesses((from) => this.accepted.get(`urgent ${from}`))
+  /**
+   * Detects two live processes that run as the same member. It watches the member's urgent connection, on which a live
+   * process sends something in nearly every tick.
+   */
+  private readonly duplicateProcesses = new DuplicateProcesses((from) =>
+    this.accepted.get(connectionKey({ channel: 'urgent', from })),
+  )
   private ticks = 0
   private closed = false
 
@@ -98,11 +107,12 @@ export class Transport implements Links {
 
   /** Listens, connects to its peers, and returns the port; throws `StartFailed` if the address cannot be used. */
   async start(identity: Identity): Promise<number> {
-    const contact = (): string => this.contacts[identity.id] ?? ''
-    const { tls } = this.options
-    const authentication = tls === undefined ? undefined : this.authenticationOf(identity, tls)
-    const incomingAuthentication = this.options.listen.secure === true ? authentication : undefined
     const { limits, traffic } = this
+    const { tls } = this.options
+    const contact = (): string => this.contacts[identity.id] ?? ''
+    const authentication = tls === undefined ? undefined : this.authenticationOf(identity, tls)
+    // A member may have certificates for dialing its peers, and still listen without TLS.
+    const incomingAuthentication = this.options.listen.secure === true ? authentication : undefined
     const context: TransportContext = {
       ...this.options,
       refuseFirstRelease: this.options.refuseFirstRelease ?? (() => undefined),
@@ -113,26 +123,29 @@ export class Transport implements Links {
       limits,
       traffic,
       roundTrip: (to) => this.roundTrip(to),
+      // A random ID for this start, by which peers can tell two processes of the same member apart.
       process: randomBytes(8).toString('hex'),
     }
 
-    const port = await this.open(this.options.listen, context)
+    const port = await this.listenOn(this.options.listen, context)
     for (const at of this.options.alsoListen ?? []) {
-      if (!this.closed) await this.open(at, context)
+      if (!this.closed) await this.listenOn(at, context)
     }
     // The transport may have been closed while it was waiting to listen.
     if (this.closed) return port
 
     this.context = context
+    // Connect to the peers that `reconfigure` has named before the start.
     this.reconfigure(this.contacts)
     this.ticker = startInterval(() => this.tick(), this.limits.tick)
     return port
   }
 
-  private async open(at: TransportOptions['listen'], context: TransportContext): Promise<number> {
-    const server = this.createServer(context)
+  private async listenOn(at: TransportOptions['listen'], context: TransportContext): Promise<number> {
+    const server = this.createPeerServer(context)
     this.servers.push(server)
     const port = await listen(server, at, 'peer')
+    // If the transport was closed during the wait, it skipped this server, which was not listening yet.
     if (this.closed) server.close()
     // Accepting can fail, for example with too many open files. That connection is lost, and the peer tries again.
     server.on('error', (error) =>
@@ -148,14 +161,15 @@ export class Transport implements Links {
     return new Authentication(tls, contacts, new MemberHosts({ cluster, self, contacts, given, tls, timeoutMs, log }))
   }
 
-  private createServer(context: TransportContext): Server {
-    const { listen: at, tls } = this.options
-    const socketOptions = { noDelay: true, ...keepAlive }
-    if (at.secure !== true) {
-      return createServer(socketOptions).on('connection', (socket) => this.accept(socket, context))
-    }
+  private createPeerServer(context: TransportContext): Server {
+    if (this.options.listen.secure === true) return this.createSecureServer(context)
+    return createServer(socketOptions).on('connection', (socket) => this.addIncoming(socket, context))
+  }
 
+  private createSecureServer(context: TransportContext): Server {
+    const { tls } = this.options
     if (tls === undefined) throw new Error('listening for peers with TLS requires a certificate')
+
     const server = createTlsServer({
       ...socketOptions,
       ...tls.options(),
@@ -164,17 +178,21 @@ export class Transport implements Links {
       handshakeTimeout: Math.min(this.limits.handshakeTimeout, longestDelay),
     })
 
+    // `setServerCertificates` runs after each renewal, and also once now, because it makes some settings that
+    // `createTlsServer` does not.
     const verifiesClients = true
     const setCertificates = (): void => setServerCertificates(server, tls.options(), verifiesClients)
     setCertificates()
-    this.unwatchers.push(tls.onRenewed(setCertificates))
+    this.renewalUnsubscribers.push(tls.onRenewed(setCertificates))
 
     server.on('connection', (socket: Socket) => this.trackHandshake(socket))
     server.on('tlsClientError', (error, socket) => this.refuseHandshake(error, socket))
     server.on('secureConnection', (socket) => {
-      this.handshakes.delete(socketKey(socket))
+      this.tlsHandshakes.delete(socketKey(socket))
+
+      // The CA has signed the peer's certificate, but it could still be that of a mere client.
       const problem = membershipProblem(socket, tls)
-      if (problem === undefined) this.accept(socket, context)
+      if (problem === undefined) this.addIncoming(socket, context)
       else this.refuseHandshake(new Error(problem), socket)
     })
     return server
@@ -213,7 +231,7 @@ export class Transport implements Links {
     }
 
     for (const [id, contact] of Object.entries(contacts)) {
-      if (id !== context.identity.id) this.connect(id, peerOf(id, contact, this.options.given), context)
+      if (id !== context.identity.id) this.updateConnections(id, peerOf(id, contact, this.options.given), context)
     }
   }
 
@@ -227,16 +245,16 @@ export class Transport implements Links {
    * Keeps the connections to a peer whose addresses are unchanged, and replaces them otherwise. `peer` is undefined if
    * its contact has no usable address, and then they are only closed.
    */
-  private connect(id: NodeId, peer: Peer | undefined, context: TransportContext): void {
+  private updateConnections(id: NodeId, peer: Peer | undefined, context: TransportContext): void {
     const channels = this.outgoing.get(id)
     const hasSameAddresses = JSON.stringify(channels?.urgent.peer.addresses) === JSON.stringify(peer?.addresses)
-    if (!hasSameAddresses) this.disconnect(id)
-    if (peer === undefined) return
 
-    if (hasSameAddresses) {
+    if (!hasSameAddresses) {
+      this.disconnect(id)
+      if (peer !== undefined) this.outgoing.set(id, this.channelsTo(peer, context))
+    } else if (peer !== undefined) {
+      // The peer's name may have changed.
       for (const connection of Object.values(channels ?? {})) connection.peer = peer
-    } else {
-      this.outgoing.set(id, this.channelsTo(peer, context))
     }
   }
 
@@ -250,9 +268,9 @@ export class Transport implements Links {
     return this.outgoing.get(to)?.[channel].queued ?? 0
   }
 
-  /** Briefly flushes the queued frames, stops accepting frames, and releases the port. */
+  /** Closes gracefully: stops accepting frames, gives the queued frames a moment to leave, and releases the port. */
   async close(): Promise<void> {
-    this.stop()
+    this.beginClosing()
     await Promise.all(this.everyOutgoing().map((connection) => connection.end()))
 
     const listeners = this.servers.filter(({ listening }) => listening)
@@ -261,7 +279,7 @@ export class Transport implements Links {
 
   /** Closes at once; nothing more is sent. */
   destroy(): void {
-    this.stop()
+    this.beginClosing()
     for (const connection of this.everyOutgoing()) connection.destroy()
     for (const server of this.servers) server.close()
   }
@@ -270,12 +288,13 @@ export class Transport implements Links {
     return [...this.outgoing.values()].flatMap((channels) => Object.values(channels))
   }
 
-  private stop(): void {
+  /** The part that `close` and `destroy` have in common: stops the timer, and closes all incoming connections. */
+  private beginClosing(): void {
     this.closed = true
-    for (const unwatch of this.unwatchers) unwatch()
+    for (const unsubscribe of this.renewalUnsubscribers) unsubscribe()
     clearInterval(this.ticker)
-    for (const socket of this.handshakes.values()) socket.destroy()
-    for (const incoming of [...this.pending, ...this.accepted.values()]) incoming.destroy()
+    for (const socket of this.tlsHandshakes.values()) socket.destroy()
+    for (const incoming of [...this.awaitingAcceptance, ...this.accepted.values()]) incoming.destroy()
   }
 
   private channelsTo(peer: Peer, context: TransportContext): Readonly<Record<Channel, OutgoingConnection>> {
@@ -286,7 +305,10 @@ export class Transport implements Links {
     return channels
   }
 
-  /** Writes once for each channel, after the member's flush has returned and before the event loop goes on. */
+  /**
+   * Schedules a `flush` for when the current callback of the event loop has returned. All frames that the member sends
+   * until then cost one write for each connection.
+   */
   private flushSoon(connection: OutgoingConnection): void {
     this.unflushed.push(connection)
     // If the list was not empty, a flush is already scheduled.
@@ -294,25 +316,29 @@ export class Transport implements Links {
     process.nextTick(() => this.flush())
   }
 
-  /** Sends at once what is queued so far. Called before a slow operation, so that the peers can begin meanwhile. */
+  /**
+   * Writes the queued frames of all connections. It is also called directly before a slow operation, such as a write to
+   * the journal, so that the peers can begin their work in the meantime.
+   */
   flush(): void {
     for (const connection of this.unflushed.splice(0)) connection.flush()
   }
 
-  private accept(socket: Socket, context: TransportContext): void {
+  private addIncoming(socket: Socket, context: TransportContext): void {
     if (this.closed) {
       socket.destroy()
       return
     }
 
-    if (this.pending.size >= this.limits.strangersMax) {
-      const [oldest] = this.pending
+    // Any process can connect, so the number of connections that are not known to be from members is limited.
+    if (this.awaitingAcceptance.size >= this.limits.strangersMax) {
+      const [oldest] = this.awaitingAcceptance
       oldest?.reject(
         `more than ${this.limits.strangersMax} connections are waiting for a handshake, and this was the oldest`,
       )
     }
 
-    this.pending.add(new IncomingConnection(socket, context, this.incomingEvents))
+    this.awaitingAcceptance.add(new IncomingConnection(socket, context, this.incomingEvents))
   }
 
   /**
@@ -320,15 +346,15 @@ export class Transport implements Links {
    * one.
    */
   private trackHandshake(socket: Socket): void {
-    if (this.handshakes.size >= this.limits.strangersMax) {
-      const [oldest] = this.handshakes.values()
+    if (this.tlsHandshakes.size >= this.limits.strangersMax) {
+      const [oldest] = this.tlsHandshakes.values()
       oldest?.destroy()
     }
 
     const key = socketKey(socket)
-    this.handshakes.set(key, socket)
+    this.tlsHandshakes.set(key, socket)
     socket.once('close', () => {
-      if (this.handshakes.get(key) === socket) this.handshakes.delete(key)
+      if (this.tlsHandshakes.get(key) === socket) this.tlsHandshakes.delete(key)
     })
   }
 
@@ -342,35 +368,43 @@ export class Transport implements Links {
     socket.destroy()
   }
 
+  /** The callbacks through which every `IncomingConnection` reports to this transport. */
   private readonly incomingEvents: IncomingEvents = {
     findRival: (incoming, answer) => this.duplicateProcesses.ask(incoming, answer),
     welcomed: (incoming) => {
-      this.pending.delete(incoming)
+      this.awaitingAcceptance.delete(incoming)
       const key = connectionKey(incoming)
       const older = this.accepted.get(key)
       this.accepted.set(key, incoming)
       older?.destroy()
 
+      // The peer is evidently running, so there is no point in waiting before dialing it again.
       const { from, channel } = incoming
       if (from !== undefined && channel !== undefined) this.outgoing.get(from)?.[channel].endBackoff()
     },
     closed: (incoming) => {
-      this.pending.delete(incoming)
+      this.awaitingAcceptance.delete(incoming)
       const key = connectionKey(incoming)
       if (this.accepted.get(key) === incoming) this.accepted.delete(key)
     },
-    // The member is told only when the peer's last channel is lost. A frame that arrived on another channel after the
-    // report would look like a sign of life.
+    // The member is told of a disconnection only when the peer's last channel is lost. If it were told earlier, a frame
+    // could still arrive on another channel, and make the peer look alive again.
     lost: (from) => {
       const hasOtherChannel = [...this.accepted.values()].some((incoming) => incoming.from === from)
       if (!hasOtherChannel) this.options.host.disconnected(from)
     },
     warn: (message, fields) => this.warnings.warn(message, fields),
-    turn: () => {
-      this.scheduleEndOfTurn()
-      return this.turn
-    },
+    turn: () => this.currentTurn(),
     paused: (incoming) => this.paused.push(incoming),
+  }
+
+  /**
+   * Incoming connections ask for the turn in order to limit how much they deliver in each. The end of a turn is noticed
+   * only if a connection has asked during it, so an idle transport schedules nothing.
+   */
+  private currentTurn(): number {
+    this.scheduleEndOfTurn()
+    return this.turn
   }
 
   private scheduleEndOfTurn(): void {
@@ -397,6 +431,6 @@ function socketKey({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
-function connectionKey(incoming: IncomingConnection): string {
-  return `${incoming.channel} ${incoming.from}`
+function connectionKey({ channel, from }: Pick<IncomingConnection, 'channel' | 'from'>): string {
+  return `${channel} ${from}`
 }

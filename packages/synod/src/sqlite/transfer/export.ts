@@ -8,15 +8,16 @@ import { syncDirectory } from '../../runtime/index.ts'
 import { withDatabase } from '../node-sqlite.ts'
 
 /**
- * Writes the tables of a backup to `database`, as a plain SQLite file without Synod's own data. It blocks the event loop,
- * so do not call it in a member's process. Throws if `database` exists.
+ * Writes the tables of a backup to `database`, as a plain SQLite file without Synod's own data. It blocks the event
+ * loop, so do not call it in a member's process. Throws if `database` exists.
  */
 export async function exportDatabase(backup: string, database: string): Promise<void> {
-  // A leftover WAL or journal at that path is refused too, because SQLite would apply it to the new file.
-  const found = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
-  if (found !== undefined)
-    throw new Error(`cannot export ${backup}: ${found} exists. Remove it, or choose another path`)
+  // A leftover WAL or journal beside `database` is refused too, because SQLite would apply it to the new file.
+  const existing = ['', '-wal', '-journal'].map((suffix) => database + suffix).find((path) => existsSync(path))
+  if (existing !== undefined)
+    throw new Error(`cannot export ${backup}: ${existing} exists. Remove it, or choose another path`)
 
+  // The work is done in a temporary directory, so that `database` appears only when it is complete.
   const scratch = await mkdtemp(`${database}.partial-`)
   try {
     const copy = join(scratch, 'copy')
@@ -31,23 +32,29 @@ export async function exportDatabase(backup: string, database: string): Promise<
   syncDirectory(dirname(database))
 }
 
-/** Writes the database inside a backup to `path`, and skips the rest of the snapshot. */
+/**
+ * Writes the SQLite file that a backup contains to `path`. A backup holds a snapshot, which consists of the state
+ * machine's own bytes (here, the SQLite file) and named pages of Synod's own data.
+ */
 async function extract(backup: string, path: string): Promise<void> {
-  const pages = new MachineSink(
-    ({ kind }) => {
-      if (kind !== 'sqlite') throw new Error('it is not the backup of a sqlite() machine')
-      return { write: (bytes) => writeFileSync(path, bytes, { flag: 'a' }), finish() {} }
-    },
-    () => undefined,
-  )
+  const appendToFile = (bytes: Uint8Array): void => writeFileSync(path, bytes, { flag: 'a' })
+  const ignorePage = (): void => undefined
 
-  const sink = reportingErrors(pages, (error) => `cannot export ${backup}: ${messageOf(error)}`)
+  // `MachineSink` parses the snapshot. It reports the kind of state machine, and asks where that machine's bytes go.
+  const parser = new MachineSink(({ kind }) => {
+    if (kind !== 'sqlite') throw new Error('it is not the backup of a sqlite() machine')
+    return { write: appendToFile, finish() {} }
+  }, ignorePage)
+  const sink = reportingErrors(parser, (error) => `cannot export ${backup}: ${messageOf(error)}`)
 
   await readBackup(backup, (bytes) => sink.write(bytes))
   sink.finish()
 }
 
-/** Copies a database without Synod's tables and checksum. */
+/**
+ * Copies a database without what Synod has added: its two tables, its checksum in the header fields `application_id`
+ * and `user_version`, and its setting of `auto_vacuum`. This modifies `from`, which must be a scratch copy.
+ */
 function writePlain(from: string, to: string): void {
   // Create the file first, so that only its owner can read it. `VACUUM INTO` accepts an existing file if it is empty.
   const file = openSync(to, 'wx', 0o600)
@@ -57,6 +64,7 @@ function writePlain(from: string, to: string): void {
                PRAGMA application_id = 0; PRAGMA user_version = 0; PRAGMA auto_vacuum = NONE`)
       db.prepare('VACUUM INTO ?').run(to)
     })
+    // With `synchronous = OFF`, SQLite has synced nothing.
     fsyncSync(file)
   } finally {
     closeSync(file)

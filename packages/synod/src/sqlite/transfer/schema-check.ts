@@ -8,18 +8,28 @@ import type { DatabaseSync } from 'node:sqlite'
 import { isError } from '../../core/index.ts'
 import { previewOf } from '../migrations.ts'
 
-/** Selects the user's tables, indexes, views and triggers. */
-const objects = `
+/**
+ * Selects the user's tables, indexes, views and triggers. It leaves out SQLite's own objects, Synod's two tables, and
+ * the "shadow" tables in which a virtual table, such as a full-text index, keeps its data.
+ */
+const selectUserObjects = `
   SELECT rowid, * FROM sqlite_master
   WHERE name NOT GLOB 'sqlite_*' AND name NOT IN ('synod_state', 'synod_records')
     AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`
 
 /**
- * Describes each object, column, unique key and foreign key, as in `column users.name text not null`. Tools write one
- * schema in different ways, so the SQL text is not compared.
+ * Breaks a schema into "parts", each described by a short text. The SQL that created the schema cannot be compared,
+ * because different tools write the same schema in different ways.
+ *
+ * Each row has the text (`part`) and the table to which it belongs (`owner`). The four SELECTs produce, in order:
+ *
+ * - objects: `table users`, `index users_by_name`
+ * - columns: `column users.name text not null`
+ * - unique keys other than the primary key: `unique key users (name, email)`
+ * - foreign keys: `foreign key posts.author to users on delete cascade`
  */
-const parts = `
-  WITH objects AS (${objects}), tables AS (SELECT name AS owner FROM objects WHERE type = 'table')
+const selectParts = `
+  WITH objects AS (${selectUserObjects}), tables AS (SELECT name AS owner FROM objects WHERE type = 'table')
   SELECT tbl_name AS owner, type || ' ' || name AS part FROM objects
   UNION ALL SELECT owner, 'column ' || owner || '.' || name || rtrim(' ' || type) || iif(pk, ' primary key', iif("notnull", ' not null', ''))
     FROM tables, pragma_table_xinfo(owner)
@@ -29,10 +39,10 @@ const parts = `
     FROM tables, pragma_foreign_key_list(owner)`
 
 /**
- * Matches the tables in which other tools record their migrations. The file may have them, although the migrations do
- * not.
+ * Other tools record their progress in tables such as `_prisma_migrations`. An imported file may contain such a table,
+ * although the machine's migrations do not create it.
  */
-const bookkeeping = /migration/i
+const migrationToolTable = /migration/i
 /** An error message lists at most this many differences of each kind. */
 const listedMax = 5
 
@@ -45,37 +55,45 @@ export function checkSchema(db: DatabaseSync, migrations: readonly string[]): vo
   preview.close()
 
   const missing = [...expected.keys()].filter((part) => !found.has(part))
-  const extra = [...found].flatMap(([part, owner]) => (expected.has(part) || bookkeeping.test(owner) ? [] : part))
+  const extra = [...found]
+    .filter(([part, table]) => !expected.has(part) && !migrationToolTable.test(table))
+    .map(([part]) => part)
   if (missing.length + extra.length > 0)
     throw new Error(
-      `its schema is not the one after migration ${migrations.length}. ${listed('It lacks', missing)}` +
-        `${listed('The migrations lack', extra)}Set \`applied\` to the number of migrations that it has had, or correct them`,
+      `its schema is not the one after migration ${migrations.length}. ${sentenceListing('It lacks', missing)}` +
+        `${sentenceListing('The migrations lack', extra)}Set \`applied\` to the number of migrations that it has had, or correct them`,
     )
 
-  checkRules(db)
+  checkCanBeReplicated(db)
 }
 
-/** Returns each part of the schema, with its table. */
+/** Returns a map from the description of each part of the schema to the table to which that part belongs. */
 function partsOf(db: DatabaseSync): Map<string, string> {
-  const rows = db.prepare(parts).all()
+  const rows = db.prepare(selectParts).all()
   return new Map(rows.map(({ part, owner }) => [String(part).toLowerCase(), String(owner)]))
 }
 
-function listed(label: string, items: readonly string[]): string {
+/** Returns a sentence such as "It lacks: a, b, and 3 more. ", or nothing if there are no items. */
+function sentenceListing(label: string, items: readonly string[]): string {
+  if (items.length === 0) return ''
+
   const more = items.length > listedMax ? `, and ${items.length - listedMax} more` : ''
-  return items.length === 0 ? '' : `${label}: ${items.slice(0, listedMax).join(', ')}${more}. `
+  return `${label}: ${items.slice(0, listedMax).join(', ')}${more}. `
 }
 
 /**
- * Throws if the file's schema uses SQL that a migration may not use. To find out, it runs the schema as one migration.
+ * Throws if the file's schema uses SQL that Synod forbids in a migration. To find out, this joins the schema's CREATE
+ * statements into one migration, and runs that on an empty database.
  */
-function checkRules(db: DatabaseSync): void {
-  const definitions = db.prepare(`${objects} ORDER BY rowid`).all()
-  const script = definitions.map(({ sql }) => String(sql)).join('\n;')
+function checkCanBeReplicated(db: DatabaseSync): void {
+  const definitions = db.prepare(`${selectUserObjects} ORDER BY rowid`).all()
+  // The semicolon goes on a new line, in case a definition ends with a `--` comment.
+  const migrations = [definitions.map(({ sql }) => String(sql)).join('\n;')]
 
   try {
-    previewOf([script], 1).db.close()
+    previewOf(migrations, migrations.length).db.close()
   } catch (error) {
+    // The error of a failed migration has the actual reason as its cause. Only that reason concerns the user.
     if (!(isError(error) && isError(error.cause))) throw error
     throw new Error(`its schema cannot be replicated: ${error.cause.message}`, { cause: error })
   }
