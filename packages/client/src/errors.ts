@@ -20,7 +20,7 @@ export class Compacted extends Error {
 
 /** The cluster no longer has the history that the client saw. Programs handle this like a compaction. */
 export class ClusterReplaced extends Compacted {
-  /** `revision` is the new cluster's. */
+  /** `revision` is the current revision of the new cluster. A watch can begin right after it. */
   constructor(why: string, revision: number) {
     super(revision, revision + 1)
     this.message = `the cluster was recovered or replaced: ${why}`
@@ -38,27 +38,29 @@ export class LeaseLost extends Error {
   }
 }
 
-/** Returns the error string that clients match on, followed by the server's explanation if it sent one. */
+// The rest of this file interprets the errors with which members respond.
+
+/** Returns etcd's standard error string, followed by Synod's more detailed reason if the member has sent one. */
 export function explained({ message, trailers }: GrpcError): string {
   const reason = trailers.get('synod-reason')
   return reason === undefined || message.includes(reason) ? message : `${message} (${reason})`
 }
 
-/** After these codes, another member may succeed. */
+/** These codes say that the call failed at one member, or on the way there. Another member may still serve it. */
 const codesToTryElsewhere: ReadonlySet<number> = new Set([Code.cancelled, Code.deadlineExceeded, Code.unavailable])
 /**
- * A learner refuses most calls, and a voter may accept this one. etcd's code for that has many other meanings, so the
- * text is compared.
+ * A learner (a member without a vote) refuses most calls that a voter would accept. The code of that error has many
+ * other meanings, so the error is recognized by its text.
  */
 const refusedByLearner = 'etcdserver: rpc not supported for learner'
 
 /** Whether another member may serve a call that failed with this error. */
-export function mayGoOn({ code, message }: GrpcError): boolean {
+export function mayTryAnotherMember({ code, message }: GrpcError): boolean {
   return codesToTryElsewhere.has(code) || message === refusedByLearner
 }
 
 /** The reason reported for skipping a frozen or unreachable member. */
-export const notAsked = 'the member is unresponsive, so the request was not sent'
+export const unresponsiveReason = 'the member is unresponsive, so the request was not sent'
 
 /** With this metadata, a member without a leader refuses a call before it acts on it, instead of waiting for one. */
 export const requireLeader: Readonly<Record<string, string>> = { hasleader: 'true' }
@@ -67,7 +69,10 @@ export function isNoLeader({ code, message }: GrpcError): boolean {
   return code === Code.unavailable && message === 'etcdserver: no leader'
 }
 
-/** Whether the member refused a write because its own disk is full. The cluster's quota has no such explanation. */
+/**
+ * Whether the member refused a write because its own disk is full. An exceeded quota, which affects all members, has
+ * the same code, so only the reason tells the two apart.
+ */
 export function isDiskFull({ code, trailers }: GrpcError): boolean {
   return code === Code.resourceExhausted && trailers.get('synod-reason')?.includes('the disk is full') === true
 }
@@ -93,16 +98,21 @@ const uncertain: ReadonlySet<number> = new Set([
   Code.unavailable,
 ])
 
-/** Returns false if the request was never sent, or if the member says that it will not be applied. */
+/**
+ * Whether a write that failed with this error may have taken effect anyway. It certainly has not if the request was
+ * never sent, or if the member says that it has rejected the write.
+ */
 export function mayBeApplied({ code, message, mayHaveBeenSent, trailers }: GrpcError): boolean {
   if (!mayHaveBeenSent || trailers.get('synod-outcome') === 'rejected') return false
-  return uncertain.has(code) || (code === Code.resourceExhausted && isOfAnswer(message, trailers))
+  return uncertain.has(code) || (code === Code.resourceExhausted && isAboutResponse(message, trailers))
 }
 
 /**
- * Whether the error is about the response, and so came after the write: the response was too large to send or read, or
- * the connection cut it off.
+ * `resourceExhausted` usually means that the request was refused. It can also mean that the response was too large or
+ * was cut off, and in that case the write has already been applied.
  */
-function isOfAnswer(message: string, trailers: GrpcError['trailers']): boolean {
-  return !trailers.has('grpc-status') || message.includes('trying to send message larger than max')
+function isAboutResponse(message: string, trailers: GrpcError['trailers']): boolean {
+  // A status from the member arrives in the trailers. Without one, this client raised the error while it was reading.
+  const isRaisedByClient = !trailers.has('grpc-status')
+  return isRaisedByClient || message.includes('trying to send message larger than max')
 }

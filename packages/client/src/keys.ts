@@ -13,7 +13,9 @@ export type Bytes = string | Uint8Array
  */
 export type Keys = Bytes | { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes }
 
-/** A range of keys in the form that etcd's API uses. */
+/**
+ * A range of keys in the form that etcd's API uses. `rangeEnd` is exclusive. If it is empty, only `key` is selected.
+ */
 export interface KeyRange {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
@@ -28,16 +30,17 @@ export function bytesOf(value: Bytes): Uint8Array {
 }
 
 /** As a range_end, this means no upper bound. As a key, it is the smallest possible key. */
-const zero = Uint8Array.of(0)
+const zeroByte = Uint8Array.of(0)
 
-// The fields that each form of range may have. `anyValue` accepts any value, since `bytesOf` checks it.
+// The fields that each form of range may have, for the checks of unknown fields. `anyValue` leaves the field's value
+// unchecked, because `bytesOf` checks it later.
 const byPrefix = { prefix: anyValue }
 const byBounds = { from: anyValue, to: anyValue }
 /**
  * Names that a caller may write by mistake for `to`. Other unknown fields cause only a warning, but these are errors:
  * without its upper bound, a deletion would continue to the last key.
  */
-const upperBound = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
+const misspellingsOfTo = /^(To|too|end|range_?[eE]nd|until|through|before|stop)$/
 const forms = 'a string, a Uint8Array, { prefix } or { from, to }'
 
 /** Converts a caller's selection of keys to etcd's form. Throws `TypeError` if it is not one of the forms of `Keys`. */
@@ -49,7 +52,7 @@ export function keyRangeOf(keys: Keys): KeyRange {
     // `checkReleasedOptions` only warns of unknown fields, because earlier releases ignored them.
     checkReleasedOptions('a range with `prefix`', keys, byPrefix)
     const prefix = bytesOf(keys.prefix)
-    return { key: prefix.length === 0 ? zero : prefix, rangeEnd: prefixEnd(prefix) }
+    return { key: prefix.length === 0 ? zeroByte : prefix, rangeEnd: prefixEnd(prefix) }
   }
 
   if (keys.from === undefined) {
@@ -58,12 +61,12 @@ export function keyRangeOf(keys: Keys): KeyRange {
     throw new TypeError(`a range needs \`prefix\` or \`from\`: the keys must be ${forms}`)
   }
 
-  const misnamed = keys.to === undefined ? Object.keys(keys).find((name) => upperBound.test(name)) : undefined
+  const misnamed = keys.to === undefined ? Object.keys(keys).find((name) => misspellingsOfTo.test(name)) : undefined
   if (misnamed !== undefined) throw new TypeError(`a range has no option \`${misnamed}\`: its upper bound is \`to\``)
 
   checkReleasedOptions('a range with `from`', keys, byBounds)
   const from = bytesOf(keys.from)
-  return { key: from.length === 0 ? zero : from, rangeEnd: keys.to === undefined ? zero : bytesOf(keys.to) }
+  return { key: from.length === 0 ? zeroByte : from, rangeEnd: keys.to === undefined ? zeroByte : bytesOf(keys.to) }
 }
 
 /**
@@ -81,5 +84,5 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
     end[i] = byte + 1
     return end
   }
-  return zero
+  return zeroByte
 }

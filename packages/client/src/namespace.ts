@@ -6,13 +6,14 @@ import type { Bytes, KeyRange, Keys } from './keys.ts'
 
 /** Translates between the keys that a client's user sees and the keys in the store, which have a prefix. */
 export class Namespace {
-  /** The prefix as a string. `prefix` has its bytes. */
-  private readonly text: string
+  /** The prefix as a string, for the names of locks and elections. */
+  private readonly prefixText: string
+  /** The same prefix as bytes, for keys. */
   private readonly prefix: Uint8Array
 
   /** With an empty prefix, keys are left as they are. */
   constructor(prefix: string) {
-    this.text = prefix
+    this.prefixText = prefix
     this.prefix = bytesOf(prefix)
   }
 
@@ -20,7 +21,7 @@ export class Namespace {
   key(key: Bytes): Uint8Array {
     const bytes = bytesOf(key)
     if (this.prefix.length === 0) return bytes
-    // The cluster refuses an empty key, but would accept it with the prefix.
+    // The cluster refuses an empty key. With the prefix added, it could not notice the mistake, so the check is here.
     if (bytes.length === 0) throw new TypeError('a key must not be empty')
     return Buffer.concat([this.prefix, bytes])
   }
@@ -38,7 +39,7 @@ export class Namespace {
   /** The stored name of a lock or an election. */
   name(name: string): string {
     if (typeof name !== 'string') throw new TypeError(`the name must be a string, but got ${String(name)}`)
-    return this.text + name
+    return this.prefixText + name
   }
 
   /** Removes the prefix from a stored key. */

@@ -1,5 +1,8 @@
-// Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`. Each table has a rule
-// for every known option. `anyValue` only declares the option's name.
+// Checks the options that JavaScript callers pass to `connect` and to the methods of `Client`.
+//
+// Each method has a table of `Rules`, which maps the name of every option to a rule for its value. The rule `anyValue`
+// accepts everything, and only marks the name as known. Both `checkOptions` and `checkReleasedOptions` throw for an
+// invalid value. They differ for an unknown name: the first throws, and the second only warns.
 
 import {
   aBoolean,
@@ -20,13 +23,14 @@ import type * as Options from './options.ts'
 /**
  * These methods ignored unknown options in an earlier release. They only warn of them, so that programs keep working.
  */
-type Released = 'get' | 'list' | 'put' | 'delete' | 'transaction' | 'watch' | 'lease' | 'lock' | 'campaign'
+type LenientMethod = 'get' | 'list' | 'put' | 'delete' | 'transaction' | 'watch' | 'lease' | 'lock' | 'campaign'
 /** These methods reject unknown options. */
-type Strict = 'count' | 'pages' | 'mirror' | 'register' | 'tryLock' | 'lead' | 'leaders'
+type StrictMethod = 'count' | 'pages' | 'mirror' | 'register' | 'tryLock' | 'lead' | 'leaders'
 
 // The rules for single options. Each is named after its option, so that the tables below can list it by that name.
 const signal: Rule = {
   expected: 'an AbortSignal, such as AbortSignal.timeout(ms)',
+  // Null is accepted, and means that there is no signal.
   accepts: (value) => value === null || (typeof value === 'object' && 'aborted' in value),
 }
 const ttl = aPositiveNumber
@@ -34,13 +38,16 @@ const retry = aBoolean
 const previous = aBoolean
 const keysOnly = aBoolean
 
-// The options that several methods share.
+// The tables that several methods share, or build on.
 const call: Rules<Options.CallOptions> = { signal }
 const count = { revision: anyValue, serializable: anyValue, signal }
 const list: Rules<Options.GetOptions> = { ...count, keysOnly, limit: anyValue }
 const lock: Rules<Options.LockOptions> = { ttl, retry, signal }
 
-const released: Record<Released, Rules<Advice>> = {
+/** The rules for the options of one method, by the option's name. */
+type MethodRules = Rules<Readonly<Record<string, unknown>>>
+
+const lenientMethods: Record<LenientMethod, MethodRules> = {
   get: { ...count, keysOnly },
   list,
   put: { lease: anyValue, previous, signal } satisfies Rules<Options.PutOptions>,
@@ -52,7 +59,7 @@ const released: Record<Released, Rules<Advice>> = {
   campaign: lock,
 }
 
-const strict: Record<Strict, Rules<Advice>> = {
+const strictMethods: Record<StrictMethod, MethodRules> = {
   count,
   pages: { size: anIntegerFrom(1), revision: anyValue, keysOnly, signal } satisfies Rules<Options.PagesOptions>,
   mirror: { onChange: aFunction, retry, signal } satisfies Rules<Options.MirrorOptions>,
@@ -66,17 +73,14 @@ const useSignal = 'for a time limit, pass `signal: AbortSignal.timeout(ms)`'
 /** Hints for the error message about an unknown option, by the option's name. */
 const advice: Advice = { timeout: useSignal, deadline: useSignal }
 
-/**
- * Checks the options of a method of `Client`. Throws `TypeError`, except that a `Released` method warns of unknown
- * ones.
- */
-export function checkCall(method: Released | Strict, options: object): void {
-  if (isReleased(method)) checkReleasedOptions(`client.${method}`, options, released[method], advice)
-  else checkOptions(`client.${method}`, options, strict[method], advice)
+/** Throws `TypeError` if the options for this method of `Client` are invalid. */
+export function checkCall(method: LenientMethod | StrictMethod, options: object): void {
+  if (isLenient(method)) checkReleasedOptions(`client.${method}`, options, lenientMethods[method], advice)
+  else checkOptions(`client.${method}`, options, strictMethods[method], advice)
 }
 
-function isReleased(method: string): method is Released {
-  return method in released
+function isLenient(method: string): method is LenientMethod {
+  return method in lenientMethods
 }
 
 const connect: Rules<Options.ConnectOptions> = {

@@ -131,13 +131,15 @@ export function requestOf(
   }
 }
 
-const results = {
+/** etcd's code for each value of `Condition.is`. etcd calls that code the `result` of a comparison. */
+const comparisonCodes = {
   equal: compareResults.equal,
   greater: compareResults.greater,
   less: compareResults.less,
   'not equal': compareResults.notEqual,
 } as const
 
+/** Converts a condition to etcd's form, which compares one field of the key (the `target`) with an `operand`. */
 function compareOf(condition: Condition, namespace: Namespace): Compare {
   const key = namespace.key(condition.key)
   if ('exists' in condition) {
@@ -151,7 +153,7 @@ function compareOf(condition: Condition, namespace: Namespace): Compare {
   const operand = operandOf(condition)
   const rules = { key: anyValue, is: anyValue, [operand.field]: anyValue }
   checkReleasedOptions(`a condition on \`${operand.field}\``, condition, rules)
-  const result = required(results[condition.is ?? 'equal'], 'condition', condition)
+  const result = required(comparisonCodes[condition.is ?? 'equal'], 'condition', condition)
   return { key, rangeEnd: noBytes, result, target: compareTargets[operand.field], operand }
 }
 
@@ -160,6 +162,8 @@ function operandOf(condition: Exclude<Condition, { readonly exists: boolean }>):
   if ('version' in condition) return { field: 'version', number: condition.version }
   if ('createRevision' in condition) return { field: 'createRevision', number: condition.createRevision }
   if ('modRevision' in condition) return { field: 'modRevision', number: condition.modRevision }
+
+  // Only `lease` is left. If that is missing too, the caller has misspelled the field.
   return { field: 'lease', id: leaseIdOf(required(condition.lease, 'condition', condition)) }
 }
 
@@ -173,6 +177,7 @@ function operationOf(operation: Operation, namespace: Namespace): NonNullable<Re
     return deleteRequestOf(operation, namespace)
   }
 
+  // Only `get` is left. If that is missing too, the caller has misspelled the field.
   const { key, rangeEnd } = namespace.range(required(operation.get, 'operation', operation))
   checkReleasedOptions('a `get` operation', operation, getRules)
   return rangeOf(key, { rangeEnd, limit: operation.limit ?? 0, keysOnly: operation.keysOnly ?? false })
@@ -186,9 +191,12 @@ export function deleteRequestOf({ delete: keys, previous = false }: Delete, name
   return { type: 'deleteRange', ...namespace.range(keys), prevKv: previous }
 }
 
-/** Throws `TypeError` if a value is missing. A misspelled field would otherwise change the transaction's meaning. */
-function required<Value>(value: Value | undefined, what: string, given: Condition | Operation): Value {
-  if (value === undefined) throw new TypeError(`invalid transaction ${what}: ${inspect(given)}`)
+/**
+ * Returns `value`, which was taken from the condition or operation `given`. Throws `TypeError` if it is undefined,
+ * because a misspelled field would otherwise change the transaction's meaning.
+ */
+function required<Value>(value: Value | undefined, kind: string, given: Condition | Operation): Value {
+  if (value === undefined) throw new TypeError(`invalid transaction ${kind}: ${inspect(given)}`)
   return value
 }
 
@@ -205,7 +213,7 @@ function answerOf(response: ResponseOp, namespace: Namespace): AnswerOf<Operatio
     return { entries: response.kvs.map((kv) => namespace.entry(kv)), count: response.count }
   if (response?.type === 'deleteRange') return deletedOf(response, namespace)
   if (response?.type === 'put') return storedOf(response, namespace)
-  // This client sends no nested transactions, so it expects no other kind of response.
+  // What remains is an empty response, or that of a nested transaction. Neither occurs with this client's requests.
   return { revision: response?.header.revision ?? 0 }
 }
 

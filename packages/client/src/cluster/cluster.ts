@@ -1,12 +1,20 @@
 import { Code, GrpcError } from 'synod/internal/grpc'
 import type { ChannelTls, GrpcChannel } from 'synod/internal/grpc'
 import { ProtoReader, ProtoWriter, WireError } from 'synod/internal/wire'
-import { explained, isNoLeader, mayBeApplied, mayGoOn, Rejected, requireLeader, Unknown } from '../errors.ts'
+import {
+  explained,
+  isNoLeader,
+  mayBeApplied,
+  mayTryAnotherMember,
+  Rejected,
+  requireLeader,
+  Unknown,
+} from '../errors.ts'
 import type { WatchStream } from '../watches/watch-stream.ts'
 import type { Endpoint } from './endpoint.ts'
 import { firstResponse, keepAlivePath } from './first-response.ts'
 import { Hedge } from './hedge.ts'
-import { Login, wantsLogin } from './login.ts'
+import { Login, isTokenRefusal } from './login.ts'
 import type { Credentials } from './login.ts'
 import { Members } from './members.ts'
 import type { ReadyEndpoints } from './ready-endpoints.ts'
@@ -45,24 +53,34 @@ interface Call<Answer> {
 const writeUnknown = 'the write may have been applied, or may still be. Read before you repeat it.'
 
 /**
- * The layer below `Client`, which sends any RPC to a cluster through one of its members. `ask` is for reads, and
- * `change` for writes. Both take the RPC's path, a function that encodes the request, and one that decodes the
+ * The layer below `Client`, which sends any RPC to a cluster through one of its members. There are four ways to send:
+ *
+ *                                          to any member    to one given member
+ *     a read, or another repeatable call   `ask`            `askOne`
+ *     a write                              `change`         `changeAt`
+ *
+ * Each takes the RPC's `path`, a function `write` that encodes the request, and a function `read` that decodes the
  * response.
  *
- * If a member does not respond, a read fails over to the next one. A write fails over only if it was certainly not
- * applied: the connection failed before it was sent, or the member said so.
+ * If a member does not respond, `ask` fails over to the next one. `change` fails over only if the write was certainly
+ * not applied, because the connection failed before it was sent, or because the member said so. Otherwise the write
+ * might be applied twice.
  */
 export class Cluster {
   readonly options: ClusterOptions
-  /** @internal */
+  /**
+   * Notices from the responses if the cluster has been recovered or replaced.
+   *
+   * @internal
+   */
   readonly timelines: Timelines = new Timelines()
   private readonly login: Login
   private readonly members: Members
-  private readonly out = new ProtoWriter()
+  private readonly writer = new ProtoWriter()
   /** The deadline that all calls share, or undefined if each call has its own timeout. */
-  private end: number | undefined
-  /** Counts the calls of `readyChannel`, to rotate through the members. */
-  private turn = 0
+  private sharedDeadline: number | undefined
+  /** The index of the member at which the next call of `readyChannel` begins its search. */
+  private nextInRotation = 0
 
   constructor(options: ClusterOptions) {
     this.options = options
@@ -76,17 +94,17 @@ export class Cluster {
 
   /** Makes all later calls share one timeout, as the calls of one CLI command do. */
   startClock(): void {
-    this.end = performance.now() + this.options.timeout
+    this.sharedDeadline = performance.now() + this.options.timeout
   }
 
   /** Gives each call its own timeout again. */
   stopClock(): void {
-    this.end = undefined
+    this.sharedDeadline = undefined
   }
 
   /** The deadline for a call that starts now. */
   private get deadline(): number {
-    return this.end ?? performance.now() + this.options.timeout
+    return this.sharedDeadline ?? performance.now() + this.options.timeout
   }
 
   /**
@@ -101,6 +119,9 @@ export class Cluster {
     signal?: AbortSignal,
   ): Promise<Answer> {
     const deadline = timeout === undefined ? this.deadline : performance.now() + timeout
+
+    // `ready` supplies one responsive member after another. If one is slow with the request, `hedge` sends it to the
+    // next member too, takes the first response, and cancels the other attempts through its signal.
     const hedge = new Hedge<Answer>(signal)
     const ready = this.members.search(deadline, hedge.signal)
     const call = { path, write, read, signal: hedge.signal }
@@ -121,12 +142,13 @@ export class Cluster {
     { metadata, unknown = writeUnknown, signal }: ChangeOptions = {},
   ): Promise<Answer> {
     const { deadline } = this
+    // Each `ready.next()` returns another responsive member, until none is left or the deadline has passed.
     const ready = this.members.search(deadline, signal)
 
     // A partitioned member would hold the write until it times out, although the others could apply it. So if there are
     // others, `requireLeader` asks a member without a leader to reject the write at once.
-    const hasChoice = this.endpoints.length > 1
-    const call = { path, write, read, signal, metadata: hasChoice ? { ...metadata, ...requireLeader } : metadata }
+    const hasOtherMembers = this.endpoints.length > 1
+    const call = { path, write, read, signal, metadata: hasOtherMembers ? { ...metadata, ...requireLeader } : metadata }
 
     for (let endpoint = await ready.next(); endpoint !== undefined; endpoint = await ready.next()) {
       try {
@@ -134,9 +156,14 @@ export class Cluster {
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error
 
-        // A member without a leader has not applied the write, and may have a leader soon, so it is tried again later.
-        if (hasChoice && isNoLeader(error)) ready.retry(endpoint)
-        else if (mayBeApplied(error)) throw outcomeUnknown(endpoint, error, unknown, signal)
+        if (hasOtherMembers && isNoLeader(error)) {
+          // The member has not applied the write. It may have a leader soon, so it gets another chance later.
+          ready.retry(endpoint)
+        } else if (mayBeApplied(error)) {
+          throw outcomeUnknown(endpoint, error, unknown, signal)
+        }
+
+        // The write was certainly not applied. Go on to the next member, unless that one would refuse it too.
         if (!ready.failsOver(error)) throw new Rejected(explained(error), error.code, { cause: error })
         ready.failures.set(endpoint, explained(error))
       }
@@ -166,12 +193,12 @@ export class Cluster {
    * search gets the full timeout.
    */
   async readyChannel(signal?: AbortSignal): Promise<GrpcChannel> {
-    const endpoint = await this.readyEndpoint(signal, this.turn++)
+    const endpoint = await this.readyEndpoint(signal, this.nextInRotation++)
     return this.members.connection(endpoint)
   }
 
   /**
-   * The stream to which a new watch is added.
+   * Returns the stream to which a new watch should be added. All watches at one member share a stream.
    *
    * @internal Use `follow`.
    */
@@ -181,6 +208,7 @@ export class Cluster {
     return this.members.watchStream(endpoint)
   }
 
+  /** Finds a responsive member. `first` is the index to begin at, which by default is that of the preferred member. */
   private async readyEndpoint(signal: AbortSignal | undefined, first?: number): Promise<Endpoint> {
     const ready = this.members.search(performance.now() + this.options.timeout, signal, first)
     const endpoint = await ready.next()
@@ -195,14 +223,15 @@ export class Cluster {
       this.members.prefer(endpoint)
       return answer
     } catch (error) {
-      if (error instanceof GrpcError && mayGoOn(error)) this.members.avoid(endpoint)
+      if (error instanceof GrpcError && mayTryAnotherMember(error)) this.members.avoid(endpoint)
       throw error
     }
   }
 
   /** Returns the error for a call to which no member responded. */
   private noResponseError({ first, failures }: ReadyEndpoints, signal: AbortSignal | undefined): Rejected {
-    // The caller may have given up while the search was still at its first member, so the next search skips it.
+    // If the member that was tried first hangs, callers with a short time limit give up before any other is tried. Let
+    // the next call begin at another member, so that it does not fail in the same way.
     this.members.avoid(first)
     if (signal?.aborted === true) return abortedCall(signal)
 
@@ -228,27 +257,31 @@ export class Cluster {
     { path, write, read, metadata = {}, signal }: Call<Answer>,
     timeout: number,
   ): Promise<Answer> {
-    const end = performance.now() + timeout
-    // The token that the latest attempt was sent with.
+    const deadline = performance.now() + timeout
+    // The token of the latest attempt. If the member refuses it, only that token is discarded, and not a newer one that
+    // a concurrent call has obtained meanwhile.
     let token: string | undefined
     const attempt = async (): Promise<Uint8Array> => {
       const channel = this.members.connection(endpoint)
-      await unlessAborted(this.login.at(channel, Math.max(1, end - performance.now())), signal)
+      // A time limit must be positive, even if the deadline has just passed.
+      await unlessAborted(this.login.ensureLoggedIn(channel, Math.max(1, deadline - performance.now())), signal)
       token = this.login.token
 
-      write(this.out.reset())
-      const options = { timeout: Math.max(1, end - performance.now()), metadata, signal }
+      write(this.writer.reset())
+      const options = { timeout: Math.max(1, deadline - performance.now()), metadata, signal }
       // A lease renewal is a streaming RPC, of which only the first response is needed.
-      if (path === keepAlivePath) return firstResponse(channel, path, this.out.finish(), options)
-      return channel.unary(path, this.out.finish(), options)
+      if (path === keepAlivePath) return firstResponse(channel, path, this.writer.finish(), options)
+      return channel.unary(path, this.writer.finish(), options)
     }
 
     let response: Uint8Array
     try {
       response = await attempt()
     } catch (error) {
-      const isTokenRefused = error instanceof GrpcError && wantsLogin(error.message)
-      if (!isTokenRefused || !this.login.forget(token)) throw error
+      if (!(error instanceof GrpcError && isTokenRefusal(error.message))) throw error
+      const canLogInAgain = this.login.discardToken(token)
+      if (!canLogInAgain) throw error
+
       // The member rejected the token before it acted on the request, so resending is safe.
       response = await attempt()
     }
@@ -267,7 +300,7 @@ export class Cluster {
    * Returns false if no user is configured.
    */
   renewLogin(): boolean {
-    return this.login.forget(this.login.token)
+    return this.login.discardToken(this.login.token)
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 import { Code, GrpcError, startTimeout, withResolvers } from 'synod/internal/grpc'
 import type { CallOptions, ClientStream, ClientStreamHandler, GrpcChannel, UnaryOptions } from 'synod/internal/grpc'
-import { notAsked } from '../errors.ts'
+import { unresponsiveReason } from '../errors.ts'
 
 /** A member that has been silent for longer than this must pass a health check before it gets another call. */
 const trustedMs = 1000
@@ -11,15 +11,17 @@ export const healthCheckMs = 5000
  * The connection to one member. A frozen or unreachable member leaves its connections open, and a write that is sent to
  * it would have an unknown outcome. So callers first use `ready` to find out whether the member still responds.
  *
- * The socket does not keep the process alive. The timer of each call does, and so does every open stream.
+ * The socket is unreferenced, so an idle client does not keep the process from exiting. While a call or stream is open,
+ * a timer keeps the process alive instead.
  */
 export class Connection implements GrpcChannel {
   private readonly channel: GrpcChannel
+  /** How long the handshake may take. */
   private readonly connectMs: number
   /** When the member last responded; undefined until the handshake is complete. */
   private heardAt: number | undefined
   /** The handshake or health check in progress, which concurrent calls share. */
-  private check: Promise<void> | undefined
+  private checkInProgress: Promise<void> | undefined
   private openCalls = 0
   /** Set once the handshake or a health check has failed. The connection then takes no new calls. */
   private isRetired = false
@@ -43,20 +45,26 @@ export class Connection implements GrpcChannel {
     return this.openCalls === 0
   }
 
-  /** Resolves when the member is known to respond. Otherwise rejects with a `GrpcError`, and the connection is `closed`. */
+  /**
+   * Resolves when the member is known to respond. Otherwise rejects with a `GrpcError`, and the connection is `closed`.
+   */
   async ready(): Promise<void> {
     const wasHeardRecently = this.heardAt !== undefined && performance.now() - this.heardAt < trustedMs
     if (wasHeardRecently) return this.channel.ready()
 
-    this.check ??= this.awaitResponse()
-    return this.check
+    this.checkInProgress ??= this.awaitResponse()
+    return this.checkInProgress
   }
 
+  /** Waits for the handshake of a new connection, or checks the health of an established one. Retires it on failure. */
   private async awaitResponse(): Promise<void> {
     const { promise: silence, reject } = withResolvers<never>()
     const limit = this.wasEstablished ? healthCheckMs : this.connectMs
     const mayHaveBeenSent = false
-    const timer = startTimeout(() => reject(new GrpcError(Code.unavailable, notAsked, mayHaveBeenSent)), limit).unref()
+    const timer = startTimeout(
+      () => reject(new GrpcError(Code.unavailable, unresponsiveReason, mayHaveBeenSent)),
+      limit,
+    ).unref()
 
     try {
       const response = this.wasEstablished ? this.healthCheck() : this.channel.ready()
@@ -68,11 +76,11 @@ export class Connection implements GrpcChannel {
       throw error
     } finally {
       clearTimeout(timer)
-      this.check = undefined
+      this.checkInProgress = undefined
     }
   }
 
-  /** Any status will do: a member that refuses the check is running. */
+  /** Resolves if the member responds at all. Even an error status, such as a refusal, proves that it is running. */
   private async healthCheck(): Promise<void> {
     try {
       await this.channel.unary('/grpc.health.v1.Health/Check', new Uint8Array(0))
@@ -81,24 +89,25 @@ export class Connection implements GrpcChannel {
     }
   }
 
-  /** A retired connection takes no new calls, but calls in flight may finish: the member may only be paused. */
+  /** Closes a retired connection after its last call. Those calls may still succeed if the member was only paused. */
   private closeIfRetired(): void {
     if (this.isRetired && this.isIdle) this.channel.close()
   }
 
   async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array> {
     // A call with a timeout has its own timer, which keeps the process alive.
-    const keepAliveTimer = options.timeout === undefined ? holdProcess() : undefined
+    const processHold = options.timeout === undefined ? holdProcess() : undefined
     this.openCalls++
     try {
       const response = await this.channel.unary(path, message, options)
       this.heardAt = performance.now()
       return response
     } finally {
-      this.callEnded(keepAliveTimer)
+      this.callEnded(processHold)
     }
   }
 
+  /** Opens a stream, whose messages count as signs of life. */
   stream(path: string, handler: ClientStreamHandler, options?: CallOptions): ClientStream {
     const observer: ClientStreamHandler = {
       message: (message) => {
@@ -108,18 +117,19 @@ export class Connection implements GrpcChannel {
       writable: () => handler.writable?.(),
       ended: (error, trailers) => {
         handler.ended(error, trailers)
-        this.callEnded(keepAliveTimer)
+        this.callEnded(processHold)
       },
     }
 
+    // The timer is started only once the stream is open, so that an exception here leaves no timer behind.
     const stream = this.channel.stream(path, observer, options)
-    const keepAliveTimer = holdProcess()
+    const processHold = holdProcess()
     this.openCalls++
     return stream
   }
 
-  private callEnded(keepAliveTimer: NodeJS.Timeout | undefined): void {
-    clearTimeout(keepAliveTimer)
+  private callEnded(processHold: NodeJS.Timeout | undefined): void {
+    clearTimeout(processHold)
     this.openCalls--
     this.closeIfRetired()
   }

@@ -13,38 +13,42 @@ type Send<Answer> = (endpoint: Endpoint) => Promise<Answer>
  */
 export class Hedge<Answer> {
   /** The signal with which the caller can cancel the request. */
-  private readonly caller: AbortSignal | undefined
-  private readonly stop = new AbortController()
+  private readonly callerSignal: AbortSignal | undefined
+  private readonly cancellation = new AbortController()
+  /** The result of `run`. The answer is wrapped in an object, so that undefined can mean that nobody responded. */
   private readonly outcome = withResolvers<{ readonly answer: Answer } | undefined>()
   private readonly attempts: Promise<void>[] = []
   /** Whether a member has responded to the request, or refused it. */
   private isSettled = false
-  /** Whether an attempt has failed or outlasted its share of the time, so that others may have been started. */
-  private isHedged = false
+  /** Set once the first member has failed or used up its time. From then on, several attempts may run at once. */
+  private mayHaveOpenAttempts = false
 
-  constructor(caller: AbortSignal | undefined) {
-    this.caller = caller
+  constructor(callerSignal: AbortSignal | undefined) {
+    this.callerSignal = callerSignal
   }
 
   /** Cancels the search for members, and the attempts that are no longer needed. */
   get signal(): AbortSignal {
-    return this.stop.signal
+    return this.cancellation.signal
   }
 
-  /** Resolves to undefined if no member has responded. Rejects with `Rejected` if one refuses the request. */
+  /**
+   * Sends the request to the members that `ready` supplies. Resolves to undefined if none has responded. Rejects with
+   * `Rejected` if one refuses the request.
+   */
   async run(ready: ReadyEndpoints, send: Send<Answer>): Promise<{ readonly answer: Answer } | undefined> {
-    const { caller, stop, outcome } = this
-    const abort = (): void => stop.abort(caller?.reason)
-    if (caller?.aborted === true) abort()
-    caller?.addEventListener('abort', abort)
+    const { callerSignal, cancellation, outcome } = this
+    const abort = (): void => cancellation.abort(callerSignal?.reason)
+    if (callerSignal?.aborted === true) abort()
+    callerSignal?.addEventListener('abort', abort)
 
     this.askInTurn(ready, send).catch(outcome.reject)
     try {
       return await outcome.promise
     } finally {
-      caller?.removeEventListener('abort', abort)
-      // Aborting is expensive, and a single attempt leaves nothing to cancel.
-      if (this.isHedged) stop.abort()
+      callerSignal?.removeEventListener('abort', abort)
+      // Cancel the attempts that lost. Aborting is expensive, so it is skipped in the usual case of a single attempt.
+      if (this.mayHaveOpenAttempts) cancellation.abort()
     }
   }
 
@@ -54,14 +58,14 @@ export class Hedge<Answer> {
       const attempt = this.attempt(endpoint, ready, send)
       this.attempts.push(attempt)
 
-      // The last member may use all of the remaining time.
-      const isLast = ready.count === 0
+      // Wait for the response, but only for this member's share of the time. The last member gets all that is left.
+      const isLast = ready.remainingMembers === 0
       await (isLast ? attempt : firstOf([attempt], ready.share))
       if (this.isSettled) return
-      this.isHedged = true
+      this.mayHaveOpenAttempts = true
     }
 
-    // No member is left to ask, but a slow one may still respond. If it does, the `resolve` below has no effect.
+    // No member is left to ask, but a slow one may still respond. In that case its attempt settles `outcome` first.
     await Promise.all(this.attempts)
     this.outcome.resolve(undefined)
   }
@@ -73,10 +77,12 @@ export class Hedge<Answer> {
       this.outcome.resolve({ answer })
     } catch (error) {
       if (error instanceof GrpcError && ready.failsOver(error)) {
+        // Note the reason, for the error message in case no member responds, and leave the request unsettled.
         ready.failures.set(endpoint, error.message)
         return
       }
 
+      // Any other member would refuse the request too.
       const reason = error instanceof GrpcError ? new Rejected(explained(error), error.code, { cause: error }) : error
       this.outcome.reject(reason)
     }

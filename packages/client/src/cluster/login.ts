@@ -1,7 +1,7 @@
 import { GrpcError } from 'synod/internal/grpc'
 import type { CallOptions, ClientStream, ClientStreamHandler, GrpcChannel } from 'synod/internal/grpc'
 import { ProtoReader, ProtoWriter } from 'synod/internal/wire'
-import { explained, mayGoOn, Rejected } from '../errors.ts'
+import { explained, mayTryAnotherMember, Rejected } from '../errors.ts'
 
 /** The user name and password that the client authenticates with. */
 export interface Credentials {
@@ -22,7 +22,7 @@ const outdatedTokenError =
   /invalid auth token|revision of auth store is old|auth revision in header is old|user name is empty/
 
 /** Whether the member refused the call only because of its token, so that it can be resent after a new login. */
-export function wantsLogin(message: string): boolean {
+export function isTokenRefusal(message: string): boolean {
   return outdatedTokenError.test(message)
 }
 
@@ -31,10 +31,13 @@ export class Login {
   private readonly credentials: Credentials | undefined
   /** Undefined before the login. Empty if authentication was disabled at the time of the login. */
   token: string | undefined
-  /** Logins in flight, which concurrent calls share. */
-  private readonly pending = new Map<GrpcChannel, Promise<void>>()
-  /** Cancels the logins at other members once one has succeeded. */
-  private succeeded = new AbortController()
+  /** The login in progress at each member, which concurrent calls to that member share. */
+  private readonly loginsInFlight = new Map<GrpcChannel, Promise<void>>()
+  /**
+   * A client that searches for a responsive member may be logging in at several at once. The first login that succeeds
+   * aborts this controller to cancel the others, and installs a fresh one for the next time.
+   */
+  private otherLogins = new AbortController()
 
   constructor(credentials: Credentials | undefined) {
     this.credentials = credentials
@@ -44,33 +47,33 @@ export class Login {
    * Logs in at the member behind `channel`, unless there is already a token or no user is configured. Rejects with
    * `Rejected` if the member refuses the login, and with a `GrpcError` if another member should be tried.
    */
-  async at(channel: GrpcChannel, timeout: number): Promise<void> {
-    const { credentials, pending } = this
+  async ensureLoggedIn(channel: GrpcChannel, timeout: number): Promise<void> {
+    const { credentials, loginsInFlight } = this
     if (credentials === undefined || this.token !== undefined) return
 
-    let login = pending.get(channel)
+    let login = loginsInFlight.get(channel)
     if (login === undefined) {
-      login = this.logIn(channel, credentials, timeout).finally(() => pending.delete(channel))
-      pending.set(channel, login)
+      login = this.logIn(channel, credentials, timeout).finally(() => loginsInFlight.delete(channel))
+      loginsInFlight.set(channel, login)
     }
     await login
   }
 
   private async logIn(channel: GrpcChannel, { name, password }: Credentials, timeout: number): Promise<void> {
-    // `ProtoWriter` works backward, so the last field is written first.
+    // `ProtoWriter` fills its buffer from the end, so the last field is written first.
     const out = new ProtoWriter().reset()
     out.text(passwordField, password)
     out.text(nameField, name)
 
-    const { signal } = this.succeeded
+    const { signal } = this.otherLogins
     try {
       const response = await channel.unary('/etcdserverpb.Auth/Authenticate', out.finish(), { timeout, signal })
       this.token = tokenIn(response)
     } catch (error) {
       // A login at another member has succeeded, and canceled this one.
       if (signal.aborted) return
-      // `mayGoOn` means that another member may serve the login, so the caller gets the error unchanged.
-      if (!(error instanceof GrpcError) || mayGoOn(error)) throw error
+      // If only this member has failed, pass the error on unchanged, so that the caller tries another member.
+      if (!(error instanceof GrpcError) || mayTryAnotherMember(error)) throw error
 
       // Like etcd's clients, continue without a token if authentication is disabled.
       if (error.message !== 'etcdserver: authentication is not enabled')
@@ -78,22 +81,22 @@ export class Login {
       this.token = ''
     }
 
-    this.succeeded.abort()
-    this.succeeded = new AbortController()
+    this.otherLogins.abort()
+    this.otherLogins = new AbortController()
   }
 
   /**
    * Drops a token that a member has refused, so that the next call logs in again, unless another call has already
    * replaced it. Returns true if a retry is worthwhile, and false if there is no user to log in as.
    */
-  forget(refused: string | undefined): boolean {
+  discardToken(refused: string | undefined): boolean {
     if (this.token === refused) this.token = undefined
     return this.credentials !== undefined
   }
 
   /** Wraps the channel so that its calls carry the token. */
-  over(channel: GrpcChannel): GrpcChannel {
-    return this.credentials === undefined ? channel : new ChannelOfUser(channel, () => this.token ?? '')
+  authenticatedChannel(channel: GrpcChannel): GrpcChannel {
+    return this.credentials === undefined ? channel : new AuthenticatedChannel(channel, () => this.token ?? '')
   }
 }
 
@@ -108,7 +111,7 @@ function tokenIn(response: Uint8Array): string {
 }
 
 /** A channel that adds the user's token to every call. */
-class ChannelOfUser implements GrpcChannel {
+class AuthenticatedChannel implements GrpcChannel {
   private readonly channel: GrpcChannel
   private readonly token: () => string
 

@@ -17,10 +17,11 @@ interface MembersOptions {
 export class Members {
   private readonly options: MembersOptions
   private readonly login: Login
+  /** The current connection to each member, by its URL. */
   private readonly connections = new Map<string, Connection>()
   /** Connections that were replaced while they still had calls in flight. */
   private readonly replaced = new Set<Connection>()
-  /** The stream that takes new watches, with the token that it was opened with. */
+  /** For each connection, the stream to which new watches are added, and the token that it was opened with. */
   private readonly watchStreams = new WeakMap<Connection, { stream: WatchStream; token: string | undefined }>()
   /** Set once an endpoint has ignored the watch IDs that the client chose, as etcd's gRPC proxy does. */
   private ignoresWatchIds = false
@@ -45,8 +46,8 @@ export class Members {
   }
 
   /**
-   * Searches for members that are ready for a call, beginning with the endpoint at index `first`. `deadline` is a
-   * `performance.now()` time.
+   * Starts one call's search for a responsive member. It goes round the endpoints, beginning at the index `first`.
+   * `deadline` is a `performance.now()` time.
    */
   search(deadline: number, signal: AbortSignal | undefined, first: number = this.preferred): ReadyEndpoints {
     const { endpoints } = this.options
@@ -62,12 +63,12 @@ export class Members {
       await connection.ready()
     } catch (error) {
       // If the connection once worked, the member may be fine and only the connection dead, as after a firewall has
-      // dropped it. So try once more, on a new connection.
+      // dropped it. So try once more. The old connection now counts as closed, so `this.connection` opens a new one.
       if (!(error instanceof GrpcError) || !connection.wasEstablished || performance.now() >= deadline) throw error
       await this.connection(endpoint).ready()
     }
 
-    await this.login.at(this.connection(endpoint), Math.max(1, deadline - performance.now()))
+    await this.login.ensureLoggedIn(this.connection(endpoint), Math.max(1, deadline - performance.now()))
   }
 
   /** Returns the connection to a member, opening a new one if there is none or it has failed. */
@@ -77,20 +78,20 @@ export class Members {
     const known = this.connections.get(endpoint.url)
     if (known !== undefined && !known.closed) return known
 
-    // A replaced connection is remembered only while it has calls, so that `close` can end them.
+    // The old connection may still have calls in flight. Keep it until they have ended, so that `close` can reach it.
     if (known !== undefined) this.replaced.add(known)
     for (const old of this.replaced) if (old.isIdle) this.replaced.delete(old)
 
     const tls = endpoint.secure ? (this.options.tls ?? {}) : undefined
-    const channel = this.login.over(connect(endpoint.host, endpoint.port, { tls, unref: true }))
+    const channel = this.login.authenticatedChannel(connect(endpoint.host, endpoint.port, { tls, unref: true }))
     const connection = new Connection(channel, this.options.timeout)
     this.connections.set(endpoint.url, connection)
     return connection
   }
 
   /**
-   * The stream that new watches at this member share. A stream presents its token only once, so after a new login
-   * there is a new stream. The old one keeps the watches that it has.
+   * Returns the stream that new watches at this member share. A stream sends its token only when it is opened, so a
+   * new login requires a new stream. The old stream continues to serve its existing watches.
    */
   watchStream(endpoint: Endpoint): WatchStream {
     const connection = this.connection(endpoint)
@@ -99,13 +100,14 @@ export class Members {
     if (known !== undefined && !known.stream.isOver && known.token === token) return known.stream
 
     const stream = new WatchStream(connection, {
-      // Several create requests can be in flight only if their responses carry the IDs that the client chose.
+      // To pipeline is to request several watches without waiting for each response. That works only if the responses
+      // carry the watch IDs that the client chose.
       pipelines: !this.ignoresWatchIds,
       idsIgnored: () => {
         this.ignoresWatchIds = true
       },
       failed: () => this.avoid(endpoint),
-      renewLogin: () => this.login.forget(token),
+      renewLogin: () => this.login.discardToken(token),
     })
     this.watchStreams.set(connection, { stream, token })
     return stream

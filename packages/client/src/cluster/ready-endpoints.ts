@@ -2,18 +2,30 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isError } from 'synod/internal/core'
 import { GrpcError, startTimeout, withResolvers } from 'synod/internal/grpc'
 import type { Endpoint } from './endpoint.ts'
-import { isDiskFull, mayGoOn, notAsked } from '../errors.ts'
+import { isDiskFull, mayTryAnotherMember, unresponsiveReason } from '../errors.ts'
 
 /** If a member has not responded after this time, the next one is tried in parallel. */
-const aloneMs = 1000
-/** The pause before a member is tried again doubles from the first value to the second. */
+const headStartMs = 1000
+/** The pause before a member is tried again. It doubles with each retry, up to `longestPauseMs`. */
 const firstPauseMs = 25
 const longestPauseMs = 400
 
+/** The result of connecting to a member. The member is ready if there is neither a failure nor a refusal. */
+interface Outcome {
+  readonly endpoint: Endpoint
+  /** Why this member cannot be used. The search goes on with the others. */
+  readonly failure: string | undefined
+  /** An error that any other member would cause too, such as a wrong password. It ends the search. */
+  readonly refusal: Error | undefined
+}
+
 /**
- * One call's search for members that are ready, in the given order. The caller takes a member with `next`, sends its
- * request, and calls `next` again to fail over. No call is sent to a member that has not responded recently. A frozen
- * member that accepts connections therefore costs one second, and has certainly not acted on the call.
+ * One call's search for a member that is ready, which means that it has responded recently. The caller takes a member
+ * with `next`, sends its request there, and calls `next` again if it must fail over.
+ *
+ * Members are tried in the given order, and move from `untried` to `connecting`. From there, each is either returned
+ * by `next` or recorded in `failures`. A frozen member, which accepts connections but does not respond, stays in
+ * `connecting` while the next one is tried beside it. It delays the call by one second, and never gets the request.
  */
 export class ReadyEndpoints {
   private readonly untried: Endpoint[]
@@ -45,100 +57,101 @@ export class ReadyEndpoints {
     this.signal = signal
   }
 
-  /** The number of members that may still become ready. They share the remaining time. */
-  get count(): number {
+  /** The number of members that may still become ready. */
+  get remainingMembers(): number {
     return this.untried.length + this.connecting.size
   }
 
-  /** The part of the remaining time that belongs to the member that `next` has just returned, in milliseconds. */
+  /**
+   * How many milliseconds the member that `next` has just returned may use. The remaining time is divided equally
+   * between that member and the `remainingMembers` others.
+   */
   get share(): number {
-    return (this.deadline - performance.now()) / (this.count + 1)
+    return (this.deadline - performance.now()) / (this.remainingMembers + 1)
   }
 
-  /** Returns the next member that is ready, or undefined if the deadline passes or the search is aborted. */
+  /** Returns the next member that is ready. Returns undefined if none is left, time is up, or the search is aborted. */
   async next(): Promise<Endpoint | undefined> {
     const { signal } = this
     const isAborted = (): boolean => signal?.aborted === true
 
-    this.tryNext()
+    this.connectToNext()
     while (this.connecting.size > 0 && !isAborted()) {
-      // Wait only briefly while there is another member to try. Otherwise, use all of the remaining time.
+      // While another member could be tried, wait only for a head start, or for an equal part of the remaining time if
+      // that is shorter. Otherwise wait until the deadline.
       const left = this.deadline - performance.now()
-      const waitMs = this.untried.length > 0 ? Math.min(aloneMs, left / this.count) : left
+      const waitMs = this.untried.length > 0 ? Math.min(headStartMs, left / this.remainingMembers) : left
       const outcome = await firstOf([...this.connecting.values()], waitMs, signal)
       if (isAborted()) return undefined
 
       if (outcome === undefined) {
         // No connection attempt has finished in that time. Start another beside them, if possible.
         if (this.untried.length === 0 || performance.now() >= this.deadline) break
-        this.tryNext()
+        this.connectToNext()
         continue
       }
 
+      // One attempt has finished. Either its member is ready, or the search moves on to the next.
       this.connecting.delete(outcome.endpoint)
       if (outcome.refusal !== undefined) throw outcome.refusal
       if (outcome.failure === undefined) return outcome.endpoint
       this.failures.set(outcome.endpoint, outcome.failure)
-      this.tryNext()
+      this.connectToNext()
     }
 
-    // The search is over. Members that are still connecting are reported as unresponsive.
-    for (const endpoint of this.connecting.keys()) {
-      if (!this.failures.has(endpoint)) this.failures.set(endpoint, notAsked)
-    }
-    this.connecting.clear()
+    this.endSearch()
     return undefined
   }
 
-  /**
-   * Whether to try other members after this error. A full disk counts only while another member is left, so that at the
-   * last member the caller sees that error itself.
-   */
-  failsOver(error: GrpcError): boolean {
-    return mayGoOn(error) || (isDiskFull(error) && this.count > 0)
+  /** Gives up on the members that are still connecting, and reports them as unresponsive. */
+  private endSearch(): void {
+    for (const endpoint of this.connecting.keys()) {
+      if (!this.failures.has(endpoint)) this.failures.set(endpoint, unresponsiveReason)
+    }
+    this.connecting.clear()
   }
 
-  /** Offers the member again after a pause, if that leaves it enough time to respond before the deadline. */
+  /**
+   * Whether the caller should try another member after its request has failed with this error. After a full disk, it
+   * should only if another member is left. Otherwise "the disk is full" would be reported as an outage.
+   */
+  failsOver(error: GrpcError): boolean {
+    return mayTryAnotherMember(error) || (isDiskFull(error) && this.remainingMembers > 0)
+  }
+
+  /** Connects to the member again after a pause, unless that would leave it less than `longestPauseMs` to respond. */
   retry(endpoint: Endpoint): void {
     const { pauseMs } = this
     if (this.deadline - performance.now() < pauseMs + longestPauseMs) return
 
     this.pauseMs = Math.min(2 * pauseMs, longestPauseMs)
+    // The pause must not keep the process alive if another member serves the call meanwhile.
     const outcome = sleep(pauseMs, undefined, { ref: false }).then(async () => this.outcomeOf(endpoint))
     this.connecting.set(endpoint, outcome)
   }
 
   /** Starts connecting to the next untried member, if there is one. */
-  private tryNext(): void {
+  private connectToNext(): void {
     const endpoint = this.untried.shift()
     if (endpoint !== undefined) this.connecting.set(endpoint, this.outcomeOf(endpoint))
   }
 
+  /** Connects to a member. It never rejects, because nothing awaits the result once another member is ready. */
   private async outcomeOf(endpoint: Endpoint): Promise<Outcome> {
     try {
       await this.connect(endpoint)
       return { endpoint, failure: undefined, refusal: undefined }
     } catch (error) {
       if (error instanceof GrpcError) return { endpoint, failure: error.message, refusal: undefined }
-      // Leave it to `next` to throw. If another endpoint was ready first, nothing awaits this promise.
       const refusal = isError(error) ? error : new Error(String(error))
       return { endpoint, failure: undefined, refusal }
     }
   }
 }
 
-/** The result of connecting to a member. It is ready if there is neither a failure nor a refusal. */
-interface Outcome {
-  readonly endpoint: Endpoint
-  /** Why this member is not usable. */
-  readonly failure: string | undefined
-  /** An error that every other endpoint would return too. */
-  readonly refusal: Error | undefined
-}
-
-/** Returns the first outcome, or undefined after `ms` or when `signal` is aborted. */
+/** Returns the result of the first promise to settle. Returns undefined after `ms`, or when `signal` is aborted. */
 export async function firstOf<Value>(
-  outcomes: readonly Promise<Value>[],
+  promises: readonly Promise<Value>[],
   ms: number,
   signal?: AbortSignal,
 ): Promise<Value | undefined> {
@@ -148,7 +161,7 @@ export async function firstOf<Value>(
   signal?.addEventListener('abort', giveUp)
 
   try {
-    return await Promise.race([...outcomes, givenUp.promise])
+    return await Promise.race([...promises, givenUp.promise])
   } finally {
     clearTimeout(timer)
     signal?.removeEventListener('abort', giveUp)

@@ -13,7 +13,7 @@ export function isOutage(error: unknown): boolean {
   return error instanceof Rejected && error.code === Code.unavailable
 }
 
-/** Whether the call failed because of an outage, a broken stream or an overloaded member. */
+/** Whether the call failed because of an outage, a broken stream (`internal` or `unknown`) or an overloaded member. */
 export function isTemporary(error: unknown): boolean {
   if (!(error instanceof Rejected)) return false
   const { code, message } = error
@@ -22,17 +22,17 @@ export function isTemporary(error: unknown): boolean {
 
 /** Waits before the next attempt, but no longer than until `stop` is aborted. */
 export async function pause(stop: AbortSignal, ms: number = pauseMs): Promise<void> {
-  await untilStopped(stop, async () => sleep(ms, undefined, { signal: stop }))
+  await tryOnceUnlessStopped(stop, async () => sleep(ms, undefined, { signal: stop }))
 }
 
 /** Retries while no member responds. Returns undefined if `stop` is aborted first. */
-export async function untilAnswered<Answer>(
+export async function retryThroughOutage<Answer>(
   stop: AbortSignal,
   ask: () => Promise<Answer>,
 ): Promise<Answer | undefined> {
   while (!stop.aborted) {
     try {
-      return await untilStopped(stop, ask)
+      return await tryOnceUnlessStopped(stop, ask)
     } catch (error) {
       if (!isOutage(error)) throw error
     }
@@ -42,7 +42,10 @@ export async function untilAnswered<Answer>(
 }
 
 /** Calls `ask` once, and returns its result. If it fails after `stop` was aborted, returns undefined instead. */
-export async function untilStopped<Answer>(stop: AbortSignal, ask: () => Promise<Answer>): Promise<Answer | undefined> {
+export async function tryOnceUnlessStopped<Answer>(
+  stop: AbortSignal,
+  ask: () => Promise<Answer>,
+): Promise<Answer | undefined> {
   try {
     return await ask()
   } catch (error) {

@@ -3,8 +3,11 @@ import type { ResponseHeader, ProtoReader } from 'synod/internal/wire'
 import { ClusterReplaced } from '../errors.ts'
 
 /**
- * One unbroken history of revisions. It ends when the client finds that the cluster was recovered or replaced. Revisions
- * and leases from one timeline mean nothing in the next.
+ * One unbroken history of revisions, as far as this client has seen it.
+ *
+ * Normally a cluster has only one. But suppose that it is restored from a backup of revision 80 after it had reached
+ * 100. Revisions 81 to 100 are then used again for other changes, and what the client knows about them, and about its
+ * leases, is wrong. When the client notices such a recovery or replacement, the timeline ends and a new one begins.
  */
 export class Timeline {
   /** 0 until a member has responded. */
@@ -12,8 +15,8 @@ export class Timeline {
   /** The highest revision that a member has reported. */
   revision = 0
   /**
-   * The cluster's generation in the first response that revealed one. The generation is part of the Raft term. It rises
-   * when the members' disks were reverted to an earlier state and the cluster continues from there under the same ID.
+   * The cluster's generation, as of the first response that revealed one. It rises when the members' disks were
+   * reverted to an earlier state, and the cluster continues from there under the same ID. It is encoded in the term.
    */
   generation: number | undefined
   /** Why the timeline has ended, if it has. */
@@ -43,15 +46,18 @@ export class Timelines {
   }
 
   /**
-   * Wraps the decoder of a request that is about to be sent, so that its response is compared with the current timeline.
-   * The request must be a write or a linearizable read. Other responses prove nothing: they may come from a lagging
-   * member, or from a survivor of an earlier cluster.
+   * Wraps the decoder of a request that is about to be sent. The wrapper ends the current timeline if the response
+   * contradicts it, and otherwise records the response.
+   *
+   * The request must be a write or a linearizable read. An old revision in any other response proves nothing, because
+   * it may come from a lagging member, or from a survivor of an earlier cluster.
    */
   checking<Answer extends { readonly header: ResponseHeader }>(
     decode: (input: ProtoReader) => Answer,
   ): (input: ProtoReader) => Answer {
     const timeline = this.current
-    // Concurrent responses arrive in any order, so only revisions from before the request are a lower bound.
+    // The response must show at least the revision that was known before the request. It need not reach revisions that
+    // the client learns later, because concurrent responses arrive in any order.
     const { revision } = timeline
 
     return (input) => {
@@ -86,9 +92,7 @@ export function isFromOtherCluster(header: ResponseHeader, clusterId: bigint): b
   return header.clusterId !== clusterId && header.clusterId !== 0n && clusterId !== 0n
 }
 
-/**
- * The response's generation, or undefined if its term is 0: a proxy may leave it out, and a new member has none yet.
- */
+/** The response's generation. It is unknown if the term is 0: a proxy may omit the term, and a new member has none. */
 export function generationIn({ raftTerm }: ResponseHeader): number | undefined {
   return raftTerm === 0 ? undefined : generationOf(raftTerm)
 }

@@ -4,8 +4,9 @@ import { present } from 'synod/internal/core'
  * Lets the worker thread that renews leases estimate the clock of the holder, which is the thread that uses them. On
  * Bun and Deno, each thread's `process.hrtime` has its own origin, so only durations mean the same in both.
  *
- * The holder sends readings of its clock in messages. The estimate lags by the time that the quickest of them took. It
- * is never ahead, so a lease never seems to last longer than it does.
+ * The holder sends readings of its clock in messages. A reading is slightly old when it arrives, so the estimate is
+ * behind the holder's clock by the delay of the quickest message. That errs on the safe side: a lease's TTL is counted
+ * from the estimated time of a renewal, so the lease seems to end a little early, and never late.
  */
 export class HolderTime {
   /**

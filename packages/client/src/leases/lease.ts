@@ -10,8 +10,8 @@ import { Renewals } from './renewal.ts'
 import { renewalProgram, RenewalThread } from './renewal-thread.ts'
 
 /**
- * The leases of one client. A worker thread renews them. If a bundler has left out that thread's file, the main event
- * loop does.
+ * Grants the leases of one client, and keeps them alive. Normally a worker thread renews them (`RenewalThread`), so
+ * that they survive a blocked event loop. If a bundler has left out that thread's file, this thread does (`Renewals`).
  */
 export class Leases {
   private readonly cluster: Cluster
@@ -33,21 +33,27 @@ export class Leases {
     if (this.isClosed) throw new Rejected('the client is closed', Code.cancelled)
     if (this.renewer instanceof RenewalThread) await unlessAborted(this.renewer.start(), signal)
 
+    // The TTL is counted from before the request, because the members start counting at some later time.
     const clock = new LeaseClock()
     const sentAt = clock.now()
+
     // The ID 0 lets the cluster choose one.
     const write = (out: Parameters<typeof writeLeaseGrant>[0]): void => writeLeaseGrant(out, { ttl: seconds, id: 0n })
     const path = '/etcdserverpb.Lease/LeaseGrant'
+    // `checking` makes the decoder also notice if the cluster has been recovered or replaced.
     const { timelines } = this.cluster
     const read = timelines.checking(readLeaseAnswer)
-    const { id, ttl, header } = await this.cluster.ask(path, write, read, undefined, signal)
+    const defaultTimeout = undefined
+    const { id, ttl, header } = await this.cluster.ask(path, write, read, defaultTimeout, signal)
     clock.renewed(sentAt, ttl)
 
-    // The lease is lost if the cluster is recovered, because the new one may have the lease but not all of its keys.
-    // `listeners` are called when the client finds that this has happened.
+    // A recovered cluster may have the lease but not all of its keys, so the lease counts as lost after a recovery.
+    // `listeners` are called when the client notices one.
     const { listeners } = timelines.current
     const replaced = ({ message }: Error): void => lease.lose(message)
     listeners.add(replaced)
+
+    // The callback cleans up when the lease is lost or released.
     const lease = new Lease(this.cluster, id, clock, () => {
       listeners.delete(replaced)
       this.renewer.drop(id)
@@ -59,6 +65,7 @@ export class Leases {
       seconds: ttl,
       clock,
       clusterId: header.clusterId,
+      // The generation rises when the cluster recovers from reverted disks, which a renewal can then detect.
       generation: generationIn(header),
       ended: (why) => lease.lose(why),
     })
@@ -84,19 +91,19 @@ export class Lease implements AsyncDisposable {
   private readonly cluster: Cluster
   /** Tells how long the lease is still certainly valid. Each renewal extends that time. */
   private readonly clock: LeaseClock
-  private readonly over: () => void
+  private readonly onLost: () => void
   private readonly loss = new AbortController()
   private isLost = false
   private timer: NodeJS.Timeout | undefined
   /** The revocation that is in progress or has succeeded. */
-  private released: Promise<void> | undefined
+  private revocation: Promise<void> | undefined
 
-  /** `over` is called once, when renewal should stop. */
+  /** `over` is called once, when the lease is lost or released, and so should no longer be renewed. */
   constructor(cluster: Cluster, id: bigint, clock: LeaseClock, over: () => void) {
     this.cluster = cluster
     this.id = id
     this.clock = clock
-    this.over = over
+    this.onLost = over
     this.readClockOnAccess(this.loss.signal)
   }
 
@@ -113,14 +120,14 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Makes `aborted` and `throwIfAborted` read the clock. After a pause, a process handles pending I/O before its
-   * timers, and that code must see that the lease is lost even if it has only the signal.
+   * Overrides the signal's `aborted` and `throwIfAborted`, so that they check the clock first. When a paused process
+   * resumes, it handles pending I/O before its timers. Code that runs then must already see that the lease is lost.
    */
   private readClockOnAccess(signal: AbortSignal): void {
     const aborted = (): boolean => {
       this.checkClock()
-      // Return the signal's own state, not `isLost`, which is set before `abort()` is called. Deno's `abort()` reads
-      // this property, and does nothing if it is already true.
+      // Read the built-in property that this getter hides. `isLost` would not do, because it is set before `abort()` is
+      // called, and Deno's `abort()` does nothing if `aborted` is already true.
       return Reflect.get(AbortSignal.prototype, 'aborted', signal)
     }
     Object.defineProperties(signal, {
@@ -137,7 +144,10 @@ export class Lease implements AsyncDisposable {
     if (this.clock.left <= 0) this.lose('it was not renewed within its TTL')
   }
 
-  /** Sets a timer that aborts `signal` on time, even if nothing polls it. */
+  /**
+   * Sets a timer that aborts `signal` on time, even if nothing polls it. If the lease has been renewed by the time that
+   * the timer fires, it is set again.
+   */
   watchClock(): void {
     const { left } = this.clock
     if (left <= 0) this.lose('it was not renewed within its TTL')
@@ -150,7 +160,7 @@ export class Lease implements AsyncDisposable {
 
     this.isLost = true
     clearTimeout(this.timer)
-    this.over()
+    this.onLost()
     this.loss.abort(new LeaseLost(why))
   }
 
@@ -159,11 +169,12 @@ export class Lease implements AsyncDisposable {
    * it. The lease then expires after its TTL, unless a later call succeeds.
    */
   async release(): Promise<void> {
-    this.released ??= this.revoke().catch((error: unknown) => {
-      this.released = undefined
+    this.revocation ??= this.revoke().catch((error: unknown) => {
+      // Forget the failure, so that a later call tries again.
+      this.revocation = undefined
       throw error
     })
-    return this.released
+    return this.revocation
   }
 
   private async revoke(): Promise<void> {
@@ -172,7 +183,8 @@ export class Lease implements AsyncDisposable {
       await this.cluster.ask('/etcdserverpb.Lease/LeaseRevoke', (out) => writeLeaseId(out, this.id), readLeaseAnswer)
     } catch (error) {
       if (!(error instanceof Rejected)) throw error
-      // Not a failure if an earlier attempt revoked the lease, or if it may have expired anyway.
+      // The revocation has failed only if the lease still exists. An earlier attempt may have revoked it, and once its
+      // time has run out, it expires anyway.
       if (!isLeaseGone(error) && this.clock.left > 0) throw error
     }
   }
@@ -189,7 +201,7 @@ export function leaseIdOf(lease: Lease | bigint): bigint {
   throw new TypeError(`lease must be a Lease or its bigint ID, but got ${inspect(lease, { depth: 0 })}`)
 }
 
-/** How long `giveUp` waits for a lease to be revoked. This is enough for a responsive member. */
+/** How long `releaseWithShortWait` waits for a lease to be revoked. This is enough for a responsive member. */
 const revokeWaitMs = 100
 
 /** Releases the lease. If no member can revoke it, it expires after its TTL, which is not an error for the caller. */
@@ -202,7 +214,7 @@ export async function releaseOrExpire(lease: Lease): Promise<void> {
 }
 
 /** Like `releaseOrExpire`, but waits only briefly, so that an outage does not hold up the caller. */
-export async function giveUp(lease: Lease): Promise<void> {
+export async function releaseWithShortWait(lease: Lease): Promise<void> {
   const timedOut = withResolvers<void>()
   const timer = startTimeout(timedOut.resolve, revokeWaitMs)
   try {

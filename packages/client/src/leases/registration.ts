@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { putOf, rangeOf } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
 import { LeaseLost } from '../errors.ts'
-import { isOutage, pause, untilStopped } from '../cluster/retry.ts'
+import { isOutage, pause, tryOnceUnlessStopped } from '../cluster/retry.ts'
 import { guard, rangeIn, transact } from '../locks/turn.ts'
-import { giveUp } from './lease.ts'
+import { releaseWithShortWait } from './lease.ts'
 import type { Lease, Leases } from './lease.ts'
 
 /** The key to keep in the store. */
@@ -25,10 +25,13 @@ export class Registration implements AsyncDisposable {
   private readonly leases: Leases
   private readonly registered: Registered
   private readonly ended = new AbortController()
-  /** The leases that the key may be attached to, oldest first. The cluster may still have one that was lost. */
-  private readonly used: Lease[] = []
+  /**
+   * Every lease that the key may be attached to, oldest first. A lease that this client has lost, for example in an
+   * outage, may still exist in the cluster. It stays here until the key has been written with a newer one.
+   */
+  private readonly leasesToRevoke: Lease[] = []
   /** The background task that writes the key again whenever its lease is lost. */
-  private keeping: Promise<void> | undefined
+  private maintenance: Promise<void> | undefined
 
   /** @internal Use `Client.register`. */
   constructor(cluster: Cluster, leases: Leases, registered: Registered) {
@@ -46,25 +49,29 @@ export class Registration implements AsyncDisposable {
     return this.ended.signal
   }
 
-  /** @internal Writes the key for the first time. */
+  /** @internal Writes the key for the first time, and starts maintaining it. With `retry`, it waits out an outage. */
   async start(retry: boolean, stop: AbortSignal): Promise<void> {
     try {
-      const lease = await this.write(retry, stop)
+      const lease = await this.writeUntilStopped(retry, stop)
       if (lease === undefined) throw stop.reason
-      this.keeping = this.keep(lease).catch((error: unknown) => this.ended.abort(error))
+      this.maintenance = this.keep(lease).catch((error: unknown) => this.ended.abort(error))
     } catch (error) {
-      await Promise.all(this.used.map(giveUp))
+      await Promise.all(this.leasesToRevoke.map(releaseWithShortWait))
       throw error
     }
   }
 
-  /** Waits until the lease is lost and writes the key with a new one, over and over until the registration ends. */
+  /** Writes the key again each time that its lease is lost, until the registration ends. */
   private async keep(first: Lease): Promise<void> {
     const stop = this.ended.signal
     const retry = true
-    for (let lease: Lease | undefined = first; lease !== undefined; lease = await this.write(retry, stop)) {
+
+    let lease: Lease | undefined = first
+    while (lease !== undefined) {
+      // Wait until the lease is lost or the registration ends. If it has ended, `writeUntilStopped` returns undefined.
       const { signal } = lease
-      if (!signal.aborted) await untilStopped(stop, async () => once(signal, 'abort', { signal: stop }))
+      if (!signal.aborted) await tryOnceUnlessStopped(stop, async () => once(signal, 'abort', { signal: stop }))
+      lease = await this.writeUntilStopped(retry, stop)
     }
   }
 
@@ -72,10 +79,10 @@ export class Registration implements AsyncDisposable {
    * Writes the key, and returns its new lease, or undefined if `stop` is aborted first. With `retry`, it tries again
    * after an outage or the loss of that lease.
    */
-  private async write(retry: boolean, stop: AbortSignal): Promise<Lease | undefined> {
+  private async writeUntilStopped(retry: boolean, stop: AbortSignal): Promise<Lease | undefined> {
     while (!stop.aborted) {
       try {
-        return await untilStopped(stop, async () => this.writeOnce(stop))
+        return await tryOnceUnlessStopped(stop, async () => this.writeOnce(stop))
       } catch (error) {
         const isRetriable = error instanceof LeaseLost || isOutage(error)
         if (!retry || !isRetriable) throw error
@@ -88,23 +95,28 @@ export class Registration implements AsyncDisposable {
   private async writeOnce(stop: AbortSignal): Promise<Lease> {
     const { key, value, seconds } = this.registered
     const lease = await this.leases.grant(seconds, stop)
-    this.used.push(lease)
+    this.leasesToRevoke.push(lease)
 
     try {
-      // One transaction, without conditions, writes the key and reads back the revision at which it was created.
+      // One transaction puts the key, and then reads its create revision, which is older than the put if the key
+      // existed already. The empty lists are the transaction's conditions and its `else` branch.
       const put = putOf(key, value, { lease: lease.id })
-      const { responses } = await transact(this.cluster, [], [put, rangeOf(key, { keysOnly: true })], [], stop)
+      const read = rangeOf(key, { keysOnly: true })
+      const { responses } = await transact(this.cluster, [], [put, read], [], stop)
+      // `rangeIn` takes the first response of a list, so skip that of the put.
       const createRevision = rangeIn(responses.slice(1))?.kvs[0]?.createRevision ?? 0
-      // In the background, `guard` marks the lease as lost if another client deletes the key.
+
+      // In the background, `guard` marks the lease as lost if another client deletes the key with this create revision.
       void guard(this.cluster, lease, key, createRevision)
     } catch (error) {
       lease.lose('its key could not be written')
       throw error
     }
 
-    // The earlier leases are revoked only now, so that a key that has outlasted an outage is never deleted.
-    const earlier = this.used.splice(0, this.used.length - 1)
-    await Promise.all(earlier.map(giveUp))
+    // Revoking a lease deletes its keys. So the earlier leases are revoked only now that the key has moved to the new
+    // one. Otherwise a key that has outlasted an outage would disappear for a moment.
+    const earlier = this.leasesToRevoke.splice(0, this.leasesToRevoke.length - 1)
+    await Promise.all(earlier.map(releaseWithShortWait))
     return lease
   }
 
@@ -114,8 +126,8 @@ export class Registration implements AsyncDisposable {
    */
   async release(): Promise<void> {
     this.ended.abort(new LeaseLost('it was released'))
-    await this.keeping
-    await Promise.all(this.used.map(async (lease) => lease.release()))
+    await this.maintenance
+    await Promise.all(this.leasesToRevoke.map(async (lease) => lease.release()))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

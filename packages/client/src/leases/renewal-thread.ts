@@ -6,7 +6,7 @@ import { messageOf } from 'synod/internal/core'
 import { Code, withResolvers } from 'synod/internal/grpc'
 import type { ClusterOptions } from '../cluster/cluster.ts'
 import { Rejected } from '../errors.ts'
-import type { Kept } from './renewal.ts'
+import type { LeaseToRenew } from './renewal.ts'
 import type { RenewalOrder, RenewalReport } from './renewal-orders.ts'
 
 /** Returns the URL of the worker thread's program, or undefined if a bundler has left that file behind. */
@@ -32,8 +32,9 @@ export class RenewalThread {
   /** The URL of the file that the thread runs. */
   private readonly program: string
   /** The leases that are being renewed, by ID. */
-  private readonly kept = new Map<bigint, Kept>()
+  private readonly leases = new Map<bigint, LeaseToRenew>()
   private worker: Worker | undefined
+  /** Resolves when `worker` is ready. Undefined while there is no worker. */
   private started: Promise<void> | undefined
 
   constructor(options: ClusterOptions, program: string) {
@@ -43,41 +44,52 @@ export class RenewalThread {
 
   /** Resolves when the thread is ready for messages. */
   async start(): Promise<void> {
-    this.started ??= this.begin()
+    this.started ??= this.spawnWorker()
     return this.started
   }
 
-  /** Not `async`: if no thread can be created, this throws, and `start` keeps no rejected promise. */
-  private begin(): Promise<void> {
-    // A worker inherits the process's flags. With `--input-type`, Node.js refuses to run a file, but still imports one.
+  /**
+   * Creates the thread, and resolves when it is ready. This method is deliberately not `async`. If no thread can be
+   * created, it throws, so `start` does not cache a rejected promise, and the next call tries again.
+   */
+  private spawnWorker(): Promise<void> {
+    // The thread imports its program instead of running the file directly. A worker inherits the process's flags, and
+    // if those include `--input-type`, Node.js refuses to run a file.
     const worker = new Worker(`import(${JSON.stringify(this.program)})`, { eval: true, workerData: this.options })
     this.worker = worker
 
     const { promise, resolve, reject } = withResolvers<void>()
     let isReady = false
-    let reason = 'it exited'
+    // Why the thread has ended, for the error if that happens before it is ready.
+    let exitReason = 'it exited'
 
     worker.on('message', (report: RenewalReport) => {
       if (report.type === 'ended') {
-        this.end(report.id, report.why)
+        this.reportLoss(report.id, report.why)
         return
       }
 
       // The only other report is that the thread is ready.
       isReady = true
+      // From now on, the thread alone does not keep the process alive.
       worker.unref()
-      // The thread estimates this thread's clock from the reading that arrives quickest. Sending an extra one means
-      // that one delayed message does not shorten a lease.
+
+      // The worker's clock may have another origin, so it estimates this thread's clock from the readings that it is
+      // sent. It trusts the reading that arrives quickest, because a delayed one makes leases seem shorter. Each lease
+      // comes with a reading, and this extra one guards against the first of those being delayed.
       this.sendTime()
-      for (const [id, kept] of this.kept) this.sendLease(id, kept)
+
+      // After a restart, the new thread must take over the existing leases.
+      for (const [id, lease] of this.leases) this.sendLease(id, lease)
       resolve()
     })
 
     worker.on('error', (error) => {
-      reason = messageOf(error)
+      exitReason = messageOf(error)
     })
 
     worker.on('exit', () => {
+      // `close` forgets the worker before it terminates it.
       const wasClosed = this.worker !== worker
       if (wasClosed) {
         reject(new Rejected('the client is closed', Code.cancelled))
@@ -87,43 +99,44 @@ export class RenewalThread {
       this.worker = undefined
       this.started = undefined
 
-      // Restart only a thread that once became ready: any other would fail again, so its leases are left to expire. If
-      // the restart fails, the holder's own clock still aborts each lock's signal on time.
-      if (isReady && this.kept.size > 0) this.start().catch(() => undefined)
-      // This has no effect if the thread had become ready.
-      reject(new Error(`the lease renewal thread did not start: ${reason}`))
+      // Restart the thread only if it had become ready. One that failed while starting would fail again. Without a
+      // thread, the leases expire, which is safe: each lease's own timer on this thread still aborts its signal on
+      // time.
+      if (isReady && this.leases.size > 0) this.start().catch(() => undefined)
+      // If the thread had become ready, the promise is already resolved, and this has no effect.
+      reject(new Error(`the lease renewal thread did not start: ${exitReason}`))
     })
     return promise
   }
 
   /** Has the thread renew the lease until `drop` is called. */
-  keep(id: bigint, kept: Kept): void {
-    this.kept.set(id, kept)
-    this.sendLease(id, kept)
+  keep(id: bigint, lease: LeaseToRenew): void {
+    this.leases.set(id, lease)
+    this.sendLease(id, lease)
   }
 
   drop(id: bigint): void {
-    if (this.kept.delete(id)) this.order({ type: 'drop', id })
+    if (this.leases.delete(id)) this.post({ type: 'drop', id })
   }
 
   /** Tells the lease's holder that the thread has found the lease gone. */
-  private end(id: bigint, why: string): void {
-    const kept = this.kept.get(id)
-    this.kept.delete(id)
-    kept?.ended(why)
+  private reportLoss(id: bigint, why: string): void {
+    const lease = this.leases.get(id)
+    this.leases.delete(id)
+    lease?.ended(why)
   }
 
-  private sendLease(id: bigint, { seconds, clusterId, generation, clock }: Kept): void {
+  private sendLease(id: bigint, { seconds, clusterId, generation, clock }: LeaseToRenew): void {
     this.sendTime()
-    this.order({ type: 'keep', id, seconds, clusterId, generation, memory: clock.memory })
+    this.post({ type: 'keep', id, seconds, clusterId, generation, memory: clock.memory })
   }
 
   private sendTime(): void {
-    this.order({ type: 'time', now: process.hrtime.bigint() })
+    this.post({ type: 'time', now: process.hrtime.bigint() })
   }
 
   /** Sends a message to the thread. Without a thread it is dropped: a new one is sent all leases when it is ready. */
-  private order(order: RenewalOrder): void {
+  private post(order: RenewalOrder): void {
     this.worker?.postMessage(order, [])
   }
 
@@ -131,7 +144,7 @@ export class RenewalThread {
     const { worker } = this
     this.worker = undefined
     this.started = undefined
-    this.kept.clear()
+    this.leases.clear()
     void worker?.terminate()
   }
 }

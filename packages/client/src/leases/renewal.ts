@@ -7,7 +7,7 @@ import { isFromLaterGeneration, isFromOtherCluster } from '../cluster/timeline.t
 import { Rejected } from '../errors.ts'
 import type { LeaseClock } from './lease-clock.ts'
 
-/** A lease is renewed this many times per TTL, which leaves time for a failover. */
+/** A lease is renewed this many times within its TTL, which leaves time for a failover. */
 export const renewalsPerTime = 3
 /** The pause after a failed renewal. */
 const retryPauseMs = 300
@@ -22,8 +22,8 @@ export async function renewLease(
   return cluster.ask(keepAlivePath, (out) => writeLeaseId(out, id), readLeaseAnswer, timeout, signal)
 }
 
-/** A lease to renew. */
-export interface Kept {
+/** What must be known about a lease to renew it. */
+export interface LeaseToRenew {
   /** The lease's TTL. */
   readonly seconds: number
   /** Tells how long the lease is still certainly valid. Each renewal extends that time. */
@@ -46,9 +46,9 @@ export class Renewals {
   }
 
   /** Renews the lease periodically, until `drop` is called. */
-  keep(id: bigint, kept: Kept): void {
+  keep(id: bigint, lease: LeaseToRenew): void {
     this.drop(id)
-    this.renewals.set(id, new Renewal(this.cluster, id, kept))
+    this.renewals.set(id, new Renewal(this.cluster, id, lease))
   }
 
   drop(id: bigint): void {
@@ -68,11 +68,11 @@ class Renewal {
   private readonly clock: LeaseClock
   private readonly clusterId: bigint
   private readonly generation: number | undefined
-  private readonly ended: Kept['ended']
+  private readonly ended: LeaseToRenew['ended']
   private timer: NodeJS.Timeout
   private readonly stopped = new AbortController()
 
-  constructor(cluster: Cluster, id: bigint, { seconds, clock, clusterId, generation, ended }: Kept) {
+  constructor(cluster: Cluster, id: bigint, { seconds, clock, clusterId, generation, ended }: LeaseToRenew) {
     this.cluster = cluster
     this.id = id
     this.clock = clock
@@ -88,8 +88,8 @@ class Renewal {
   }
 
   /**
-   * Returns the milliseconds until the next renewal: a third of the TTL, but at most half of the time for which the
-   * lease is still valid. That is less if a slow response has used much of the TTL.
+   * Returns the milliseconds until the next renewal, which is normally a third of the TTL. If a slow response has used
+   * up much of the TTL, that could be too late, so it is at most half of the time for which the lease is still valid.
    */
   private interval(seconds: number): number {
     return Math.max(0, Math.min((seconds * 1000) / renewalsPerTime, this.clock.left / 2))
@@ -99,6 +99,7 @@ class Renewal {
     return startTimeout(() => void this.renew(), ms)
   }
 
+  /** Renews the lease once, and schedules the next renewal, unless the lease turns out to be lost. */
   private async renew(): Promise<void> {
     const { left } = this.clock
     if (left <= 0) {
@@ -112,8 +113,9 @@ class Renewal {
     let nextRenewalMs = retryPauseMs
     let hasMetOtherCluster = false
 
-    // A renewal in another cluster does not extend this lease. Throwing `unavailable` makes the call try the remaining
-    // endpoints.
+    // An endpoint may now belong to a different cluster, whose response says nothing about this lease. The decoder
+    // reports such a member as unavailable, so that the call moves on to the other endpoints. If none of those
+    // responds either, the `catch` below concludes from `hasMetOtherCluster` that the cluster has been replaced.
     const read = (input: ProtoReader): LeaseAnswer => {
       const answer = readLeaseAnswer(input)
       if (!isFromOtherCluster(answer.header, this.clusterId)) return answer
@@ -127,14 +129,14 @@ class Renewal {
       const { ttl, header } = await this.cluster.ask(keepAlivePath, write, read, left, signal)
       if (signal.aborted) return
       if (ttl <= 0) return this.end('the cluster reports that it expired or was revoked')
-      // The recovered cluster may have the lease, but not all of its keys.
+      // A cluster that was recovered from reverted disks may still have the lease, but not all of its keys.
       if (isFromLaterGeneration(header, this.generation))
         return this.end('the cluster was recovered from reverted volumes')
 
       this.clock.renewed(sentAt, ttl)
       nextRenewalMs = this.interval(ttl)
     } catch (error) {
-      // After an ordinary rejection, such as an outage, the renewal is tried again below.
+      // `Rejected` usually means an outage. The renewal is then tried again after `retryPauseMs`.
       if (!(error instanceof Rejected)) throw error
       if (signal.aborted) return
       if (hasMetOtherCluster) return this.end('the cluster was recovered or replaced: its ID has changed')

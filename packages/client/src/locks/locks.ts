@@ -2,11 +2,11 @@ import { isError } from 'synod/internal/core'
 import { startTimeout } from 'synod/internal/grpc'
 import type { Cluster } from '../cluster/cluster.ts'
 import { LeaseLost } from '../errors.ts'
-import { giveUp, releaseOrExpire } from '../leases/lease.ts'
+import { releaseWithShortWait, releaseOrExpire } from '../leases/lease.ts'
 import type { Lease, Leases } from '../leases/lease.ts'
 import { Lock } from './lock.ts'
 import type { Namespace } from '../namespace.ts'
-import { isOutage, pause, untilStopped } from '../cluster/retry.ts'
+import { isOutage, pause, tryOnceUnlessStopped } from '../cluster/retry.ts'
 import { takeFreeTurn, takeTurn } from './turn.ts'
 import type { Turn } from './turn.ts'
 
@@ -28,8 +28,11 @@ interface Held {
 }
 
 /**
- * Implements the lock and election methods of one `Client`. Each attempt to acquire a lock gets its own lease, and then
- * takes its turn in the lock's queue (see turn.ts). This class adds the retries, and releases the unused leases.
+ * Implements the lock and election methods of one `Client`. An election is a lock whose holder is the leader.
+ *
+ * The clients that want a lock form a queue of keys in the store. `takeTurn` joins that queue and waits to reach its
+ * front, while `takeFreeTurn` takes the lock only if the queue is empty. Both need a lease. This class gives each
+ * attempt a new lease, releases the leases of failed attempts, and retries.
  */
 export class Locks {
   private readonly cluster: Cluster
@@ -44,7 +47,7 @@ export class Locks {
 
   /** Waits for the lock. With `retry`, it also waits through an outage at the start, instead of failing. */
   async acquire(claim: Claim, retry: boolean): Promise<Lock> {
-    const held = await this.queue(claim, retry)
+    const held = await this.waitInQueue(claim, retry)
     if (held === undefined) throw claim.stop.reason
     return held.lock
   }
@@ -56,10 +59,16 @@ export class Locks {
     const timer = startTimeout(() => timedOut.abort(), waitMs)
 
     try {
-      // First take the lock if it is free. Only then join the queue, with retries, for the rest of `waitMs`.
+      // First take the lock if it is free. The timer does not apply to this attempt, so it works with a `waitMs` of 0.
       let held = await this.attempt(claim, takeFreeTurn)
-      if (held === undefined && waitMs > 0)
-        held = await this.queue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, true)
+
+      // Otherwise wait in the queue for the rest of `waitMs`.
+      if (held === undefined && waitMs > 0) {
+        const retry = true
+        held = await this.waitInQueue({ ...claim, stop: AbortSignal.any([stop, timedOut.signal]) }, retry)
+      }
+
+      // Running out of time is a normal result, but a cancellation by the caller is an error.
       if (held === undefined) stop.throwIfAborted()
       return held?.lock
     } finally {
@@ -68,12 +77,15 @@ export class Locks {
   }
 
   /**
-   * Runs `work` each time that this client becomes the leader, until `work` ends while it still leads, or `stop` is
-   * aborted. `retry` applies to the first campaign, as in `acquire`. Later ones are always retried.
+   * Campaigns, and runs `work` as the leader. If leadership is lost meanwhile, it campaigns again and runs `work`
+   * again. It ends when `work` finishes while this client still leads, or when `stop` is aborted.
+   *
+   * `retry` says whether the first campaign waits through an outage. Later campaigns always do.
    */
   async lead(claim: Claim, retry: boolean, work: (lock: Lock) => unknown): Promise<void> {
     const { stop } = claim
-    for (let held = await this.queue(claim, retry); held !== undefined; held = await this.queue(claim, true)) {
+    let held = await this.waitInQueue(claim, retry)
+    while (held !== undefined) {
       const { lease, lock } = held
       // Resigning only aborts the lock's signal. The key stays until the work has ended, so that the next leader does
       // not overlap with it.
@@ -84,38 +96,47 @@ export class Locks {
       try {
         lock.signal.throwIfAborted()
         await work(lock)
+        // If this client is still the leader, the work is complete. Otherwise it was cut short.
         if (!lock.signal.aborted) return
       } catch (error) {
+        // Work that fails only because leadership was lost leads to the next campaign.
         if (!isCausedBy(lock.signal, error)) throw error
       } finally {
         stop.removeEventListener('abort', resign)
         await releaseOrExpire(lease)
       }
+
+      const alwaysRetry = true
+      held = await this.waitInQueue(claim, alwaysRetry)
     }
   }
 
   /**
-   * Waits in the queue, and joins it again whenever the lease expires. Returns undefined if `stop` is aborted first.
-   * Without `retry`, rejects if the first attempt cannot reach the queue.
+   * Waits in the lock's queue. An expired lease costs the client its place, so it then joins again with a new lease.
+   * Returns undefined if `stop` is aborted first.
+   *
+   * Without `retry`, a failure to join the queue is thrown, so that a wrong address is noticed. Once the client has
+   * been in the queue, outages and lost leases are retried in any case.
    */
-  private async queue(claim: Claim, retry: boolean): Promise<Held | undefined> {
-    let retries = retry
-    const take: typeof takeTurn = async (cluster, lease, options) => {
+  private async waitInQueue(claim: Claim, retry: boolean): Promise<Held | undefined> {
+    let mayRetry = retry
+    // This is `takeTurn`, except that it notes when the client loses its place in the queue. That proves that the
+    // cluster can be reached. A lease that expires before it gets here proves only that its TTL is too short.
+    const tryForLock: typeof takeTurn = async (cluster, lease, options) => {
       try {
         return await takeTurn(cluster, lease, options)
       } catch (error) {
-        // An attempt that lost its lease had reached the cluster, so later failures are retried too.
-        if (error instanceof LeaseLost) retries = true
+        if (error instanceof LeaseLost) mayRetry = true
         throw error
       }
     }
 
     while (!claim.stop.aborted) {
       try {
-        return await this.attempt(claim, take)
+        return await this.attempt(claim, tryForLock)
       } catch (error) {
         const isRetriable = error instanceof LeaseLost || isOutage(error)
-        if (!retries || this.leases.isClosed || !isRetriable) throw error
+        if (!mayRetry || this.leases.isClosed || !isRetriable) throw error
         if (isOutage(error)) await pause(claim.stop)
       }
     }
@@ -124,21 +145,22 @@ export class Locks {
 
   /**
    * Makes one attempt with a new lease, which is released unless it gets the lock. Returns undefined if `stop` is
-   * aborted, or if `take` did not get the lock.
+   * aborted, or if `tryForLock` did not get the lock.
    */
-  private async attempt({ name, value, seconds, stop }: Claim, take: typeof takeTurn): Promise<Held | undefined> {
+  private async attempt({ name, value, seconds, stop }: Claim, tryForLock: typeof takeTurn): Promise<Held | undefined> {
     if (stop.aborted) return undefined
 
-    const lease = await untilStopped(stop, async () => this.leases.grant(seconds, stop))
+    const lease = await tryOnceUnlessStopped(stop, async () => this.leases.grant(seconds, stop))
     if (lease === undefined) return undefined
 
     let turn: Turn | undefined
     try {
-      // If the lease has already expired when it arrives, its TTL is too short for this cluster.
+      // The lease may have expired before the grant's response arrived, if its TTL is too short for this cluster.
       lease.signal.throwIfAborted()
-      turn = await take(this.cluster, lease, { name, value, patience: this.cluster.options.timeout, stop })
+      // `patience` is how long the wait may spend on failing over to another member.
+      turn = await tryForLock(this.cluster, lease, { name, value, patience: this.cluster.options.timeout, stop })
     } finally {
-      if (turn === undefined) await giveUp(lease)
+      if (turn === undefined) await releaseWithShortWait(lease)
     }
     if (turn === undefined) return undefined
 
@@ -147,7 +169,7 @@ export class Locks {
   }
 }
 
-/** Whether the error is how a call reports that `signal` was aborted. */
+/** Whether `signal` is aborted, and the error is a consequence of that, in any of the forms in which APIs report it. */
 function isCausedBy(signal: AbortSignal, error: unknown): boolean {
   if (!signal.aborted || !isError(error)) return false
   return error === signal.reason || error.cause === signal.reason || error.name === 'AbortError'

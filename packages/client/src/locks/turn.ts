@@ -26,22 +26,32 @@ import { isLeaseGone, LeaseLost, Rejected } from '../errors.ts'
 import { followRead } from '../watches/follow.ts'
 import { bytesOf, keyRangeOf } from '../keys.ts'
 import type { Lease } from '../leases/lease.ts'
-import { untilAnswered, untilStopped } from '../cluster/retry.ts'
+import { retryThroughOutage, tryOnceUnlessStopped } from '../cluster/retry.ts'
 
 // Locks and elections use the same scheme as etcd's clients, so they exclude each other. Each client writes the key
 // NAME/LEASE, made of the lock's name and its own lease ID. These keys form a queue, ordered by the revision at which
 // they were created. A client holds the lock (has its "turn") once no older key with that prefix is left.
+//
+// All requests here are safe to repeat, so they use `cluster.ask`, which may send them to several members. The helpers
+// `tryOnceUnlessStopped` and `retryThroughOutage` return undefined once the signal `stop` is aborted.
+
+/** Lets `cluster.ask` apply the client's own time limit. */
+const defaultTimeout = undefined
 
 /** This client's hold on a lock or election. */
 export interface Turn {
   readonly key: Uint8Array
-  /** The fencing token. It increases with each holder, so a resource can reject a former one. */
+  /**
+   * The fencing token: a revision at which this client held the lock. It increases with each holder, so a resource can
+   * reject a former one.
+   */
   readonly revision: number
 }
 
 export interface TurnOptions {
-  /** The name of the lock or election, and the value to store in this client's key. */
+  /** The name of the lock or election. */
   readonly name: string
+  /** The value to store in this client's key. */
   readonly value: Uint8Array
   /** How long failover to another member may take, in milliseconds. */
   readonly patience: number
@@ -58,12 +68,16 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
 
+  // Join the queue.
   const isNew = isCreatedAt(key, 0)
-  const created = await untilStopped(stop, async () => createKey(cluster, isNew, { key, value, lease: lease.id }, stop))
+  const createRevision = await tryOnceUnlessStopped(stop, async () =>
+    createKey(cluster, isNew, { key, value, lease: lease.id }, stop),
+  )
 
-  // Wait until the key directly ahead is deleted, and then look again: its client may have left without the lock.
-  while (created !== undefined && !stop.aborted) {
-    const place = await untilAnswered(stop, async () => findPredecessor(cluster, name, key, created, stop))
+  // Wait until the key directly ahead is deleted, and then look again. The deletion does not mean that it is our turn:
+  // that key's client may have given up waiting, while others are still ahead.
+  while (createRevision !== undefined && !stop.aborted) {
+    const place = await retryThroughOutage(stop, async () => findPredecessor(cluster, name, key, createRevision, stop))
     if (place === undefined) break
 
     // `before` is the key directly ahead in the queue. If there is none, this client holds the lock.
@@ -71,37 +85,38 @@ export async function takeTurn(cluster: Cluster, lease: Lease, options: TurnOpti
     if (before === undefined) {
       // The lease may have expired while the response was in flight.
       lease.signal.throwIfAborted()
-      void guard(cluster, lease, key, created)
+      void guard(cluster, lease, key, createRevision)
       return { key, revision }
     }
 
-    await untilAnswered(stop, async () => waitForDeletion(cluster, before, revision + 1, failoverTimeout, stop))
+    await retryThroughOutage(stop, async () => waitForDeletion(cluster, before, revision + 1, failoverTimeout, stop))
   }
 
+  // The wait was stopped. A lost lease is an error, while a cancellation by the caller is not.
   lease.signal.throwIfAborted()
   return undefined
 }
 
 /**
- * Like `takeTurn`, but returns undefined if another client holds the lock. It never joins the queue, where its key
- * would make other attempts fail after the holder has left.
+ * Like `takeTurn`, but does not wait: it returns undefined if another client holds the lock. It does not join the queue
+ * even briefly. If the holder left at that moment, our key would make the free lock look taken to other clients.
  */
 export async function takeFreeTurn(cluster: Cluster, lease: Lease, options: TurnOptions): Promise<Turn | undefined> {
   const { name, value } = options
   const key = keyOf(name, lease)
   const stop = AbortSignal.any([options.stop, lease.signal])
 
-  // The comparison covers the whole prefix, so it holds only if the queue is empty.
+  // Widen the condition "this key does not exist" to all keys with the lock's prefix: "the queue is empty".
   const isFree = { ...isCreatedAt(key, 0), ...keyRangeOf({ prefix: `${name}/` }) }
-  const created = await untilStopped(stop, async () =>
+  const createRevision = await tryOnceUnlessStopped(stop, async () =>
     createKey(cluster, isFree, { key, value, lease: lease.id }, stop),
   )
   lease.signal.throwIfAborted()
   // Undefined means that the attempt was canceled, and 0 that the queue was not empty, so no key was written.
-  if (created === undefined || created === 0) return undefined
+  if (createRevision === undefined || createRevision === 0) return undefined
 
-  void guard(cluster, lease, key, created)
-  return { key, revision: created }
+  void guard(cluster, lease, key, createRevision)
+  return { key, revision: createRevision }
 }
 
 function keyOf(name: string, lease: Lease): Uint8Array {
@@ -109,31 +124,37 @@ function keyOf(name: string, lease: Lease): Uint8Array {
 }
 
 /**
- * Runs in the background for as long as the lease lives, and marks it as lost if another client deletes the key.
- * Renewals alone would never notice. `created` is the key's create revision.
+ * Runs in the background for as long as the lease lives, and marks the lease as lost if another client deletes the key.
+ * Renewals would never notice that, because the lease itself still exists. `createRevision` tells our key from a later
+ * one with the same name.
  */
-export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, created: number): Promise<void> {
+export async function guard(cluster: Cluster, lease: Lease, key: Uint8Array, createRevision: number): Promise<void> {
   const stop = lease.signal
   while (!stop.aborted) {
     try {
       await sleep(guardDelayMs, undefined, { signal: stop })
-      // The read's result is not used. Without it, etcd would treat the transaction as serializable, and a lagging
-      // member that does not have the key yet could answer.
+      // Check that the key still exists, and then watch for its deletion from that revision on.
+      //
+      // The transaction contains a read only to make it linearizable. etcd treats one without operations as
+      // serializable, so a lagging member that does not have the key yet could answer.
       const read = rangeOf(key, { countOnly: true })
-      const { succeeded, header } = await transact(cluster, [isCreatedAt(key, created)], [read], [], stop)
+      const { succeeded, header } = await transact(cluster, [isCreatedAt(key, createRevision)], [read], [], stop)
       const isGone =
         !succeeded || (await waitForDeletion(cluster, key, header.revision + 1, cluster.options.timeout, stop))
       if (isGone) lease.lose('its key was deleted')
     } catch (error) {
-      // `Rejected` is retried. While no member responds, the holder is safe because its lease expires locally.
+      // The loop also gets here when `stop` interrupts the sleep. The lease is then lost already, and `lose` does
+      // nothing. `Rejected`, as in an outage, is retried. That is safe: if the outage lasts, the lease's own clock runs
+      // out.
       if (!(error instanceof Rejected)) lease.lose(`its key cannot be read: ${String(error)}`)
     }
   }
 }
 
 /**
- * Writes the key if the condition holds. Returns its create revision, or 0 if it does not exist. This is idempotent,
- * because no other client has this lease.
+ * Writes the key if the condition holds, and otherwise reads it. Returns its create revision, or 0 if it does not
+ * exist. The key contains our lease ID, so if it exists already, an earlier attempt of this same request has written
+ * it.
  */
 async function createKey(
   cluster: Cluster,
@@ -155,7 +176,8 @@ async function findPredecessor(
   createRevision: number,
   stop: AbortSignal,
 ): Promise<{ readonly revision: number; readonly before: Uint8Array | undefined }> {
-  const older = { ...firstOf(name, sortOrders.descend), maxCreateRevision: createRevision - 1 }
+  // Read the newest of the keys that are older than ours, on the condition that ours is still in the queue.
+  const older = { ...endOfQueue(name, sortOrders.descend), maxCreateRevision: createRevision - 1 }
   const answer = await transact(cluster, [isCreatedAt(key, createRevision)], [older], [], stop)
   if (!answer.succeeded) throw new LeaseLost('its key is gone')
   return { revision: answer.header.revision, before: rangeIn(answer.responses)?.kvs[0]?.key }
@@ -174,6 +196,7 @@ async function waitForDeletion(
 ): Promise<boolean> {
   const followed = { key, rangeEnd: noBytes, startRevision, prevKv: false }
   const options = { timeline: cluster.timelines.current, failoverTimeout, signal: stop }
+  // `followRead` is a watch that ends, instead of resuming, after a compaction or a lost connection.
   for await (const { events } of followRead(cluster, followed, options))
     if (events.some(({ isDeletion }) => isDeletion)) return true
   return false
@@ -181,9 +204,11 @@ async function waitForDeletion(
 
 /** Reads the key and value of the current holder, if there is one. */
 async function holderOf(cluster: Cluster, name: string, signal: AbortSignal): Promise<RangeResponse> {
-  const oldest = firstOf(name, sortOrders.ascend)
+  const oldest = endOfQueue(name, sortOrders.ascend)
   const write = (out: ProtoWriter): void => writeRange(out, oldest)
-  return cluster.ask('/etcdserverpb.KV/Range', write, cluster.timelines.checking(readRangeResponse), undefined, signal)
+  // `checking` makes the decoder also notice if the cluster has been recovered or replaced.
+  const read = cluster.timelines.checking(readRangeResponse)
+  return cluster.ask('/etcdserverpb.KV/Range', write, read, defaultTimeout, signal)
 }
 
 /** The holder of a lock, or the leader of an election. */
@@ -205,28 +230,29 @@ export async function* holders(
     if (holder !== undefined) yield holder
 }
 
-/** Like `holders`, but yields undefined when there is no holder. With infinite `failoverTimeout`, it outlasts any outage. */
+/**
+ * Like `holders`, but yields undefined when there is no holder. With infinite `failoverTimeout`, it outlasts any
+ * outage.
+ */
 export async function* holdersAndVacancies(
   cluster: Cluster,
   name: string,
   failoverTimeout: number,
   signal: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<Holder | undefined, void, void> {
-  // `untilAnswered` retries through an outage, and `untilStopped` asks once. Both return undefined after an abort.
-  const ask = failoverTimeout === Infinity ? untilAnswered : untilStopped
-  // Identifies the holder that was yielded last. It is empty for a vacancy.
+  // Without a limit on failover, the read below outlasts an outage too.
+  const ask = failoverTimeout === Infinity ? retryThroughOutage : tryOnceUnlessStopped
+  // The fingerprint of what was yielded last, so that a change further back in the queue yields nothing.
   let reported: string | undefined
   while (!signal.aborted) {
+    // If the cluster is recovered after this point, this timeline ends, and so does the watch below.
     const timeline = cluster.timelines.current
     const found = await ask(signal, async () => holderOf(cluster, name, signal))
     if (found === undefined) return
 
     const { header, kvs } = found
     const [holder] = kvs
-    // The key and value are compared too, because after a cluster is recovered another holder may have the same
-    // revision.
-    const current =
-      holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
+    const current = fingerprintOf(holder)
     if (current !== reported) yield holder && { key: holder.key, value: holder.value, revision: holder.modRevision }
     reported = current
 
@@ -237,8 +263,16 @@ export async function* holdersAndVacancies(
   }
 }
 
-/** A request for the oldest or newest key in a lock's queue. */
-function firstOf(name: string, sortOrder: number): RangeRequest {
+/**
+ * A string that changes when the holder or its value does, and is empty if there is no holder. The revision alone would
+ * not do, because after a cluster has been recovered, another holder may have the same revision.
+ */
+function fingerprintOf(holder: RangeResponse['kvs'][number] | undefined): string {
+  return holder === undefined ? '' : `${holder.modRevision} ${holder.key.join(',')} ${holder.value.join(',')}`
+}
+
+/** A request for one key of a lock's queue: the oldest with the ascending order, and the newest with the descending. */
+function endOfQueue(name: string, sortOrder: number): RangeRequest {
   const { key, rangeEnd } = keyRangeOf({ prefix: `${name}/` })
   return rangeOf(key, { rangeEnd, sortOrder, sortTarget: sortTargets.createRevision, limit: 1 })
 }
@@ -263,7 +297,7 @@ export async function transact(
   const request: TxnRequest = { type: 'txn', compare, success, failure }
   const read = cluster.timelines.checking(readTxnResponse)
   try {
-    return await cluster.ask('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), read, undefined, stop)
+    return await cluster.ask('/etcdserverpb.KV/Txn', (out) => writeTxn(out, request), read, defaultTimeout, stop)
   } catch (error) {
     if (error instanceof Rejected && isLeaseGone(error)) throw new LeaseLost('it expired or was revoked')
     throw error

@@ -2,13 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Code, GrpcError } from 'synod/internal/grpc'
 import type { WatchedEvent, WatchResponse, ResponseHeader } from 'synod/internal/wire'
 import type { Cluster } from '../cluster/cluster.ts'
-import { Compacted, Rejected, mayGoOn } from '../errors.ts'
-import { wantsLogin } from '../cluster/login.ts'
+import { Compacted, Rejected, mayTryAnotherMember } from '../errors.ts'
+import { isTokenRefusal } from '../cluster/login.ts'
 import { isOutage } from '../cluster/retry.ts'
 import { isFromOtherCluster } from '../cluster/timeline.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import { WatchPosition } from './watch-position.ts'
 import type { Followed, Watcher, WatchStream } from './watch-stream.ts'
+
+// A watch that a program sees (`follow`) consists of a series of watches at single members (`MemberWatch`). When one of
+// those ends, `changesOf` creates the next, from the first revision that has not been reported.
 
 /** The events of complete revisions, in order. If there are none, nothing has changed up to `revision`. */
 export interface Changes {
@@ -25,8 +28,8 @@ const overheadBytes = 256
 
 /**
  * Yields every change to a range until `signal` is aborted. If the member fails, the watch resumes on another one
- * without a gap. Failover may take up to `failoverTimeout` milliseconds. If that is infinite, the watch also waits for its
- * first member. Throws `Compacted` if the changes are gone, whether through a compaction or because the cluster was
+ * without a gap. Failover may take up to `failoverTimeout` milliseconds. If that is infinite, the watch also waits for
+ * its first member. Throws `Compacted` if the changes are gone, whether through a compaction or because the cluster was
  * recovered or replaced.
  */
 export function follow(
@@ -39,9 +42,12 @@ export function follow(
 }
 
 /**
- * Like `follow`, for a caller that has read the keys and can read them again. `timeline` is the one that was current
- * before that read. The iteration ends when another read is needed: if the changes are gone, and after a lost
- * connection, because only the keys themselves show for certain that the cluster still has the same history.
+ * Like `follow`, for a caller that has read the keys and is able to read them again, such as a mirror or a lock.
+ * `timeline` is the one that was current before that read.
+ *
+ * Where `follow` would throw `Compacted` or resume after a lost connection, this iteration simply ends, and the caller
+ * reads again. That is safer than resuming: the cluster may have been recovered during the outage, and only a read of
+ * the keys shows that for certain.
  */
 export async function* followRead(
   cluster: Cluster,
@@ -56,7 +62,10 @@ export async function* followRead(
 }
 
 interface FollowOptions {
-  /** The timeline (one unbroken history of the cluster's revisions) that the start revision belongs to. */
+  /**
+   * The history of revisions that the start revision belongs to. It ends if the cluster is recovered or replaced, after
+   * which the same revision numbers stand for other changes.
+   */
   readonly timeline: Timeline
   readonly failoverTimeout: number
   readonly signal: AbortSignal | undefined
@@ -70,22 +79,26 @@ async function* changesOf(
   followed: Followed,
   { timeline, failoverTimeout, signal, resumes }: FollowOptions,
 ): AsyncGenerator<Changes, void, void> {
+  // Tracks the next revision to report, across all members.
   const position = new WatchPosition(cluster, followed, timeline)
-  // Whether a watch has ended for another reason than a slow consumer, such as a lost connection.
+  // Whether any member's watch has been interrupted, for example by a lost connection. Ending one because the consumer
+  // is slow does not count.
   let wasLost = false
   const isStopped = (): boolean => signal?.aborted === true
   // Once the caller has stopped the iteration, a failure to reach a member no longer matters.
-  const unlessStopped = (error: unknown): undefined => {
+  const ignoreIfStopped = (error: unknown): undefined => {
     if (!isStopped()) throw error
   }
 
+  // Without a limit on failover, wait for the first member too. Otherwise an outage at the start is an error.
   const firstPauseMs = 0
-  const first =
+  const firstStream =
     failoverTimeout === Infinity
       ? nextStream(cluster, firstPauseMs, failoverTimeout, signal)
       : cluster.watchStream(signal)
-  let stream = await first.catch(unlessStopped)
+  let stream = await firstStream.catch(ignoreIfStopped)
 
+  // Each iteration uses one member. `isResumed` is false only for the first. There is no stream after an abort.
   for (let isResumed = false; stream !== undefined; isResumed = true) {
     const watch = new MemberWatch(stream, { ...followed, startRevision: position.nextRevision })
     const { stop } = watch
@@ -96,9 +109,11 @@ async function* changesOf(
       // Use this member only if it has accepted the watch, and still has the history that the watch has seen.
       const header = await watch.created()
       const continues =
-        header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(unlessStopped))
+        header !== undefined && (await position.continuesAt(header, isResumed, signal).catch(ignoreIfStopped))
       if (continues === true) {
+        // After an interruption, the cluster is now available again. `followRead` ends here, so its caller reads anew.
         if (wasLost && !resumes) return
+
         watch.joinTimeline(position.timeline)
         for (let changes = await watch.next(); changes !== undefined; changes = await watch.next()) {
           position.remember(changes.events)
@@ -111,11 +126,14 @@ async function* changesOf(
       watch.stop()
     }
 
+    // This member's watch has ended. Throw if the cluster was replaced meanwhile, and otherwise find the next member.
     if (isStopped()) return
     position.checkTimeline()
+
+    // A watch that was only suspended for a slow consumer has lost nothing, and can continue without a pause.
     wasLost ||= !watch.isSuspended
     const pause = watch.isSuspended ? 0 : pauseMs
-    stream = await nextStream(cluster, pause, failoverTimeout, signal).catch(unlessStopped)
+    stream = await nextStream(cluster, pause, failoverTimeout, signal).catch(ignoreIfStopped)
   }
 }
 
@@ -141,8 +159,11 @@ async function nextStream(
 }
 
 /**
- * The watch at one member. Pausing the shared stream would stall the other watches, so a watch whose consumer falls
- * behind is canceled instead, and created again once the consumer has caught up.
+ * The watch at one member. It is a queue between the stream, which calls `take` with each response, and the consumer,
+ * which calls `next`.
+ *
+ * The stream is shared with other watches, so it cannot be paused when this consumer falls behind. Instead, this watch
+ * is "suspended": it ends, the consumer works through the queue, and a new watch continues from `nextRevision`.
  */
 class MemberWatch implements Watcher {
   readonly followed: Followed
@@ -154,13 +175,15 @@ class MemberWatch implements Watcher {
   /** The header of the latest response. */
   private header: ResponseHeader | undefined
   private timeline: Timeline | undefined
-  /** The events of a fragmented response that is still incomplete. */
-  private parts: WatchedEvent[] = []
-  private partsBytes = 0
+  /** A member splits a large response into fragments. These are the events so far of one that is incomplete. */
+  private partialEvents: WatchedEvent[] = []
+  /** The memory that `partialEvents` takes. */
+  private partialBytes = 0
   /** The changes that the consumer has not taken yet. */
   private readonly waiting: { readonly changes: Changes; readonly bytes: number }[] = []
   private waitingBytes = 0
   private isOver = false
+  /** The error that the consumer gets after the queued changes. Undefined if another watch may continue instead. */
   private failure: Error | undefined
   /** Resumes the consumer if it is waiting in `created` or `next`. */
   private wake: () => void = () => undefined
@@ -174,7 +197,7 @@ class MemberWatch implements Watcher {
 
   /** Waits for the member to accept the watch. Returns undefined if another member should be tried. */
   async created(): Promise<ResponseHeader | undefined> {
-    while (this.header === undefined && !this.isOver) await this.waitForEvent()
+    while (this.header === undefined && !this.isOver) await this.waitForWake()
     if (this.header === undefined && this.failure !== undefined) throw this.failure
     return this.header
   }
@@ -191,7 +214,7 @@ class MemberWatch implements Watcher {
     if (this.header !== undefined) timeline.record(this.header)
   }
 
-  private waitForEvent(): Promise<void> {
+  private waitForWake(): Promise<void> {
     return new Promise((resolve) => {
       this.wake = resolve
     })
@@ -199,7 +222,7 @@ class MemberWatch implements Watcher {
 
   /** Returns undefined when this watch has ended, and another one should continue. */
   async next(): Promise<Changes | undefined> {
-    while (this.waiting.length === 0 && !this.isOver) await this.waitForEvent()
+    while (this.waiting.length === 0 && !this.isOver) await this.waitForWake()
     const oldest = this.waiting.shift()
     if (oldest === undefined && this.failure !== undefined) throw this.failure
     this.waitingBytes -= oldest?.bytes ?? 0
@@ -216,8 +239,9 @@ class MemberWatch implements Watcher {
   /** Called by the stream with each response for this watch. */
   take(response: WatchResponse, encodedBytes: number): void {
     const { header, canceled, compactRevision, cancelReason } = response
-    // A proxy may keep the stream open while the cluster behind it is replaced.
+    // A proxy may keep the stream open while the cluster behind it is replaced. The next watch then detects that.
     if (isFromOtherCluster(header, this.header?.clusterId ?? 0n)) this.end(undefined)
+    // The member sets `compactRevision` only if the wanted revision has been compacted.
     else if (compactRevision > 0) this.end(new Compacted(this.nextRevision, compactRevision))
     else if (canceled) this.handleRefusal(reasonIn(cancelReason), Code.cancelled)
     else this.accept(response, encodedBytes)
@@ -235,27 +259,34 @@ class MemberWatch implements Watcher {
       this.wake()
       return
     }
+
+    // The consumer has fallen behind. Drop this response, which the next watch will receive again.
     if (this.waitingBytes >= waitingBytesMax) {
       this.isSuspended = true
       this.end(undefined)
       return
     }
 
-    for (const event of events) this.parts.push(event)
-    this.partsBytes += encodedBytes + overheadBytes * (events.length + 1)
-    // Hold fragments back: the rest of the revision is lost if the member fails.
+    for (const event of events) this.partialEvents.push(event)
+    this.partialBytes += encodedBytes + overheadBytes * (events.length + 1)
+    // Hold the events back until the last fragment, so that the consumer never sees only part of a revision.
     if (response.fragment) return
 
-    const changes = { events: this.parts, revision: this.parts.at(-1)?.kv.modRevision ?? header.revision }
-    this.waiting.push({ changes, bytes: this.partsBytes })
-    this.waitingBytes += this.partsBytes
-    this.parts = []
-    this.partsBytes = 0
+    // A response without events is a progress notification, whose header says how far nothing has changed.
+    const changes = {
+      events: this.partialEvents,
+      revision: this.partialEvents.at(-1)?.kv.modRevision ?? header.revision,
+    }
+    this.waiting.push({ changes, bytes: this.partialBytes })
+    this.waitingBytes += this.partialBytes
+    this.partialEvents = []
+    this.partialBytes = 0
 
     this.nextRevision = Math.max(this.nextRevision, changes.revision + 1)
     this.wake()
   }
 
+  /** Called by the stream when it ends. A failure of the member or the connection lets the watch resume elsewhere. */
   streamEnded(error: Error | undefined): void {
     if (!(error instanceof GrpcError)) this.end(error)
     else if (mayResumeElsewhere(error)) this.end(undefined)
@@ -264,7 +295,7 @@ class MemberWatch implements Watcher {
 
   /** Fails the watch, unless a new login lets it resume. */
   private handleRefusal(reason: string, code: number): void {
-    const continues = wantsLogin(reason) && this.stream.renewLogin()
+    const continues = isTokenRefusal(reason) && this.stream.renewLogin()
     this.end(continues ? undefined : new Rejected(reason, code))
   }
 
@@ -283,6 +314,7 @@ function reasonIn(cancelReason: string): string {
   return cancelReason.replace(/^rpc error: code = \w+ desc = /, '') || 'the watch was canceled'
 }
 
+/** The codes with which a stream ends when its member or connection fails. */
 const resumableCodes: ReadonlySet<number> = new Set([
   Code.cancelled,
   Code.unknown,
@@ -293,5 +325,5 @@ const resumableCodes: ReadonlySet<number> = new Set([
 
 /** Whether the watch may be able to resume on another member. */
 function mayResumeElsewhere(error: GrpcError): boolean {
-  return resumableCodes.has(error.code) || mayGoOn(error)
+  return resumableCodes.has(error.code) || mayTryAnotherMember(error)
 }

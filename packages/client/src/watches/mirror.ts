@@ -4,14 +4,14 @@ import type { Entry } from '../entry.ts'
 import { isCompactedRead, isFutureRead, Rejected } from '../errors.ts'
 import { bytesOf } from '../keys.ts'
 import type { Bytes } from '../keys.ts'
-import { isTemporary, pause, untilStopped } from '../cluster/retry.ts'
+import { isTemporary, pause, tryOnceUnlessStopped } from '../cluster/retry.ts'
 import type { Timeline } from '../cluster/timeline.ts'
 import type { Found, Written } from '../transaction.ts'
 import type { Change, Changes } from './changes.ts'
 
 /**
- * How long a mirror keeps its entries after a recovery. Other clients need this time to write their registrations
- * again, which the mirror would otherwise report as deleted.
+ * After the cluster has been recovered, a mirror waits this long before it reads the range again. Other clients need
+ * the time to write their registered keys again. The mirror would otherwise report those keys as deleted.
  */
 const recoveryGraceMs = 1500
 
@@ -23,11 +23,13 @@ export interface MirrorSource {
   timeline(): Timeline
   /** Reads the range in pages, at this revision. Revision 0 is the current one. */
   pages(revision: number, signal: AbortSignal): AsyncIterable<Found & Written>
-  /** Waits through outages, and ends when the keys must be read again. */
+  /**
+   * Yields the changes from the revision `from` on. It waits through outages, and ends if the keys must be read again.
+   */
   watch(from: number, timeline: Timeline, signal: AbortSignal): AsyncIterable<Changes>
 }
 
-/** The entries at one revision, by `idOf` their key. */
+/** The entries of the range at one revision. The map's keys come from `mapKeyOf`. */
 interface Copy {
   readonly entries: Map<string, Entry>
   revision: number
@@ -76,7 +78,7 @@ export class Mirror implements AsyncDisposable {
   /** Returns the entry with this full key, or undefined if the mirrored range does not contain it. */
   get(key: Bytes): Entry | undefined {
     this.signal.throwIfAborted()
-    return this.copy.entries.get(idOf(bytesOf(key)))
+    return this.copy.entries.get(mapKeyOf(bytesOf(key)))
   }
 
   /** Returns all entries, sorted by key. Later changes do not modify the array. */
@@ -101,17 +103,18 @@ export class Mirror implements AsyncDisposable {
     if (copy === undefined) throw stop.reason
 
     this.copy = copy
-    this.follow(copy.timeline).catch((error: unknown) => this.ended.abort(error))
+    this.keepUpToDate(copy.timeline).catch((error: unknown) => this.ended.abort(error))
   }
 
   /**
    * Applies the changes from a watch, and reads the range again whenever that watch ends, until the mirror is closed.
    */
-  private async follow(first: Timeline): Promise<void> {
+  private async keepUpToDate(first: Timeline): Promise<void> {
     const { signal } = this
     let timeline: Timeline | undefined = first
     while (timeline !== undefined) {
-      // Progress notifications advance this revision, but not the mirror's.
+      // The latest revision at which the copy is known to be correct. The watch also sends batches without changes,
+      // which advance this variable, but not the revision that the mirror shows.
       let { revision } = this
       for await (const batch of this.source.watch(revision + 1, timeline, signal)) {
         revision = Math.max(revision, batch.revision)
@@ -125,15 +128,19 @@ export class Mirror implements AsyncDisposable {
   }
 
   /**
-   * Reads the range again. Stays at `revision` if the cluster has the same entries there, so that `onChange` misses no
-   * change. Otherwise moves to the current revision. Returns the timeline of the new copy, or undefined if the mirror
+   * Reads the range again after the watch has ended, and returns the timeline to watch next, or undefined if the mirror
    * is closed first.
+   *
+   * It reads at the old `revision`, to verify the copy. If the entries match, the next watch continues from there, and
+   * `onChange` misses no change. If that revision is gone, or is given as 0, it reads at the current revision instead,
+   * and `onChange` gets the net difference as one batch.
    */
   private async reload(revision: number): Promise<Timeline | undefined> {
     const copy = await this.load(revision, true, this.signal)
     if (copy === undefined) return undefined
 
     const batch = difference(this.copy, copy)
+    // Different entries at the same revision mean that the cluster's history was replaced. Start over from the present.
     if (copy.revision === revision && batch.changes.length > 0) return this.reload(0)
     this.apply(batch)
     return copy.timeline
@@ -148,9 +155,10 @@ export class Mirror implements AsyncDisposable {
     while (!stop.aborted) {
       const timeline = this.source.timeline()
       try {
-        const copy = await untilStopped(stop, async () => copyOf(this.source.pages(revision, stop)))
+        const copy = await tryOnceUnlessStopped(stop, async () => copyOf(this.source.pages(revision, stop)))
         return copy && { ...copy, timeline }
       } catch (error) {
+        // The revision was compacted, or belongs to a history that the cluster no longer has.
         const isRevisionGone = isCompactedRead(error) || isFutureRead(error) || timeline.end !== undefined
         if (isRevisionGone) revision = 0
         else if (!retry || !isTemporary(error)) throw error
@@ -167,9 +175,9 @@ export class Mirror implements AsyncDisposable {
     const { entries } = this.copy
     const applied = changes.map((change): Change => {
       const { type, ...entry } = change
-      const id = idOf(entry.keyBytes)
+      const id = mapKeyOf(entry.keyBytes)
       const previous = entries.get(id)
-      if (type === 'put') entries.set(id, detached(entry))
+      if (type === 'put') entries.set(id, withOwnBytes(entry))
       else entries.delete(id)
       return previous === undefined ? change : { ...change, previous }
     })
@@ -182,19 +190,19 @@ export class Mirror implements AsyncDisposable {
 }
 
 /** A key as a string for a `Map`. Unlike UTF-8, Latin-1 gives different strings for different binary keys. */
-function idOf(key: Uint8Array): string {
+function mapKeyOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1')
 }
 
 /** Copies an entry's bytes. They are views of its whole response, which a long-lived entry must not keep in memory. */
-function detached(entry: Entry): Entry {
+function withOwnBytes(entry: Entry): Entry {
   return { ...entry, keyBytes: new Uint8Array(entry.keyBytes), valueBytes: new Uint8Array(entry.valueBytes) }
 }
 
 async function copyOf(pages: AsyncIterable<Found & Written>): Promise<Copy> {
   const copy: Copy = { entries: new Map(), revision: 0 }
   for await (const { entries, revision } of pages) {
-    for (const entry of entries) copy.entries.set(idOf(entry.keyBytes), detached(entry))
+    for (const entry of entries) copy.entries.set(mapKeyOf(entry.keyBytes), withOwnBytes(entry))
     copy.revision = revision
   }
   return copy
@@ -211,7 +219,10 @@ function isSame(before: Entry | undefined, after: Entry): boolean {
   )
 }
 
-/** The changes that turn one copy into the other. A deletion's own revision is unknown, so it gets the copy's. */
+/**
+ * The changes that turn the copy `before` into the second copy. The revision at which a key was deleted is unknown, so
+ * a deletion gets the revision of the second copy.
+ */
 function difference(before: Copy, { entries, revision }: Copy): Changes {
   const changes: Change[] = []
   const deletion = { value: '', valueBytes: noBytes, version: 0, createRevision: 0, modRevision: revision, lease: 0n }

@@ -8,14 +8,17 @@ import { ClusterReplaced, isCompactedRead, isFutureRead } from '../errors.ts'
 import type { Followed } from './watch-stream.ts'
 
 /**
- * How far a watch has come, and whether a member can continue from there. `follow`, which runs the watch, asks before
- * it uses a new member, because the cluster may have been recovered or replaced in the meantime. A timeline is one
- * unbroken history of revisions. It ends with such an event: the same revision numbers then stand for other changes.
+ * Remembers how far a watch has come, and decides whether it can continue from there at another member.
+ *
+ * It cannot if the cluster has been recovered or replaced in the meantime, because the same revision numbers then stand
+ * for other changes. The client models that with timelines: a timeline is one unbroken history of revisions, and it
+ * ends when the client notices a recovery.
  */
 export class WatchPosition {
   /** The first revision that has not been reported. 0 means from now on. */
   nextRevision: number
   timeline: Timeline
+  /** The last event that was reported. It serves as a sample with which to test the cluster's history. */
   private lastEvent: WatchedEvent | undefined
   private readonly cluster: Cluster
   /** A key that the watch's user may read, for the reads that check the cluster's revision. */
@@ -23,7 +26,7 @@ export class WatchPosition {
 
   constructor(cluster: Cluster, { key, startRevision }: Followed, timeline: Timeline) {
     this.cluster = cluster
-    // A read needs a key that is not empty, so use the lowest one instead.
+    // A watch may start at the empty key, but a read may not, so use the lowest valid key instead.
     this.key = key.length === 0 ? Uint8Array.of(0) : key
     this.nextRevision = startRevision
     this.timeline = timeline
@@ -50,19 +53,23 @@ export class WatchPosition {
   }
 
   /**
-   * Whether the watch can continue at the member that has created it with `header`. If not, the caller tries again.
-   * Throws `ClusterReplaced` if no member can continue it. `isResumed` is false when the watch is first created.
+   * Whether the watch can continue at the member whose confirmation of the watch has this `header`. False means that
+   * the caller should try again, perhaps at another member. Throws `ClusterReplaced` if no member can continue the
+   * watch. `isResumed` is false for the first member.
    */
   async continuesAt(header: ResponseHeader, isResumed: boolean, signal: AbortSignal | undefined): Promise<boolean> {
     const { timeline } = this
     // The last revision that the watch relies on. A watch may start at a revision that does not exist yet, so this is
     // at most the highest one that the client has seen.
     const reached = Math.min(this.nextRevision - 1, this.cluster.timelines.highestRevision)
-    const isInDoubt = reached > 0 && (isResumed || header.revision < reached)
+    // That history may be gone if the watch was interrupted, or if this member has not reached the revision.
+    const mayHaveLostHistory = reached > 0 && (isResumed || header.revision < reached)
 
     try {
-      if (isInDoubt || isFromOtherCluster(header, timeline.clusterId)) await this.verifyHistory(reached, signal)
+      if (mayHaveLostHistory || isFromOtherCluster(header, timeline.clusterId))
+        await this.verifyHistory(reached, signal)
     } catch (error) {
+      // The check could not be completed. A "future" revision means that the cluster was replaced between its reads.
       if (isTemporary(error) || isFutureRead(error)) return false
       throw error
     }
@@ -81,17 +88,19 @@ export class WatchPosition {
     if (header.revision < reached)
       throw new ClusterReplaced(`its revision went back from ${reached} to ${header.revision}`, header.revision)
 
-    // A cluster with the same ID may have gone back and then passed the old revision.
+    // The revision is high enough, but the cluster may have gone back and then passed it again with other writes. If
+    // so, the last event will not match. `replace` ends the timeline, which the caller's `checkTimeline` then notices.
     const { lastEvent } = this
-    if (lastEvent !== undefined && (await this.isMissing(lastEvent, signal)))
+    if (lastEvent !== undefined && (await this.isContradicted(lastEvent, signal)))
       this.cluster.timelines.replace(this.timeline, header, `its revision ${lastEvent.kv.modRevision} has changed`)
   }
 
   /** Whether the cluster's history contradicts the event. False if that revision is compacted and cannot be checked. */
-  private async isMissing({ isDeletion, kv }: WatchedEvent, signal: AbortSignal | undefined): Promise<boolean> {
+  private async isContradicted({ isDeletion, kv }: WatchedEvent, signal: AbortSignal | undefined): Promise<boolean> {
     try {
       const { kvs } = await this.read(rangeOf(kv.key, { revision: kv.modRevision }), signal)
       const [found] = kvs
+      // At the event's revision, a deleted key must be absent, and a written key must have exactly the event's value.
       if (found === undefined) return !isDeletion
       return isDeletion || found.modRevision !== kv.modRevision || Buffer.compare(found.value, kv.value) !== 0
     } catch (error) {
@@ -100,6 +109,7 @@ export class WatchPosition {
     }
   }
 
+  /** Sends a linearizable read. `checking` ends the timeline if the response's header reveals a recovery. */
   private async read(request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
     const { cluster } = this
     const read = cluster.timelines.checking(readRangeResponse)

@@ -35,21 +35,28 @@ interface WatchStreamOwner {
   renewLogin(): boolean
 }
 
-/** The first watch ID that we ask for. It is above those that servers assign, so a response shows whose ID was used. */
+/**
+ * The first watch ID that the client asks for. A server that ignores the request assigns small IDs of its own. Starting
+ * this high keeps the two from matching by chance, so a response shows whether the server has used the client's ID.
+ */
 const firstId = 2n ** 32n
 
 /**
- * One Watch call to one member, which carries any number of a client's watches and routes the responses to them. A
- * watcher passes through `unsent` and `creating` to `byId`. The stream ends with its last watch.
+ * One Watch call to one member, which carries any number of a client's watches and routes the responses to them. The
+ * stream ends with its last watch.
+ *
+ * Each watcher is in `watchers` from `add` to `remove`. Meanwhile it passes through three stages: it is in `unsent`
+ * until its create request is sent, in `creating` until the member responds, and then in `byId`.
  */
 export class WatchStream {
   private readonly owner: WatchStreamOwner
   private readonly call: ClientStream
   /** The timer that checks periodically that the member still responds. */
-  private readonly monitor: NodeJS.Timeout
-  private readonly out = new ProtoWriter()
+  private readonly healthTimer: NodeJS.Timeout
+  private readonly writer = new ProtoWriter()
   /** All current watchers, each with its ID once the member has created the watch. */
   private readonly watchers = new Map<Watcher, bigint | undefined>()
+  /** The watchers whose watch the member has created, by watch ID. */
   private readonly byId = new Map<bigint, Watcher>()
   /** Watchers whose create request has not been sent yet. */
   private readonly unsent = new Set<Watcher>()
@@ -70,7 +77,7 @@ export class WatchStream {
     )
     // A frozen member keeps its connections open and sends nothing, just like one whose keys do not change. Only a
     // health check tells them apart.
-    this.monitor = setInterval(() => void channel.ready().catch(() => this.fail(undefined)), healthCheckMs)
+    this.healthTimer = setInterval(() => void channel.ready().catch(() => this.fail(undefined)), healthCheckMs)
   }
 
   add(watcher: Watcher): void {
@@ -99,10 +106,7 @@ export class WatchStream {
     return this.owner.renewLogin()
   }
 
-  /**
-   * Sends the create requests that are waiting. A server that assigns its own IDs may also respond out of order, so it
-   * gets one request at a time.
-   */
+  /** Sends the create requests that are waiting: all at once if the stream pipelines, and otherwise one at a time. */
   private sendCreates(): void {
     for (const watcher of this.unsent) {
       if (!this.pipelines && this.creating.size > 0) return
@@ -111,17 +115,19 @@ export class WatchStream {
       const watchId = this.nextId++
       this.creating.set(watchId, watcher)
 
-      // Progress notifications say where to resume even if nothing changes. Older revisions may be compacted by then.
+      // Progress notifications tell a watch how far it has come even if its keys do not change. Without them, it would
+      // have to resume from an old revision, which may have been compacted. `fragment` allows a large response to be
+      // split.
       const request = { ...watcher.followed, progressNotify: true, filters: [], watchId, fragment: true }
-      writeWatchCreate(this.out.reset(), request)
-      this.call.send(this.out.finish())
+      writeWatchCreate(this.writer.reset(), request)
+      this.call.send(this.writer.finish())
     }
   }
 
   private cancel(id: bigint): void {
     this.byId.delete(id)
-    writeWatchCancel(this.out.reset(), id)
-    this.call.send(this.out.finish())
+    writeWatchCancel(this.writer.reset(), id)
+    this.call.send(this.writer.finish())
   }
 
   private receive(message: Uint8Array): void {
@@ -141,7 +147,10 @@ export class WatchStream {
     else this.byId.get(response.watchId)?.take(response, message.length)
   }
 
-  /** A refusal does not carry the ID that was asked for, so responses are matched to requests by their order. */
+  /**
+   * Handles the response to a create request. A refusal does not carry the ID that was asked for, so responses are
+   * matched to requests by their order.
+   */
   private handleCreated(response: WatchResponse): void {
     const [oldest] = this.creating
     if (oldest === undefined) return
@@ -150,9 +159,11 @@ export class WatchStream {
     // A response that is both `created` and `canceled` is a refusal.
     const { watchId, canceled } = response
     if (!canceled && watchId !== askedId) {
+      // The server assigns its own IDs. Such a server may also respond out of order, so stop pipelining.
       this.pipelines = false
       this.owner.idsIgnored()
-      // The response may belong to any of the requests. All watches start again on a new stream.
+      // If several requests are in flight, this response may belong to any of them. End the stream, so that all its
+      // watches start again on a new one.
       if (this.creating.size > 1) {
         this.end(undefined)
         return
@@ -165,6 +176,7 @@ export class WatchStream {
         this.watchers.set(watcher, watchId)
         this.byId.set(watchId, watcher)
       }
+      // The response has no events, so its size does not count toward the watcher's queue.
       watcher.take(response, 0)
     } else if (!canceled) {
       // The watcher was removed while its request was in flight.
@@ -182,7 +194,7 @@ export class WatchStream {
 
   private end(error: Error | undefined): void {
     this.isOver = true
-    clearInterval(this.monitor)
+    clearInterval(this.healthTimer)
     this.call.cancel()
     const watchers = [...this.watchers.keys()]
     for (const collection of [this.watchers, this.byId, this.unsent, this.creating]) collection.clear()

@@ -4,13 +4,14 @@ import { startTimeout } from 'synod/internal/runtime'
 import { hasProcessGroups, killProcessTree } from '../base/process-tree.ts'
 
 /** This many characters from the end of the command's error output are kept for the log. */
-const outputMax = 1000
+const errorOutputMax = 1000
 /** How long the error output may take to arrive after a failed command has exited. */
-const outputMs = 200
+const errorOutputWaitMs = 200
 
 /**
- * Runs `--backup-command` for a file, usually to upload it. Rejects unless the command exits with 0 in time. Processes
- * that it leaves behind may go on.
+ * Runs the shell command from `--backup-command` for a backup file, usually to upload it. Rejects unless the command
+ * exits with 0 in time. On a timeout or abort, the command is killed with its children. If it ends by itself, any
+ * background processes that it has started keep running.
  */
 export async function runBackupCommand(
   command: string,
@@ -22,15 +23,17 @@ export async function runBackupCommand(
 
   // The variable has no SYNOD_ prefix, because the `synod` command refuses unknown variables with that prefix.
   const env = { ...process.env, BACKUP_FILE: file }
-  // In its own process group, so that the shell's children can be killed with it.
+  // `detached` gives the shell its own process group, where the system has those, so its children can be killed with
+  // it.
   const detached = hasProcessGroups()
   const child = spawn(command, { shell: true, detached, env, stdio: ['ignore', 'ignore', 'pipe'] })
 
   return new Promise((resolve, reject) => {
-    let output = ''
-    // The first reason why the command failed.
+    let errorOutput = ''
+    // The first reason why the command failed. After a timeout, this says so, instead of "was killed by SIGKILL".
     let problem: string | undefined
 
+    /** Kills the command. The promise settles later, in `onEnd`, when the process has exited. */
     const kill = (why: string): void => {
       problem ??= why
       try {
@@ -44,34 +47,38 @@ export async function runBackupCommand(
     signal.addEventListener('abort', abort)
 
     /** Called when the command has ended. `failure` is undefined if it has succeeded. */
-    const settle = (failure: string | undefined): void => {
+    const onEnd = (failure: string | undefined): void => {
       clearTimeout(timer)
       signal.removeEventListener('abort', abort)
       // A background process, such as a shared SSH connection, may keep the pipe open. That must not keep the member's
       // process alive.
       if (child.stderr instanceof Socket) child.stderr.unref()
+
       problem ??= failure
       if (problem === undefined) {
         resolve()
         return
       }
 
-      // Report the failure when the error output has ended, or after `outputMs`.
+      // The end of the error output may still be in the pipe. Wait for the pipe to close, but only briefly, because a
+      // background process may hold it open.
       const fail = (): void => {
-        clearTimeout(waiting)
-        const details = output.trim() === '' ? '' : `: ${output.trim()}`
+        clearTimeout(waitTimer)
+        const details = errorOutput.trim() === '' ? '' : `: ${errorOutput.trim()}`
         reject(new Error(`--backup-command ${problem}${details}`))
       }
-      const waiting = setTimeout(fail, outputMs)
+      const waitTimer = setTimeout(fail, errorOutputWaitMs)
       child.once('close', fail)
     }
 
-    child.on('error', (error) => settle(`cannot be run: ${error.message}`))
+    child.on('error', (error) => onEnd(`cannot be run: ${error.message}`))
     child.on('exit', (code, killedBy) => {
-      if (code === null) settle(`was killed by ${killedBy}`)
-      else settle(code === 0 ? undefined : `exited with code ${code}`)
+      if (code === null) onEnd(`was killed by ${killedBy}`)
+      else onEnd(code === 0 ? undefined : `exited with code ${code}`)
     })
     // There is no pipe if the process could not be created.
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => (output = (output + text).slice(-outputMax)))
+    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+      errorOutput = (errorOutput + text).slice(-errorOutputMax)
+    })
   })
 }

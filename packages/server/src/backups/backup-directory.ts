@@ -22,13 +22,18 @@ export interface Backup {
 }
 
 /**
- * The backups of one member of one cluster. Other files are never touched, so a restored cluster keeps the backups of
- * its predecessor. A backup is written to `partial`, gets its name in the subdirectory `pending` once it is verified
- * (`stage`), and moves up when its upload has succeeded (`commit`).
+ * The backup files of one member of one cluster. A backup goes through three places:
+ *
+ *     DIRECTORY/pending/MEMBER-CLUSTER-next.part   while it is written and verified (`partial`)
+ *     DIRECTORY/pending/NAME                       after `stage`, while `--backup-command` uploads it
+ *     DIRECTORY/NAME                               after `commit`, as a successful backup
+ *
+ * Files of other members or clusters are never touched. A restored cluster has a new ID, so it leaves the backups of
+ * its predecessor alone.
  */
 export class BackupDirectory {
   readonly path: string
-  private readonly pending: string
+  private readonly pendingPath: string
   /** The beginning of the names of this member's files. */
   private readonly prefix: string
   private readonly now: () => number
@@ -38,9 +43,9 @@ export class BackupDirectory {
   constructor(path: string, member: string, cluster: string, now: () => number) {
     this.now = now
     this.path = path
-    this.pending = join(path, 'pending')
+    this.pendingPath = join(path, 'pending')
     this.prefix = `${member}-${cluster}-`
-    this.partial = join(this.pending, `${this.prefix}next.part`)
+    this.partial = join(this.pendingPath, `${this.prefix}next.part`)
   }
 
   /** The name is MEMBER-CLUSTER-20300102T030405.678Z-REVISION.db. `time` is in milliseconds since the epoch. */
@@ -48,47 +53,54 @@ export class BackupDirectory {
     return `${this.prefix}${new Date(time).toISOString().replaceAll(/[-:]/g, '')}-${revision}.db`
   }
 
-  /** The time of the newest backup. Files from the future, left by a wrong clock, must not postpone the next one. */
+  /**
+   * When the newest successful backup began. A wrong clock may have left files that are dated after `now`. Those are
+   * ignored, or they would postpone the next backup.
+   */
   async newestTime(now: number): Promise<number | undefined> {
     return (await this.list(this.path)).find(({ time }) => time <= now)?.time
   }
 
   /** The successful backups, newest first. */
-  async saved(): Promise<Backup[]> {
+  async listSuccessful(): Promise<Backup[]> {
     return this.list(this.path)
   }
 
   /** The verified files whose `--backup-command` has failed or is still running, newest first. */
-  async staged(): Promise<Backup[]> {
-    return this.list(this.pending).catch((error: NodeJS.ErrnoException) => {
+  async listPending(): Promise<Backup[]> {
+    return this.list(this.pendingPath).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return []
       throw error
     })
   }
 
   async prepare(): Promise<void> {
-    await mkdir(this.pending, { recursive: true, mode: 0o700 })
+    await mkdir(this.pendingPath, { recursive: true, mode: 0o700 })
   }
 
-  /** Gives the verified file its name, and deletes the files of earlier failed attempts. Returns its path. */
+  /** Gives the verified `partial` file its name, and deletes the files of earlier failed attempts. Returns its path. */
   async stage(name: string): Promise<string> {
-    await rename(this.partial, join(this.pending, name))
-    await syncDirectoryAsync(this.pending)
-    await this.deleteOthers(this.pending, name, 0)
-    return join(this.pending, name)
+    await rename(this.partial, join(this.pendingPath, name))
+    await syncDirectoryAsync(this.pendingPath)
+    const othersToKeep = 0
+    await this.deleteOthers(this.pendingPath, name, othersToKeep)
+    return join(this.pendingPath, name)
   }
 
-  /** Moves a staged file among the successful backups. Returns its path. */
+  /** Moves a pending file up to the successful backups. Returns its new path. */
   async commit(name: string): Promise<string> {
-    await rename(join(this.pending, name), join(this.path, name))
+    await rename(join(this.pendingPath, name), join(this.path, name))
     await syncDirectoryAsync(this.path)
     return join(this.path, name)
   }
 
   /**
-   * Protects the backups of a cluster that has lost its data and started again under the same ID. That shows when a
-   * saved backup has a higher revision than the new one's `revision`. All saved backups then move to a subdirectory
-   * that is never pruned, and its path is returned. Otherwise this returns undefined.
+   * Protects the backups of a cluster that has lost its data and started again under the same ID. New backups of the
+   * nearly empty store would otherwise displace the only copies of that data.
+   *
+   * The loss shows when an existing backup has a higher revision than the new one, whose revision is `revision`. All
+   * successful backups then move to a subdirectory that is never pruned, and its path is returned. Otherwise this
+   * returns undefined.
    */
   async setAsideIfAhead(revision: number): Promise<string | undefined> {
     const backups = await this.list(this.path)
@@ -96,7 +108,8 @@ export class BackupDirectory {
 
     const earlier = join(this.path, 'earlier')
     await mkdir(earlier, { recursive: true, mode: 0o700 })
-    // The highest revision moves last, so that the next attempt continues after a crash.
+    // Move the highest revision last. If the process crashes halfway, the next backup still finds that file, detects
+    // the loss again, and moves the rest.
     for (const { name } of backups.toSorted((a, b) => a.revision - b.revision))
       await rename(join(this.path, name), join(earlier, name))
     await syncDirectoryAsync(earlier)
@@ -108,15 +121,18 @@ export class BackupDirectory {
     await this.deleteOthers(this.path, newest, keep - 1)
   }
 
-  /** Deletes all backups except `kept` and the newest `spared` others. */
-  private async deleteOthers(directory: string, kept: string, spared: number): Promise<void> {
-    const others = (await this.list(directory)).filter(({ name }) => name !== kept)
-    for (const { name } of others.slice(spared)) await rm(join(directory, name), { force: true })
+  /**
+   * Deletes all backups in a directory, except the one named `keptName` and the newest `othersToKeep` of the others.
+   */
+  private async deleteOthers(directory: string, keptName: string, othersToKeep: number): Promise<void> {
+    const others = (await this.list(directory)).filter(({ name }) => name !== keptName)
+    for (const { name } of others.slice(othersToKeep)) await rm(join(directory, name), { force: true })
   }
 
   /**
-   * Newest first. The revision decides, because the clock may have been wrong. Among files with the same revision, those
-   * from the future count as the oldest, or they would be kept forever.
+   * Lists the backups in a directory, newest first. The highest revision counts as newest, because the clock may have
+   * been wrong. Among files with the same revision, the time decides, except that files dated in the future come last.
+   * They would otherwise stay the newest, and never be pruned.
    */
   private async list(directory: string): Promise<Backup[]> {
     const names = await readdir(directory)
@@ -131,10 +147,12 @@ export class BackupDirectory {
   /** The inverse of `nameOf`. Returns undefined for any file that is not one of this member's backups. */
   private parseName(name: string): Backup | undefined {
     const [stamp = '', rest = ''] = name.slice(this.prefix.length).split('-')
+    // Put back the separators that `nameOf` has removed: 20300102T030405.678Z becomes 2030-01-02T03:04:05.678Z.
     const time = Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, '$1-$2-$3:$4:'))
     const revision = Number.parseInt(rest, 10)
 
-    const isBackup = !Number.isNaN(time + revision) && name === this.nameOf(time, revision)
+    // The parsing is lax, so confirm it by building the name again. That also checks the prefix and the extension.
+    const isBackup = !Number.isNaN(time) && !Number.isNaN(revision) && name === this.nameOf(time, revision)
     return isBackup ? { name, time, revision } : undefined
   }
 }

@@ -12,7 +12,10 @@ const pieceBytes = 256 * 1024
  * The file is synced after this many bytes. One large sync at the end would delay the journal's syncs on the same disk.
  */
 const syncBytes = 16 * 1024 * 1024
-/** A backup that makes no progress for this long releases the store, in which compaction frees no memory meanwhile. */
+/**
+ * While a backup reads the store, compaction cannot free any memory. So a backup that makes no progress for this long,
+ * for example because its disk hangs, must let go of the store.
+ */
 const stalledMs = 60_000
 
 export interface SavedFile {
@@ -23,18 +26,18 @@ export interface SavedFile {
 }
 
 /**
- * Writes the state that `read` returns in the format of `snapshot save`, while writes continue, and syncs the file.
- * `reserve` receives the size before anything is written, and may reject.
+ * Saves a backup in the format of `snapshot save`, and syncs the file. `openDatabase` returns a fixed view of the
+ * store, so clients can keep writing meanwhile. `reserve` is told the size before anything is written, and may reject.
  */
 export async function saveBackup(
-  read: () => Promise<StoreDatabase>,
+  openDatabase: () => Promise<StoreDatabase>,
   path: string,
   reserve: (bytes: number) => Promise<void>,
   signal: AbortSignal,
 ): Promise<SavedFile> {
   const file = await open(path, 'w', 0o600)
   try {
-    const saved = await writeDatabase(await read(), file, reserve, signal)
+    const saved = await writeDatabase(await openDatabase(), file, reserve, signal)
     await file.sync()
     return saved
   } finally {
@@ -49,7 +52,8 @@ async function writeDatabase(
   reserve: (bytes: number) => Promise<void>,
   signal: AbortSignal,
 ): Promise<SavedFile> {
-  // The watchdog closes the database if a step takes too long. `checkProgress` then fails, and otherwise restarts it.
+  // A write that hangs cannot be interrupted, so the `finally` below might never run. A watchdog timer then closes the
+  // database instead. After each step, `checkProgress` throws if that has happened, and otherwise restarts the timer.
   const state = { isClosed: false }
   const close = (): void => {
     if (!state.isClosed) database.close()
@@ -63,6 +67,7 @@ async function writeDatabase(
   }
 
   try {
+    // `prepare` measures the database in small steps, and returns true once its size is known.
     while (!database.prepare()) {
       await nextTick()
       checkProgress()
@@ -75,13 +80,17 @@ async function writeDatabase(
     for (let piece = nextPiece(database); piece.length > 0; piece = nextPiece(database)) {
       hash.update(piece)
       await file.writeFile(piece)
+
       unsynced += piece.length
-      if (unsynced >= syncBytes) await file.datasync()
-      unsynced %= syncBytes
+      if (unsynced >= syncBytes) {
+        await file.datasync()
+        unsynced %= syncBytes
+      }
       checkProgress()
     }
 
-    // The checksum covers the database. The digest, for `verifyBackup`, also covers the checksum.
+    // There are two hashes. The checksum covers the database, and is the end of the file. The digest covers the whole
+    // file including the checksum, and is returned for `verifyBackup`.
     const checksum = hash.copy().digest()
     await file.writeFile(checksum)
     const digest = hash.update(checksum).digest('hex')

@@ -25,9 +25,11 @@ interface Disk {
 }
 
 /**
- * Keeps backups from taking the disk space that the member needs, by deleting the oldest ones early. The space that is
- * reserved for the member depends on the store's current size. It does not depend on the quota, because many disks are
- * smaller than a full store would need.
+ * Keeps backups from taking the disk space that the member needs, by deleting the oldest ones early.
+ *
+ * The member has an "allowance", which is the size that its data directory may reach. The part of the allowance that it
+ * does not use yet must stay free. The allowance follows the store's current size and not its quota, because many disks
+ * are smaller than a full store would need.
  */
 export class BackupSpace {
   private readonly backups: BackupDirectory
@@ -40,29 +42,31 @@ export class BackupSpace {
     this.log = log
   }
 
-  /** Frees space for a new backup. If that is impossible, it deletes nothing and rejects. */
+  /** Makes room for a new backup of this size. If that is impossible, it deletes nothing and rejects. */
   async reserve(bytes: number): Promise<void> {
     const disk = await this.diskOf(this.backups.path)
     const dataDisk = await this.diskOf(this.data.directory)
-    const reserved = sharesSpace(disk, dataDisk) ? await this.neededOn(dataDisk) : 0
-    const missing = bytes + reserved - disk.freeBytes
+    // The member's needs matter only if its data competes for the same free space.
+    const memberBytes = sharesSpace(disk, dataDisk) ? await this.bytesToKeepFree(dataDisk) : 0
+    const missing = bytes + memberBytes - disk.freeBytes
     if (missing <= 0) return
 
     const files = await this.expendable()
     if (bytesOf(files) >= missing) return this.delete(files, missing)
 
-    const reserveNote = reserved === 0 ? '' : `, and ${size(reserved)} must stay free for the member's data`
+    const reserveNote = memberBytes === 0 ? '' : `, and ${size(memberBytes)} must stay free for the member's data`
     throw new Error(
       `${this.backups.path} has ${size(disk.freeBytes)} free, but the backup needs ${size(bytes)}${reserveNote}: enlarge the disk, or move --backup-dir to another`,
     )
   }
 
   /** Deletes old backups if they share a disk with the member's data, and the store has grown to need their space. */
-  async release(): Promise<void> {
+  async releaseForMember(): Promise<void> {
+    // This runs several times a second. If even the whole allowance is free, there is no need to measure the directory.
     const dataDisk = await this.diskOf(this.data.directory)
     if (dataDisk.freeBytes >= this.allowanceOn(dataDisk)) return
 
-    const missing = (await this.neededOn(dataDisk)) - dataDisk.freeBytes
+    const missing = (await this.bytesToKeepFree(dataDisk)) - dataDisk.freeBytes
     if (missing <= 0 || !sharesSpace(await this.diskOf(this.backups.path), dataDisk)) return
 
     const files = await this.expendable()
@@ -78,7 +82,7 @@ export class BackupSpace {
     return { device, freeBytes: blocks === 0 ? Infinity : bavail * bsize, totalBytes: blocks * bsize }
   }
 
-  /** The size that the data directory may reach, with its snapshots and journal. */
+  /** The size that the data directory may reach: three times the store for its snapshots, plus room for the journal. */
   private allowanceOn({ totalBytes }: Disk): number {
     return 3 * this.data.store().sizeBytes + Math.min(journalBytes, totalBytes / 2)
   }
@@ -87,7 +91,7 @@ export class BackupSpace {
    * The space that must stay free for the member: the part of its allowance that it does not use yet, but at least a
    * third of the allowance, for its next snapshot.
    */
-  private async neededOn(disk: Disk): Promise<number> {
+  private async bytesToKeepFree(disk: Disk): Promise<number> {
     const { directory } = this.data
     const files = await withSizes(directory, await readdir(directory))
     const used = bytesOf(files)
@@ -99,11 +103,12 @@ export class BackupSpace {
    * higher revision than the store, because the cluster may then have lost data.
    */
   private async expendable(): Promise<SizedFile[]> {
-    const [newest, ...older] = await this.backups.saved()
+    const [newest, ...older] = await this.backups.listSuccessful()
     if (newest === undefined || newest.revision > this.data.store().revision) return []
     return withSizes(this.backups.path, older.map(({ name }) => name).toReversed())
   }
 
+  /** Deletes files from the start of the list until `missing` bytes have been freed. */
   private async delete(files: readonly SizedFile[], missing: number): Promise<void> {
     let freed = 0
     for (const { path, bytes } of files) {
@@ -127,7 +132,10 @@ function bytesOf(files: readonly SizedFile[]): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0)
 }
 
-/** Leaves out files that have been deleted meanwhile. One at a time, because the journal uses the same thread pool. */
+/**
+ * Looks up the sizes of files, and leaves out those that have been deleted meanwhile. It examines one file at a time,
+ * so as not to occupy the thread pool on which the journal's writes run too.
+ */
 async function withSizes(directory: string, names: readonly string[]): Promise<SizedFile[]> {
   const files: SizedFile[] = []
   for (const path of names.map((name) => join(directory, name))) {

@@ -15,7 +15,7 @@ import { BackupSpace } from './backup-space.ts'
 
 /** How often the schedule and the free disk space are checked. */
 const checkMs = 250
-const minute = 60_000
+const minuteMs = 60_000
 /** A directory that takes this long to be examined is reported as failing. */
 const stalledMs = 10_000
 /** How long a member that stops waits for the interrupted backup. */
@@ -27,44 +27,56 @@ const listingMs = 1000
 type ListedBackup = Backup & { readonly isPending?: true }
 
 /**
- * Saves this member's backups on schedule. Members do not coordinate, so that backups do not depend on who leads. The
- * schedule follows from the files in the directory, and so survives a restart.
+ * Saves this member's backups on schedule. Members do not coordinate, so backups do not depend on who is the leader.
+ * The time of the next backup is derived from the files in the directory, so the schedule survives a restart.
+ *
+ * A timer starts two independent tasks: one saves a backup if it is due, and the other deletes old backups if the
+ * member needs their disk space. The directory may be a network mount that hangs, so no caller waits for it for long.
  */
 export class ScheduledBackups {
   /** When the newest successful backup began, in milliseconds since the epoch. 0 if there is none. */
   lastSuccess = 0
+  /** The number of failed attempts since the member started. */
   failures = 0
   /** Why the last attempt failed. Undefined if it succeeded. */
   lastError: string | undefined
+
   private readonly member: LocalMember
   private readonly settings: BackupSettings
   private readonly directory: BackupDirectory
+  /** Detects that the directory's file system is not mounted. */
   private readonly mount: BackupMount
+  /** Deletes old backups when the disk is short of space. */
   private readonly space: BackupSpace
   private readonly log: Logger
   private readonly now: () => number
   private readonly createdAt: number
-  private readonly stopping = new AbortController()
+  private readonly stopController = new AbortController()
   private timer: NodeJS.Timeout | undefined
-  /** All work on the directory goes through here, so a mount that hangs occupies only one thread. */
+  /** Runs all work on the directory in sequence, so that a mount that hangs blocks only one thread of the pool. */
   private readonly fileWork = new OneAtATime()
-  // Each of these four is set while its task runs, so that no task overlaps itself: waiting for the others at a stop
-  // (which stays set), saving a backup, freeing disk space, and listing the files.
-  private stopped: Promise<void> | undefined
+
+  // A task's promise is kept while it runs, so that the task is not started a second time.
+  /** The task that saves a backup if one is due. */
   private backingUp: Promise<void> | undefined
+  /** The task that frees disk space for the member. */
   private releasing: Promise<void> | undefined
+  /** The task that lists the files for `files`. */
   private listing: Promise<void> | undefined
-  /** The result of the last listing. */
-  private listed: ListedBackup[] = []
+
+  /** Set by the first call of `stop`, and shared by later calls. */
+  private stopped: Promise<void> | undefined
+  private lastListing: ListedBackup[] = []
+  /** Whether the last attempt to free space has failed. Only the first of a series of failures is logged. */
   private isReleaseFailing = false
-  /** How long to wait if the next attempt fails. */
-  private retryMs = minute
-  /** The next backup is due `waitMs` after `since`. Undefined until the directory has been read. */
-  private next: { readonly since: number; readonly waitMs: number } | undefined
+  /** How long to wait if the next attempt at a backup fails. */
+  private retryMs = minuteMs
+  /** The next backup is due `waitMs` after the time `since`. Undefined until the directory has been read. */
+  private schedule: { readonly since: number; readonly waitMs: number } | undefined
 
   constructor(
     member: LocalMember,
-    { name, directory }: Pick<ServerConfig, 'name' | 'directory'>,
+    { name, directory: dataDirectory }: Pick<ServerConfig, 'name' | 'directory'>,
     settings: BackupSettings,
     log: Logger,
     now: () => number = () => Date.now(),
@@ -72,8 +84,8 @@ export class ScheduledBackups {
     this.member = member
     this.settings = settings
     this.directory = new BackupDirectory(settings.directory, name, member.identity.cluster, now)
-    this.mount = new BackupMount(settings.directory, directory)
-    this.space = new BackupSpace(this.directory, { directory, store: () => member.store }, log)
+    this.mount = new BackupMount(settings.directory, dataDirectory)
+    this.space = new BackupSpace(this.directory, { directory: dataDirectory, store: () => member.store }, log)
     this.log = log
     this.now = now
     this.createdAt = now()
@@ -87,7 +99,7 @@ export class ScheduledBackups {
   /** Interrupts a backup in progress. Does not wait long for a directory that hangs. */
   async stop(): Promise<void> {
     clearInterval(this.timer)
-    this.stopping.abort()
+    this.stopController.abort()
     this.stopped ??= this.awaitTasks()
     await this.stopped
   }
@@ -97,9 +109,12 @@ export class ScheduledBackups {
     if (!hasEnded) this.log.warn(`stopping without waiting for --backup-dir ${this.directory.path}`)
   }
 
-  /** When the next attempt is due, or when the one in progress was. */
+  /**
+   * When the next attempt is due. During an attempt, this is when that one was due. It is never before the member's
+   * start, so that a backup does not count as overdue just because the member was down.
+   */
   get dueAt(): number {
-    const scheduled = this.next === undefined ? 0 : this.next.since + this.next.waitMs
+    const scheduled = this.schedule === undefined ? 0 : this.schedule.since + this.schedule.waitMs
     return Math.max(scheduled, this.createdAt)
   }
 
@@ -108,15 +123,15 @@ export class ScheduledBackups {
    * hangs, this is the last list that could be read.
    */
   async files(): Promise<ListedBackup[]> {
-    this.listing ??= this.fileWork.run(async () => this.list()).finally(() => (this.listing = undefined))
+    this.listing ??= this.fileWork.run(async () => this.refreshListing()).finally(() => (this.listing = undefined))
     await finishesWithin(listingMs, this.listing)
-    return this.listed
+    return this.lastListing
   }
 
-  private async list(): Promise<void> {
-    const staged = await this.directory.staged()
-    const saved = await this.directory.saved()
-    this.listed = [...staged.map((file) => Object.assign(file, { isPending: true } as const)), ...saved]
+  private async refreshListing(): Promise<void> {
+    const pending = await this.directory.listPending()
+    const successful = await this.directory.listSuccessful()
+    this.lastListing = [...pending.map((file) => Object.assign(file, { isPending: true } as const)), ...successful]
   }
 
   /** Frees disk space if the member needs it, and saves a backup if one is due. Never rejects. */
@@ -126,18 +141,18 @@ export class ScheduledBackups {
   }
 
   private beginTasks(): void {
-    if (this.stopping.signal.aborted) return
+    if (this.stopController.signal.aborted) return
 
     this.releasing ??= this.releaseSpace().finally(() => (this.releasing = undefined))
     this.backingUp ??= this.backUpIfDue().finally(() => (this.backingUp = undefined))
   }
 
   private async releaseSpace(): Promise<void> {
-    // The directory may not exist before the first attempt.
-    if (this.next === undefined) return
+    // Until there is a schedule, the directory may not have been created yet.
+    if (this.schedule === undefined) return
 
     try {
-      await this.fileWork.run(async () => this.space.release())
+      await this.fileWork.run(async () => this.space.releaseForMember())
       this.isReleaseFailing = false
     } catch (error) {
       if (!this.isReleaseFailing) this.log.error(`cannot limit the disk space of backups: ${messageOf(error)}`)
@@ -150,22 +165,26 @@ export class ScheduledBackups {
     const began = this.now()
     try {
       // The first run derives the schedule from the existing files. Without a backup, one is due at once.
-      if (this.next === undefined) {
+      if (this.schedule === undefined) {
         await this.prepareDirectory()
         this.lastSuccess = (await this.fileWork.run(async () => this.directory.newestTime(began))) ?? 0
+        // `prepareDirectory` may have reported a hung mount, which has now responded.
         this.lastError = undefined
-        this.next = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
+        this.schedule = { since: this.lastSuccess, waitMs: this.lastSuccess === 0 ? 0 : intervalMs }
       }
 
-      // Nothing is due during the wait. If the clock was set back to before the wait began, a backup is due at once.
-      if (began >= this.next.since && began < this.next.since + this.next.waitMs) return
+      // If the clock was set back to before `since`, the wait could become very long, so a backup is due at once.
+      const { since, waitMs } = this.schedule
+      const isStillWaiting = began >= since && began < since + waitMs
+      if (isStillWaiting) return
 
       await this.backUp(began)
-      this.next = { since: began, waitMs: intervalMs }
-      this.retryMs = minute
+      this.schedule = { since: began, waitMs: intervalMs }
+      this.retryMs = minuteMs
       this.lastError = undefined
     } catch (error) {
-      if (this.stopping.signal.aborted) this.log.info('the backup was interrupted, because the member is stopping')
+      if (this.stopController.signal.aborted)
+        this.log.info('the backup was interrupted, because the member is stopping')
       else this.scheduleRetry(error)
     }
   }
@@ -173,7 +192,7 @@ export class ScheduledBackups {
   /** Records a failed attempt. The wait before the next one doubles each time, up to the backup interval. */
   private scheduleRetry(error: unknown): void {
     const waitMs = Math.min(this.retryMs, this.settings.intervalMs)
-    this.next = { since: this.now(), waitMs }
+    this.schedule = { since: this.now(), waitMs }
     this.retryMs = 2 * waitMs
 
     this.failures++
@@ -198,46 +217,49 @@ export class ScheduledBackups {
     await prepared
   }
 
+  /** Writes a file, runs `--backup-command` on it, records it as successful, and deletes the backups it supersedes. */
   private async backUp(began: number): Promise<void> {
     const { directory, fileWork } = this
     const { command, intervalMs, keep } = this.settings
 
     await this.prepareDirectory()
-    const { saved, name, staged } = await fileWork.run(async () => this.writeAndStage(began))
+    const { written, name, pendingPath } = await fileWork.run(async () => this.writeAndStage(began))
 
-    const timeoutMs = Math.max(intervalMs, minute)
-    if (command !== undefined) await runBackupCommand(command, staged, timeoutMs, this.stopping.signal)
+    // The command may take until the next backup is due, but gets at least a minute.
+    const timeoutMs = Math.max(intervalMs, minuteMs)
+    if (command !== undefined) await runBackupCommand(command, pendingPath, timeoutMs, this.stopController.signal)
 
     const path = await fileWork.run(async () => directory.commit(name))
     this.lastSuccess = began
-    this.log.info(`saved backup ${path}`, { revision: saved.revision, bytes: saved.bytes, ms: this.now() - began })
+    this.log.info(`saved backup ${path}`, { revision: written.revision, bytes: written.bytes, ms: this.now() - began })
 
     try {
       await fileWork.run(async () => directory.prune(name, keep))
     } catch (error) {
-      // Another attempt would only add a file, so this does not fail the backup.
+      // The backup itself has succeeded. Counting it as failed would cause a retry, which would only add another file.
       this.log.error(`cannot delete old backups: ${messageOf(error)}`)
     }
   }
 
-  /** Writes and verifies a new file. `staged` is its path among the pending ones. */
-  private async writeAndStage(began: number): Promise<{ saved: SavedFile; name: string; staged: string }> {
+  /** Writes a new file under a temporary name, verifies it, and gives it its final name among the pending backups. */
+  private async writeAndStage(began: number): Promise<{ written: SavedFile; name: string; pendingPath: string }> {
     const { directory } = this
-    const { signal } = this.stopping
+    const { signal } = this.stopController
 
     try {
       const reserve = async (bytes: number): Promise<void> => this.space.reserve(bytes)
-      const saved = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
-      await verifyBackup(directory.partial, saved, signal)
+      const written = await saveBackup(async () => this.readState(), directory.partial, reserve, signal)
+      await verifyBackup(directory.partial, written, signal)
 
-      const earlier = await directory.setAsideIfAhead(saved.revision)
+      // If existing backups are ahead of this one, they are moved to a directory that is never pruned.
+      const earlier = await directory.setAsideIfAhead(written.revision)
       if (earlier !== undefined)
         this.log.error(
           `the cluster may have lost data: its older backups have a higher revision, and are now in ${earlier}`,
         )
 
-      const name = directory.nameOf(began, saved.revision)
-      return { saved, name, staged: await directory.stage(name) }
+      const name = directory.nameOf(began, written.revision)
+      return { written, name, pendingPath: await directory.stage(name) }
     } finally {
       await rm(directory.partial, { force: true })
     }
@@ -249,21 +271,24 @@ export class ScheduledBackups {
    */
   private async readState(): Promise<StoreDatabase> {
     const { member } = this
-    const { signal } = this.stopping
+    const { signal } = this.stopController
     signal.throwIfAborted()
 
     return new Promise((resolve, reject) => {
-      const abort = (): void => fail('the member is stopping')
       const fail = (why: string): void => {
         signal.removeEventListener('abort', abort)
         reject(new Error(why))
       }
-      const readable = (): void => {
+      const abort = (): void => fail('the member is stopping')
+
+      // Called when the store has every write that was committed before the read.
+      const openStore = (): void => {
         if (signal.aborted) return
+        // Do not back up a store that is incomplete, because a repair is rebuilding it, or that may be corrupt.
         if (member.isRolledBack) return fail('this member is being repaired')
         if (member.store.alarms.corrupt) return fail('the CORRUPT alarm is active')
         signal.removeEventListener('abort', abort)
-        // This callback runs inside the member, which an exception would halt.
+        // The member calls this from its main loop, where an exception would halt it.
         try {
           resolve(new StoreDatabase(member.store))
         } catch (error) {
@@ -272,7 +297,7 @@ export class ScheduledBackups {
       }
 
       signal.addEventListener('abort', abort)
-      member.read(readable, ({ message }) => fail(`this member cannot reach a quorum (${message})`))
+      member.read(openStore, ({ message }) => fail(`this member cannot reach a quorum (${message})`))
     })
   }
 }

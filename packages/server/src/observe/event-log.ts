@@ -14,45 +14,57 @@ import { SideJob } from '../base/side-job.ts'
 
 /** Polling keeps this work off the write path. */
 const intervalMs = 100
-/** Conditions, such as a full disk, are checked only this often, to limit the lines about one that keeps changing. */
+/**
+ * A member's "condition" is its health, such as `healthy` or `disk-full`. Conditions are checked less often, so that
+ * one that keeps changing does not flood the log.
+ */
 const conditionIntervalMs = 1000
 /** Conditions that are not logged here. The transport already logs lost connections. */
-const unlogged: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'unknown'])
+const unloggedConditions: ReadonlySet<Condition> = new Set(['unreachable', 'stopping', 'unknown'])
 
 type Context = Pick<LocalMember, 'replica' | 'store' | 'identity'>
 
 /**
  * Logs changes of the leader, the membership, the peers' conditions, alarms, compactions and users. It polls the
- * member's state, and compares it with what it saw the last time. A member's "title" is how the log refers to it.
+ * member's state, and compares it with what it saw the last time.
  */
 export class EventLog {
   private readonly member: Context
+  /** The members' names from `--initial-cluster`, by ID. */
   private readonly initialNames: ReadonlyMap<NodeId, string>
+  /** Logs the changes of the leader and the quorum. */
+  private readonly leaders: LeaderLog
+  /** Tracks how long each peer has been silent. This class only tells it which members have left. */
+  private readonly peers: PeerWatch | undefined
+
+  // These are set by `start`.
   private log: Logger | undefined
+  /** Catches and logs an exception in a check, so that it does not stop the member. */
   private job: SideJob | undefined
   private timer: NodeJS.Timeout | undefined
-  private readonly leaders: LeaderLog
-  private readonly peers: PeerWatch | undefined
-  // The state at the last check.
-  private alarms: readonly Alarm[]
-  private compacted: number
-  private membership: Membership
-  private auth: AuthState
-  private readonly loggedConditions = new Map<NodeId, Condition>()
-  private conditionsChecked = -Infinity
 
-  /** State that the member recovered from disk is not logged again. */
+  // The state at the last check.
+  private lastAlarms: readonly Alarm[]
+  private lastCompacted: number
+  private lastMembership: Membership
+  private lastAuth: AuthState
+  private readonly loggedConditions = new Map<NodeId, Condition>()
+  private conditionsCheckedAt = -Infinity
+
+  /** Takes the current state as the baseline, so that what the member has recovered from disk is not logged again. */
   constructor(etcd: Needs<'config' | 'member' | 'leader' | 'peers'>, connections: Connections) {
     const { member, config } = etcd
     this.member = member
     this.peers = etcd.peers
     this.initialNames = new Map(config.cluster.members.map(({ node, name }) => [node, name]))
-    this.membership = member.replica.status.committedMembership
-    this.auth = authStateOf(member)
-    this.alarms = member.store.alarms.list
-    this.compacted = member.store.compacted
-    const title = (id: NodeId): string => this.titleOf(id, member.replica.status.membership, this.membership)
-    this.leaders = new LeaderLog(etcd, connections, title)
+    this.lastMembership = member.replica.status.committedMembership
+    this.lastAuth = authStateOf(member)
+    this.lastAlarms = member.store.alarms.list
+    this.lastCompacted = member.store.compacted
+
+    // A leader that has just been removed is missing from the current membership, so the last one is searched too.
+    const titleOf = (id: NodeId): string => this.titleOf(id, member.replica.status.membership, this.lastMembership)
+    this.leaders = new LeaderLog(etcd, connections, titleOf)
   }
 
   start(log: Logger): void {
@@ -76,11 +88,11 @@ export class EventLog {
     const { committedMembership } = this.member.replica.status
     this.leaders.check(log, now)
 
-    if (committedMembership !== this.membership) {
-      this.logMembership(log, this.membership, committedMembership)
+    if (committedMembership !== this.lastMembership) {
+      this.logMembership(log, this.lastMembership, committedMembership)
       this.forgetFormerMembers()
     }
-    this.membership = committedMembership
+    this.lastMembership = committedMembership
 
     this.logConditions(log, now)
     this.logAlarms(log)
@@ -90,11 +102,11 @@ export class EventLog {
 
   private logAuth(log: Logger): void {
     const { enabled, revision } = this.member.store.users
-    if (enabled === this.auth.enabled && revision === this.auth.revision) return
+    if (enabled === this.lastAuth.enabled && revision === this.lastAuth.revision) return
 
-    const before = this.auth
-    this.auth = authStateOf(this.member)
-    for (const change of authChanges(before, this.auth)) log.info(change, { authRevision: revision })
+    const before = this.lastAuth
+    this.lastAuth = authStateOf(this.member)
+    for (const change of authChanges(before, this.lastAuth)) log.info(change, { authRevision: revision })
   }
 
   private forgetFormerMembers(): void {
@@ -109,16 +121,16 @@ export class EventLog {
    * Logs changes in the other members' conditions. A member with a full or hung disk may be unable to log that itself.
    */
   private logConditions(log: Logger, now: number): void {
-    if (now - this.conditionsChecked < conditionIntervalMs) return
-    this.conditionsChecked = now
+    if (now - this.conditionsCheckedAt < conditionIntervalMs) return
+    this.conditionsCheckedAt = now
 
     const { members, tolerance } = this.member.replica.health.view()
     for (const { id, condition } of members) {
-      if (id === this.member.identity.self || unlogged.has(condition)) continue
+      if (id === this.member.identity.self || unloggedConditions.has(condition)) continue
       if (condition === (this.loggedConditions.get(id) ?? 'healthy')) continue
       this.loggedConditions.set(id, condition)
 
-      const message = `member ${this.titleOf(id, this.membership)} ${conditions[condition].text}`
+      const message = `member ${this.titleOf(id, this.lastMembership)} ${conditions[condition].text}`
       const fields = { member: id, condition, failuresTolerated: tolerance }
       if (condition === 'healthy') log.info(`${message} again`, fields)
       else log.warn(message, fields)
@@ -126,25 +138,24 @@ export class EventLog {
   }
 
   private logAlarms(log: Logger): void {
+    // The store replaces the list when it changes.
     const { list } = this.member.store.alarms
-    if (list === this.alarms) return
+    if (list === this.lastAlarms) return
 
-    const without = (some: readonly Alarm[], others: readonly Alarm[]): Alarm[] =>
-      some.filter((entry) => !others.some(({ alarm, member }) => alarm === entry.alarm && member === entry.member))
-    const title = ({ alarm, member }: Alarm): string => {
-      const name = this.titleOf(hexadecimal(member), this.membership)
+    const describe = ({ alarm, member }: Alarm): string => {
+      const name = this.titleOf(hexadecimal(member), this.lastMembership)
       return `alarm ${alarm === alarmTypes.noSpace ? 'NOSPACE' : 'CORRUPT'} of member ${name}`
     }
 
-    for (const entry of without(list, this.alarms)) log.warn(`${title(entry)} was raised`)
-    for (const entry of without(this.alarms, list)) log.info(`${title(entry)} was cleared`)
-    this.alarms = list
+    for (const raised of alarmsNotIn(list, this.lastAlarms)) log.warn(`${describe(raised)} was raised`)
+    for (const cleared of alarmsNotIn(this.lastAlarms, list)) log.info(`${describe(cleared)} was cleared`)
+    this.lastAlarms = list
   }
 
   private logCompaction(log: Logger): void {
     const { compacted } = this.member.store
-    if (compacted > this.compacted) log.info(`discarded the history before revision ${compacted} (compaction)`)
-    this.compacted = compacted
+    if (compacted > this.lastCompacted) log.info(`discarded the history before revision ${compacted} (compaction)`)
+    this.lastCompacted = compacted
   }
 
   /**
@@ -152,6 +163,7 @@ export class EventLog {
    * URL, else by its ID. The memberships are searched in order.
    */
   private titleOf(id: NodeId, ...memberships: readonly Membership[]): string {
+    // A member's "contact" is the name and the URLs that the membership stores for it.
     const contacts = memberships.map((membership) => readContact(membership.contacts[id]))
     return (
       contacts.find(({ name }) => name !== '')?.name ??
@@ -181,6 +193,7 @@ export class EventLog {
         log.info(`added member ${title} as a ${role}`, fields)
       } else {
         const oldTitle = this.titleOf(id, before)
+        // A member that first publishes the name by which the log already knows it has not been renamed.
         const isRenamed = oldContact.name !== newContact.name && oldTitle !== title
         if (isRenamed) log.info(`member ${oldTitle} is now named ${title}`, fields)
         if (before.learners.includes(id) && !isLearner) log.info(`promoted member ${title} to voter`, fields)
@@ -190,6 +203,12 @@ export class EventLog {
   }
 }
 
+/** The entries of `alarms` that `others` does not have. An alarm is identified by its type and its member. */
+function alarmsNotIn(alarms: readonly Alarm[], others: readonly Alarm[]): Alarm[] {
+  return alarms.filter((entry) => !others.some(({ alarm, member }) => alarm === entry.alarm && member === entry.member))
+}
+
+/** A copy of the users and roles. `revision` rises with each change to them. */
 interface AuthState {
   readonly enabled: boolean
   readonly revision: number
@@ -210,7 +229,7 @@ function authChanges(before: AuthState, after: AuthState): string[] {
   ]
   if (before.enabled !== after.enabled) changes.push(`${after.enabled ? 'enabled' : 'disabled'} authentication`)
 
-  // A change may have been undone within one interval.
+  // The revision has risen, but nothing differs if a change was undone between two checks.
   return changes.length > 0 ? changes : ['users or roles were changed, with no net effect']
 }
 

@@ -13,22 +13,26 @@ export type Connections = ReadonlyMap<NodeId, Pick<PeerTraffic, 'connected'>>
 
 /**
  * Logs elections with their probable cause, and the loss and return of the quorum. `EventLog` calls `check` several
- * times a second. The words for leader and term come from the engine: PBFT has a primary and a view.
+ * times a second.
+ *
+ * It serves all engines. Raft and Multi-Paxos elect a leader for a term. PBFT, the Byzantine engine, has no elections:
+ * its members take turns as the "primary" of a "view". The messages use the words of the engine that is running.
  */
 export class LeaderLog {
   private readonly etcd: Needs<'config' | 'member' | 'leader' | 'peers'>
   private readonly connections: Connections
+  /** Returns the name by which the log refers to a member. */
   private readonly titleOf: (id: NodeId) => string
-  /** The leader at the last check. */
-  private leader: NodeId | undefined
-  /** The last known leader and its term. Unlike `leader`, this stays set while the leader is out of reach. */
-  private elected: { readonly leader: NodeId; readonly term: number } | undefined
+  /** The leader at the last check, or undefined if there was none. */
+  private lastLeader: NodeId | undefined
+  /** The most recent leader and its term. Unlike `lastLeader`, this stays set while there is no leader. */
+  private lastElected: { readonly leader: NodeId; readonly term: number } | undefined
   /** Why the last leader was lost, until the next one is known. */
-  private cause: string | undefined
+  private lossCause: string | undefined
   private lastCheckAt: number | undefined
   /** The last pause of this process that lasted at least an election timeout: how long it was, and when it ended. */
-  private pause = { ms: 0, ended: -Infinity }
-  /** Set while there is no quorum: since when, and when it was last logged. */
+  private lastPause = { ms: 0, ended: -Infinity }
+  /** Set while there is no quorum. `began` is when it was lost, and `warned` is the time of the latest warning. */
   private outage: { readonly began: number; warned: number | undefined } | undefined
 
   constructor(etcd: LeaderLog['etcd'], connections: Connections, titleOf: (id: NodeId) => string) {
@@ -42,34 +46,37 @@ export class LeaderLog {
     // A long gap between two checks means that this process did not run.
     const gap = now - (this.lastCheckAt ?? now)
     this.lastCheckAt = now
-    if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.pause = { ms: gap, ended: now }
+    if (gap >= Math.max(shortestPauseMs, this.etcd.config.electionTimeout)) this.lastPause = { ms: gap, ended: now }
 
     const { leader, term } = this.etcd.member.replica.status
-    const hasChanged = leader !== this.leader || (leader !== undefined && term !== this.elected?.term)
+    const hasChanged = leader !== this.lastLeader || (leader !== undefined && term !== this.lastElected?.term)
     if (hasChanged) this.logChange(log, now)
     this.checkQuorum(log, now)
   }
 
   private logChange(log: Logger, now: number): void {
     const { leader, term } = this.etcd.member.replica.status
-    const old = this.leader
-    const cause = old === undefined ? this.cause : this.causeOfLoss(old, now)
-    const { terms } = this.etcd.member.faultModel
-    const fields = { [terms.leader]: leader ?? old, [terms.term]: term }
+    const previous = this.lastLeader
+    // A leader is usually lost at one check, and its successor appears at a later one. Both lines give the same cause.
+    const cause = previous === undefined ? this.lossCause : this.causeOfLoss(previous, now)
+    const { terms: words } = this.etcd.member.faultModel
+    const fields = { [words.leader]: leader ?? previous, [words.term]: term }
 
     if (leader !== undefined) {
-      const title = `${terms.leader} ${this.titleOf(leader)}`
-      const isBack = leader === this.elected?.leader && term === this.elected.term
-      if (isBack)
-        log.info(`${this.hasElections ? 'elected ' : ''}${title} is back, still in ${terms.term} ${term}`, fields)
-      else log.info(`${this.hasElections ? 'elected' : 'new'} ${title} in ${terms.term} ${term}`, { ...fields, cause })
-    } else if (old !== undefined) {
-      log.info(`lost ${terms.leader} ${this.titleOf(old)}`, { ...fields, cause })
+      const title = `${words.leader} ${this.titleOf(leader)}`
+      const isBack = leader === this.lastElected?.leader && term === this.lastElected.term
+      if (isBack) {
+        log.info(`${this.hasElections ? 'elected ' : ''}${title} is back, still in ${words.term} ${term}`, fields)
+      } else {
+        log.info(`${this.hasElections ? 'elected' : 'new'} ${title} in ${words.term} ${term}`, { ...fields, cause })
+      }
+    } else if (previous !== undefined) {
+      log.info(`lost ${words.leader} ${this.titleOf(previous)}`, { ...fields, cause })
     }
 
-    this.leader = leader
-    if (leader !== undefined) this.elected = { leader, term }
-    this.cause = cause
+    this.lastLeader = leader
+    if (leader !== undefined) this.lastElected = { leader, term }
+    this.lossCause = cause
   }
 
   /** False for PBFT, whose primary is not elected: the members take turns. */
@@ -77,26 +84,31 @@ export class LeaderLog {
     return !this.etcd.member.faultModel.isByzantine
   }
 
-  /** Guesses why `old` is no longer the leader. The engines do not say why, so this reports what the member can see. */
-  private causeOfLoss(old: NodeId, now: number): string {
+  /**
+   * Guesses why `previous` is no longer the leader. The engines do not say why, so this reports what the member can
+   * see.
+   */
+  private causeOfLoss(previous: NodeId, now: number): string {
     const { member, config, peers } = this.etcd
-    const title = this.titleOf(old)
-    if (!member.replica.status.membership.voters.includes(old)) return `${title} is no longer a voter`
+    const title = this.titleOf(previous)
+    if (!member.replica.status.membership.voters.includes(previous)) return `${title} is no longer a voter`
 
-    const wasPaused = now - this.pause.ended < 2 * config.electionTimeout
-    const pause = `this process did not run for ${seconds(this.pause.ms)}`
-    if (!this.isConnected(old)) return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
+    // If this process has just been paused, it has missed heartbeats, and the other members may be fine.
+    const wasPaused = now - this.lastPause.ended < 2 * config.electionTimeout
+    const pause = `this process did not run for ${seconds(this.lastPause.ms)}`
+    if (!this.isConnected(previous)) return `the connection to ${title} was lost${wasPaused ? `, and ${pause}` : ''}`
     if (wasPaused) return pause
 
-    if (old === member.identity.self) {
+    // A leader steps down if its followers are silent, and followers give up on a silent leader.
+    if (previous === member.identity.self) {
       const responds = (id: NodeId): boolean => this.isConnected(id) && !this.isSilent(id)
       if (!this.isQuorum(responds)) return `${title} did not hear from a quorum`
-    } else if (this.isSilent(old)) {
-      return `${title} was silent for ${seconds(peers?.silence(old) ?? 0)}`
+    } else if (this.isSilent(previous)) {
+      return `${title} was silent for ${seconds(peers?.silence(previous) ?? 0)}`
     }
 
     if (this.hasElections) return `${title} is reachable, but handed over leadership or was replaced`
-    // Without a quorum, the view that this member asks for never begins.
+    // With PBFT, a member has no primary from when it asks for a new view until a quorum has joined that view.
     if (member.replica.status.leader === undefined) return `${title} is reachable, but this member asked for a new view`
     return `${title} is reachable, but a view change replaced it`
   }
@@ -106,10 +118,13 @@ export class LeaderLog {
     const { member, leader, config } = this.etcd
     const { voters } = member.replica.status.membership
     // With Raft and Paxos, having a leader implies a quorum, because a leader without one steps down. A PBFT primary
-    // stays in place, so the connections must be counted even if there is one.
+    // stays in place even then. So the connections are counted if there is no leader, and always with PBFT.
     const needsConnections = !leader.isPresent || member.faultModel.isByzantine
     const isCutOff = needsConnections && !this.isQuorum((id) => this.isConnected(id))
-    if (voters.length <= 1 || (leader.isPresent && !isCutOff)) {
+    // The only voter of a cluster is a quorum by itself.
+    const hasQuorum = voters.length <= 1 || (leader.isPresent && !isCutOff)
+    if (hasQuorum) {
+      // An outage that was too short for a warning ends without a message too.
       if (this.outage?.warned !== undefined) log.info(`quorum restored after ${seconds(now - this.outage.began)}`)
       this.outage = undefined
       return
@@ -127,9 +142,11 @@ export class LeaderLog {
     log.warn(`no quorum for ${seconds(now - began)}: ${why}. Writes and linearizable reads fail on this member`)
   }
 
-  /** Whether the voters for which `counts` is true form a quorum. */
-  private isQuorum(counts: (id: NodeId) => boolean): boolean {
-    return spareVoters(this.etcd.member.replica.status.membership, this.etcd.member.faultModel.quorum, counts) >= 0
+  /** Whether the voters that pass the test form a quorum. */
+  private isQuorum(isCounted: (id: NodeId) => boolean): boolean {
+    const { replica, faultModel } = this.etcd.member
+    const votersBeyondQuorum = spareVoters(replica.status.membership, faultModel.quorum, isCounted)
+    return votersBeyondQuorum >= 0
   }
 
   private isConnected(id: NodeId): boolean {

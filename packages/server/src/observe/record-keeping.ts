@@ -15,9 +15,11 @@ import { requestWarnings, warnOfLargeDeletions } from './request-log/request-war
 import { UserRateLimit } from './request-log/user-rate-limit.ts'
 
 /**
- * Throws a `CommandError` if backups or the audit log cannot be written, which reveals a wrong path. It blocks if a path
- * hangs. Call it only at a member's first start. A member that has data must start anyway: the quorum may depend on it,
- * and a broken mount that all members share would keep them all down.
+ * Throws a `CommandError` if the backup directory or the audit log cannot be written, so that a mistyped path is
+ * noticed at once. It blocks if a path hangs.
+ *
+ * Call it only at a member's first start. A member that already has data must start even if these paths are broken,
+ * because the quorum may depend on it. One failed mount that all members share would otherwise keep them all down.
  */
 export function checkRecordPaths({ backups, auditLog }: ServerConfig): void {
   if (backups !== undefined) checkBackupDirectory(backups.directory)
@@ -39,6 +41,7 @@ export class RecordKeeping {
     warnOfLargeDeletions(etcd, log)
     this.events = new EventLog(etcd, connections)
     this.backups = backups && new ScheduledBackups(etcd.member, etcd.config, backups, log)
+    // The `Status` call reports the state of the backups through this hook.
     if (backups !== undefined) etcd.backupState = () => backupState(this.backups)
     this.audit = auditLog && new AuditLog(etcd, auditLog, new AuditFile(auditLog.file, log), log)
   }
@@ -63,8 +66,9 @@ export class RecordKeeping {
   /** Call this when the member begins to stop. The audit log still records the requests in flight. */
   stop(): void {
     this.events.stop()
+    // Stop the background work of the load statistics.
     this.etcd.load.stop()
-    // `close` waits for this.
+    // Interrupt a backup in progress. `close` calls `stop` again to wait for it.
     void this.backups?.stop()
   }
 

@@ -13,8 +13,8 @@ export interface SlowThresholds {
 const rememberedSyncs = 16
 
 /**
- * Logs slow operations with a breakdown of their time, at most once a second for each kind. The member's hooks report
- * whole batches, so nothing is measured or allocated per request. For single requests and their clients, see request-log/.
+ * Logs slow operations with a breakdown of their time, at most once a second for each kind. The member processes writes
+ * and reads in batches, and reports each batch here, so nothing is measured or allocated for a single request.
  */
 export class SlowLog {
   private readonly clock: () => Milliseconds
@@ -24,10 +24,10 @@ export class SlowLog {
   private readonly reads: RateLimitedWarning
   private readonly syncs: RateLimitedWarning
   private readonly failures: RateLimitedWarning
-  /** A ring buffer: when each of the last syncs ended, and how long it took. */
-  private readonly ended: Float64Array = new Float64Array(rememberedSyncs)
-  private readonly took: Float64Array = new Float64Array(rememberedSyncs)
-  private next = 0
+  // The last syncs of the journal, as a ring buffer. The same index in both arrays belongs to the same sync.
+  private readonly syncEndTimes: Float64Array = new Float64Array(rememberedSyncs)
+  private readonly syncDurations: Float64Array = new Float64Array(rememberedSyncs)
+  private nextSlot = 0
 
   constructor(
     { slowRequestThreshold, slowSyncThreshold }: SlowThresholds,
@@ -57,7 +57,7 @@ export class SlowLog {
       bytes,
       waiting: rounded(proposed - opened),
       replication: rounded(decided - proposed),
-      // The share of the replication time that was spent on this member's own disk.
+      // How much of `replication` this member's own disk may account for.
       sync: rounded(this.longestSyncSince(proposed)),
       // Includes writing the responses.
       apply: rounded(now - decided),
@@ -65,8 +65,8 @@ export class SlowLog {
   }
 
   /**
-   * Reports a batch of reads that has just been served. The timings say when it got its first read (`opened`), when the
-   * leader was asked for a read index, and when the leader confirmed that.
+   * Reports a batch of linearizable reads that has just been served. The timings say when the batch got its first read
+   * (`opened`), when this member `asked` the leader how far the log is committed, and when the leader `confirmed` that.
    */
   served({ opened, asked, confirmed, reads }: ReadTimings): void {
     const now = this.clock()
@@ -81,27 +81,31 @@ export class SlowLog {
     }))
   }
 
-  /** Reports a request that consensus has failed. `certain` means that it was rejected, and so was not applied. */
+  /** Reports a request that has failed in the consensus layer, unless the member is merely stopping. */
   failed(error: Failure): void {
     if (error.detail.code === 'stopping') return
+
+    // A rejected request was certainly not applied. After any other failure, the outcome is unknown.
     const certain = error instanceof Rejected
-    this.failures.warn(this.clock(), undefined, () => ({ why: error.message, code: error.detail.code, certain }))
+    const noDuration = undefined
+    this.failures.warn(this.clock(), noDuration, () => ({ why: error.message, code: error.detail.code, certain }))
   }
 
   /** Reports a sync of the journal that has just ended. */
   synced(duration: Milliseconds): void {
     const now = this.clock()
-    this.ended[this.next] = now
-    this.took[this.next] = duration
-    this.next = (this.next + 1) % rememberedSyncs
+    this.syncEndTimes[this.nextSlot] = now
+    this.syncDurations[this.nextSlot] = duration
+    this.nextSlot = (this.nextSlot + 1) % rememberedSyncs
 
+    // The duration is all there is to report, so the warning has no further fields.
     if (duration >= this.syncThreshold) this.syncs.warn(now, duration, () => ({}))
   }
 
   private longestSyncSince(since: Milliseconds): Milliseconds {
     let longest = 0
     for (let i = 0; i < rememberedSyncs; i++) {
-      if ((this.ended[i] ?? 0) >= since) longest = Math.max(longest, this.took[i] ?? 0)
+      if ((this.syncEndTimes[i] ?? 0) >= since) longest = Math.max(longest, this.syncDurations[i] ?? 0)
     }
     return longest
   }

@@ -17,8 +17,8 @@ export interface DevShape {
   /** Missing in files from releases that did not record it. Any engine is then accepted. */
   readonly engine?: string
   /**
-   * A Byzantine member that has equivocated (`--adversary`). It signed extra requests, with numbers that it cannot
-   * continue from, so the cluster cannot be restarted.
+   * The name of a member that was told to misbehave (`--adversary`), and has sent conflicting requests. It used up
+   * request numbers for those that it cannot continue from after a restart, so the cluster cannot be restarted.
    */
   readonly equivocator?: string
 }
@@ -34,12 +34,13 @@ const fileName = 'cluster.json'
 export function claimDirectory(directory: string, shape: DevShape): void {
   guarded(directory, () => {
     const file = join(directory, fileName)
-    // Refuse another program's data. Synod members below the directory are expected, because `synod start` puts its
-    // default data directory inside this command's default one.
+    // A directory without our file must not hold another program's data. Data of Synod members is fine, because the
+    // default data directory of `synod start` lies inside the default directory of this command.
     const found = existsSync(file) ? undefined : findForeignData(directory)
     if (found !== undefined && found.kind !== 'synod') throw foreignDataError(directory, found, {})
 
     createDirectory(directory)
+    // The members' directories are m1, m2 and so on. Until one exists, any shape may be chosen.
     const hasMembers = readdirSync(directory).some((name) => /^m\d$/.test(name))
     const stored = hasMembers ? readShape(file) : undefined
     if (stored === undefined) writeShape(directory, shape)
@@ -54,6 +55,7 @@ export function writeShape(directory: string, shape: DevShape): void {
 
 /** Throws unless the cluster that the directory holds can be restarted with `shape`. */
 function checkRestart(directory: string, stored: DevShape, shape: DevShape): void {
+  // If no engine was recorded, assume the requested one, so that it matches.
   const { nodes, basePort, tls, engine = shape.engine, equivocator } = stored
   if (equivocator !== undefined) {
     throw new CommandError(
@@ -63,9 +65,11 @@ function checkRestart(directory: string, stored: DevShape, shape: DevShape): voi
   }
 
   if (nodes === shape.nodes && basePort === shape.basePort && tls === shape.tls && engine === shape.engine) return
+
   const withEngine = stored.engine === undefined ? '' : ` with --engine ${stored.engine}`
+  const withTls = tls ? ' --tls' : ', without --tls'
   throw new CommandError(
-    `--data-dir ${directory} holds a cluster of --nodes ${nodes} on --base-port ${basePort}${withEngine}${tls ? ' --tls' : ', without --tls'}: ` +
+    `--data-dir ${directory} holds a cluster of --nodes ${nodes} on --base-port ${basePort}${withEngine}${withTls}: ` +
       'start it with these, give another --data-dir, or delete this one',
   )
 }
@@ -75,7 +79,7 @@ export function openLog(directory: string, name: string): number {
   return guarded(directory, () => openSync(join(directory, name), 'a', 0o600))
 }
 
-/** Returns undefined if the file is missing or unusable. */
+/** Returns undefined if the file is missing or damaged. Throws if it has a format that this release does not know. */
 function readShape(file: string): DevShape | undefined {
   try {
     const value: unknown = JSON.parse(readFileSync(file, 'utf8'))
@@ -88,8 +92,8 @@ function readShape(file: string): DevShape | undefined {
 
     return storedVersion === version && isShape(value) ? value : undefined
   } catch (error) {
-    // The file is missing, or a crash truncated it. That is harmless: it only improves error messages, and the members
-    // check their own data.
+    // The file is missing, or a crash has truncated it. Going on without it is safe, because the members check their
+    // own data. The file only makes the error message clearer.
     const isMissing = isError(error) && 'code' in error && error.code === 'ENOENT'
     if (isMissing || isInstance(error, SyntaxError)) return undefined
     throw error

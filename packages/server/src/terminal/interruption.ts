@@ -8,23 +8,22 @@ import { onStopSignals } from './stop-signals.ts'
 export class Interruption {
   /** Whether a stop signal has arrived. */
   happened = false
-  private end: () => void = () => undefined
+  private stopWork: () => void = () => undefined
   /** Restores the default handling of signals. */
   readonly release: () => void
 
   constructor() {
-    this.release = onStopSignals(
-      () => {
-        this.happened = true
-        this.end()
-      },
-      () => process.exit(exitCodes.interrupted),
-    )
+    const onFirstSignal = (): void => {
+      this.happened = true
+      this.stopWork()
+    }
+    const onLaterSignal = (): void => process.exit(exitCodes.interrupted)
+    this.release = onStopSignals(onFirstSignal, onLaterSignal)
   }
 
   /** Sets the function that stops the current work. It is called at once if Ctrl-C was already pressed. */
-  endBy(end: () => void): void {
-    this.end = end
-    if (this.happened) end()
+  endBy(stopWork: () => void): void {
+    this.stopWork = stopWork
+    if (this.happened) stopWork()
   }
 }

@@ -2,13 +2,13 @@ import { printable } from 'synod/internal/core'
 
 // Formats keys and values, which may be any bytes, for the terminal.
 
-/** Throws on invalid UTF-8, and keeps a byte-order mark as part of the text. */
-const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+/** Throws on invalid UTF-8. Despite its name, `ignoreBOM` keeps a byte-order mark as part of the text. */
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /** Decodes the bytes as UTF-8. Returns undefined if they are not valid UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {
   try {
-    return strict.decode(bytes)
+    return strictDecoder.decode(bytes)
   } catch {
     // Not UTF-8: the caller prints it in another way.
     return undefined
@@ -20,6 +20,7 @@ export function asText(bytes: Uint8Array): string | undefined {
  */
 export function quotedBytes(bytes: Uint8Array): string {
   const text = asText(bytes)
+  // `printable` escapes the control characters that JSON leaves as they are.
   if (text !== undefined) return printable(JSON.stringify(text))
 
   return `"${Array.from(bytes, escapedByte).join('')}"`

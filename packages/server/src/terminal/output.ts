@@ -3,17 +3,20 @@ import type { KeyValue } from 'synod/internal/store'
 import { hexadecimal } from '../base/identity.ts'
 import { asText } from './key-text.ts'
 
-// What commands print. Text may come from a cluster or a file, so control characters are escaped before they reach the
-// terminal.
+// What commands print. Text may come from a cluster or a file, so it passes through `printable`, which replaces control
+// characters with escapes before they reach the terminal.
 
 /**
- * Tells main.ts what to do if standard output cannot be written, or is closed by the program that reads it, as in
- * `synod get … | head`. Commands set these fields.
+ * Settings for the case that standard output cannot be written, or that its reader closes it, as in
+ * `synod get … | head`. A command sets them, and the program's handler for output errors consults them.
  */
 export const reader = {
-  /** If true, the command exits when its output is closed. */
+  /** Whether the command is pointless without a reader. If so, it exits when its output is closed. */
   needed: true,
-  /** The command has changed the cluster. A failure to print must then not get the exit code for "not applied". */
+  /**
+   * Whether the output reports a write to the cluster. If printing then fails, the write has still happened, so the
+   * command must not exit with the code for "not applied".
+   */
   waitsForWrite: false,
 }
 
@@ -28,12 +31,12 @@ export function printBytes(...parts: readonly Uint8Array[]): void {
   process.stdout.write(Buffer.concat(parts.flatMap((part) => [part, newLine])))
 }
 
-/** Resolves when the reader of standard output has kept up. */
+/** Waits until the buffer of standard output has drained, if it is full, so that a slow reader slows the command. */
 export async function printed(): Promise<void> {
   if (process.stdout.writableNeedDrain) await new Promise((resolve) => process.stdout.once('drain', resolve))
 }
 
-/** Escapes control characters except line feeds and tabs. Pass a name through `printable` to keep it on one line. */
+/** Escapes control characters, except for line feeds and tabs. */
 export function printableLines(text: string): string {
   return text.replaceAll(/[^\n\t]+/g, (part) => printable(part))
 }

@@ -1,5 +1,6 @@
-/** Milliseconds between progress updates: on a terminal, and when standard error is redirected. */
+/** How often the line is updated on a terminal. */
 const terminalIntervalMs = 250
+/** How often a line is added when standard error is redirected. */
 const redirectedIntervalMs = 10_000
 /** For a terminal that does not report its width. */
 const usualColumns = 80

@@ -4,24 +4,26 @@ import { isatty } from 'node:tty'
 export const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 interface ServerProcess {
-  /** Whether the server reloads at SIGHUP even if it has a terminal. */
+  /** Whether the server uses SIGHUP as a request to reload its files, and so must not stop at it. */
   readonly reloading?: boolean
+  /** Detected by default. */
   readonly hasTerminal?: boolean
 }
 
 /**
- * Whether the process has a terminal. Under `nohup` it has none, which is the only way to detect that: `nohup` also
- * makes a process ignore SIGHUP, but Node.js undoes that.
+ * Whether the process has a terminal. This is how a server notices that it runs under `nohup`, which redirects the
+ * standard streams. `nohup` also sets SIGHUP to be ignored, but Node.js resets that at startup.
  */
 function isOnTerminal(): boolean {
-  // On macOS, `nohup` leaves standard input at the terminal.
+  // The descriptors of standard input, output and error. On macOS, `nohup` does not redirect standard input.
   const descriptors = process.platform === 'darwin' ? [1, 2] : [0, 1, 2]
   return descriptors.some((descriptor) => isatty(descriptor))
 }
 
 /**
- * Returns the signals that stop a server. SIGHUP does so only on a terminal, and only if the server does not reload at
- * it. Otherwise this also installs an empty handler, because SIGHUP would end the process by default.
+ * Returns the signals that should stop a server. SIGHUP is among them only for a server on a terminal that does not use
+ * it for reloading. Any other server must survive SIGHUP, which by default ends a process, so this function also
+ * installs an empty handler for it.
  */
 export function serverStopSignals({
   reloading = false,
@@ -34,7 +36,8 @@ export function serverStopSignals({
 }
 
 /**
- * A terminal sends Ctrl-C to both npm and its children, and npm forwards it. Two signals within this time count as one.
+ * Under npm, one Ctrl-C arrives twice: from the terminal, and again when npm forwards it. So a signal that follows the
+ * first within this time is ignored as an echo.
  */
 const echoMs = 300
 

@@ -15,10 +15,11 @@ export interface ClusterView {
   readonly alarms: readonly string[]
 }
 
-/** An entry of the history. Its view holds from `at`, a time of the monotonic clock, until the next moment. */
+/** An entry of the history: a view that held from `at` until the next entry. */
 interface Moment {
+  /** On the monotonic clock, for computing ages. */
   readonly at: number
-  /** The wall-clock time of `at`. */
+  /** The same instant on the wall clock, for display. */
   readonly time: number
   readonly view: ClusterView
 }
@@ -56,11 +57,16 @@ export class ClusterHistory {
     else if (last === undefined || JSON.stringify(last.view) !== JSON.stringify(view))
       moments.push({ at: now, time: Date.now(), view })
 
-    // Drop the oldest moment only once its successor is an hour old too: it gives the state at the start of the hour.
-    while (moments.length > keptMoments || now - (moments[1]?.at ?? now) > keptMs) moments.shift()
+    // The oldest moment describes the cluster until the second one begins. So it is needed until the second one is an
+    // hour old.
+    const ageOfSecond = (): number => now - (moments[1]?.at ?? now)
+    while (moments.length > keptMoments || ageOfSecond() > keptMs) moments.shift()
   }
 
-  /** Oldest first. Each has its age in milliseconds as well as its time, because the browser's clock may differ. */
+  /**
+   * Brings the history up to date, and returns it, oldest first. Each entry has its age in milliseconds (`ago`) as well
+   * as its time, because the browser's clock may differ from the member's.
+   */
   list(): readonly (ClusterView & { readonly ago: number; readonly time: number })[] {
     this.record()
     const now = this.clock()

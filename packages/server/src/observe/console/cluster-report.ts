@@ -14,7 +14,7 @@ export interface ClusterSources {
   readonly peers: ReadonlyMap<NodeId, Pick<PeerTraffic, 'lastRoundTrip'>>
 }
 
-interface SeenMember {
+interface ListedMember {
   readonly id: NodeId
   /** The member's ID, until it has published a name. */
   readonly name: string
@@ -23,13 +23,13 @@ interface SeenMember {
 }
 
 /**
- * Builds the data of the console's cluster page. It shows the cluster as this member sees it: `Status`, `MemberList`,
- * its peer connections and the last hour's events.
+ * Builds the data of the console's cluster page. It shows the cluster as this member sees it: its own status, the
+ * members with their health, and the events of the last hour.
  */
 export class ClusterReport {
   readonly history: ClusterHistory = new ClusterHistory(() => this.currentView())
   private readonly sources: ClusterSources
-  /** Member names, including those of removed members. */
+  /** The name of every member seen so far. Removed members are kept, because the history may still refer to them. */
   private readonly names = new Map<NodeId, string>()
 
   constructor(sources: ClusterSources) {
@@ -48,25 +48,28 @@ export class ClusterReport {
     const { config, member } = this.sources.etcd
     const { store, identity } = member
     const health = member.replica.health.view()
-    const members = this.members().map((seen) => {
-      const memberHealth = health.members.find(({ id }) => id === seen.id)
-      return this.describe(seen, memberHealth)
+    const members = this.members().map((listed) => {
+      const memberHealth = health.members.find(({ id }) => id === listed.id)
+      return this.describe(listed, memberHealth)
     })
 
     return {
       self: this.nameOf(identity.self),
       engine: config.engine,
+      // The cluster level says which features all members' releases support.
       level: store.level,
       revision: store.revision,
       sizeBytes: store.sizeInUseBytes,
       quotaBytes: config.quotaBytes,
+      // How many more voters may fail.
       spare: health.tolerance,
       readsLocally: this.readsLocally,
+      // Why this member cannot apply new log entries, if there is a reason other than a missing leader.
       problem: this.sources.etcd.leader.problem,
       alarms: store.alarms.list.map(({ alarm, member: id, quotaBytes }) => ({
         name: alarmName(alarm),
         member: this.nameOf(hexadecimal(id)),
-        // An alarm that a full store has raised records the quota. One that an operator has raised has 0.
+        // When the store exceeds its quota, the alarm records that quota. An alarm that an operator raises has 0.
         isManual: quotaBytes === 0,
       })),
       members,
@@ -100,7 +103,8 @@ export class ClusterReport {
     return new Set(trusted.flatMap(({ clientUrls }) => clientUrls.flatMap((url) => URL.parse(url)?.hostname ?? [])))
   }
 
-  private describe({ id, name, clientUrls, isLearner }: SeenMember, health: MemberHealth | undefined): object {
+  /** One row of the page's table of members. */
+  private describe({ id, name, clientUrls, isLearner }: ListedMember, health: MemberHealth | undefined): object {
     const { etcd, peers } = this.sources
     const { status } = etcd.member.replica
     const seconds = peers.get(id)?.lastRoundTrip
@@ -109,6 +113,7 @@ export class ClusterReport {
       name,
       clientUrls,
       isLearner,
+      // Each member publishes its release in its entry of the membership.
       version: releaseIn(status.membership.contacts[id]),
       roundTripMs: seconds === undefined ? undefined : 1000 * seconds,
       condition: health?.condition,
@@ -117,17 +122,17 @@ export class ClusterReport {
     }
   }
 
-  /** The current members, sorted by name. Also remembers their names. */
-  private members(): readonly SeenMember[] {
-    const { etcd } = this.sources
-    return etcd.member
-      .members(etcd.member.replica.status.membership)
+  /** The current members, sorted by name. It also adds their names to `names`. */
+  private members(): readonly ListedMember[] {
+    const { member } = this.sources.etcd
+    const listed = member
+      .members(member.replica.status.membership)
       .map(({ id: numericId, name, clientUrls, isLearner }) => {
         const id = hexadecimal(numericId)
         if (name !== '') this.names.set(id, name)
         return { id, name: this.nameOf(id), clientUrls, isLearner }
       })
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return listed.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   }
 
   /** A member that has not published its name yet is shown by its ID. */
@@ -135,12 +140,15 @@ export class ClusterReport {
     return this.names.get(id) ?? id
   }
 
+  /** The state that the history samples. It adds an entry whenever this differs from the previous sample. */
   private currentView(): ClusterView {
     const { leader, term } = this.sources.etcd.member.replica.status
     const { tolerance, members } = this.sources.etcd.member.replica.health.view()
+    // Unreachable members are listed separately, as `silent`.
     const unhealthy = members.filter(({ condition }) => !isHealthy(condition) && condition !== 'unreachable')
     return {
       leader,
+      // Without a leader, the term may rise with each failed election. Those should not each add an entry.
       term: leader === undefined ? 0 : term,
       members: this.members()
         .map(({ id }) => id)

@@ -47,7 +47,7 @@ class Console implements ConsolePages {
   private readonly sources: ConsoleSources
   private readonly mayWrite: boolean
   /** The gateway calls that the page may make, by their paths below /v3/, such as `kv/range`. */
-  private readonly calls: ReadonlySet<string>
+  private readonly allowedCalls: ReadonlySet<string>
   private readonly report: ClusterReport
   private readonly rates: RequestRates
   private readonly timer: NodeJS.Timeout
@@ -56,14 +56,17 @@ class Console implements ConsolePages {
     this.sources = sources
     this.mayWrite = sources.etcd.config.console === 'write'
 
+    // Each RPC's definition says whether the console may use it for reading or for writing. Its `json` field lists the
+    // RPC's gateway paths, of which the page uses the first.
     const allowed = [...rpcs.values()].filter(
       (rpc) => rpc.console === 'read' || (rpc.console === 'write' && this.mayWrite),
     )
-    this.calls = new Set(allowed.flatMap(({ json }) => json.slice(0, 1)))
+    this.allowedCalls = new Set(allowed.flatMap(({ json }) => json.slice(0, 1)))
 
     this.report = new ClusterReport(sources)
     this.rates = new RequestRates(sources.methods)
 
+    // `SideJob` logs an exception in sampling, instead of letting it stop the member.
     const job = new SideJob('the console', sources.log)
     const sample = (): void => job.run(() => this.sample())
     sample()
@@ -78,8 +81,10 @@ class Console implements ConsolePages {
   serve(exchange: Exchange, gateway: Gateway): void {
     const path = exchange.path.replace(/^\/console/, '')
     const isCall = path.startsWith('/api/')
-    const refusalOf = isCall ? refusalOfCall : refusalOfPage
-    const refusal = refusalOf(exchange, this.report.hosts())
+
+    // Refuse requests that another site has made through the operator's browser.
+    const checkOrigin = isCall ? refusalOfCall : refusalOfPage
+    const refusal = checkOrigin(exchange, this.report.hosts())
     if (refusal !== undefined) return answerText(exchange, 403, `${refusal}\n`)
 
     if (isCall) return this.serveCall(exchange, gateway, path.slice('/api/'.length))
@@ -101,9 +106,9 @@ class Console implements ConsolePages {
     if (file === undefined) return answerNotFound(exchange)
 
     const headers = { ...siteHeaders, 'cross-origin-resource-policy': 'same-origin', 'content-type': file.type }
-    // Assets may be cached forever, because each name has a hash of the content. The page relies on that to show its
-    // icon for an outage while the member is down.
-    const cache = path.startsWith('/assets/') && { 'cache-control': 'max-age=31536000, immutable' }
+    // Assets may be cached forever, because each name has a hash of the content. The page depends on the cache: when
+    // the member is down, it shows an outage icon that it can no longer fetch.
+    const cache = path.startsWith('/assets/') ? { 'cache-control': 'max-age=31536000, immutable' } : {}
     exchange.respond(200, { ...headers, ...cache }, Buffer.from(file.bytes).toString())
   }
 
@@ -111,32 +116,38 @@ class Console implements ConsolePages {
     if (exchange.method !== 'POST') return answerText(exchange, 405, 'Method Not Allowed\n', { allow: 'POST' })
 
     const { etcd, backups } = this.sources
+    // The cluster page shows the store's size, which may have to be measured first. `exchange.guard` turns an exception
+    // in that later callback into an error response.
     if (name === 'cluster') return afterMeasuring(etcd, () => exchange.guard(() => this.serveCluster(exchange)))
     if (name === 'leases')
       return this.serveToRoot(exchange, () => leaseReport(etcd, exchange.query.get('search') ?? ''))
     if (name === 'users') return this.serveToRoot(exchange, () => userReport(etcd.member.store))
     if (name === 'backups') return this.serveToRoot(exchange, async () => backupReport(etcd.config.backups, backups))
 
-    const route = this.calls.has(name) ? gatewayRoutes.get(`/v3/${name}`) : undefined
+    // Anything else is a call of etcd's JSON API.
+    const route = this.allowedCalls.has(name) ? gatewayRoutes.get(`/v3/${name}`) : undefined
     if (route === undefined) return answerText(exchange, 403, "this member's console does not allow this call\n")
     gateway.answer(exchange, route)
   }
 
   /**
-   * Serves the cluster page's data. Like `Status`, it requires a logged-in user, except while the member is repaired.
+   * Serves the cluster page's data, which requires a logged-in user. The exception is a member that is repairing its
+   * data: it cannot check permissions, and operators need to follow the repair.
    */
   private serveCluster(exchange: Exchange): void {
     const { etcd, backups } = this.sources
-    const call = askingOf(exchange)
-    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(call, 'user')
+    const credentials = credentialsOf(exchange)
+    const refused = etcd.access.showsRepairToAnybody ? undefined : etcd.access.refusalOf(credentials, 'user')
     if (refused !== undefined) {
       // `readsLocally` tells the page that there is no quorum, in which case it must log in another way.
       const { readsLocally } = this.report
+      // 401 makes the page ask for a login. That would not help while this member is still catching up on permissions.
       const status = etcd.member.knowsPermissions ? 401 : statusOf(refused.code)
       return answerJson(exchange, status, { code: refused.code, message: refused.message, readsLocally })
     }
 
-    const caller = etcd.access.callerOf(call)
+    // The caller has no `user` if authentication is disabled, or the credentials are not valid.
+    const caller = etcd.access.callerOf(credentials)
     answerJson(exchange, 200, {
       ...this.report.current(),
       ...(caller !== undefined && 'user' in caller && { user: caller.user }),
@@ -147,25 +158,26 @@ class Console implements ConsolePages {
   }
 
   /**
-   * Responds with a report that requires the root role. As for the API's root-only reads, the member first tries to catch
-   * up, in case the role was revoked. Without a quorum it uses its own state.
+   * Responds with a report that requires the root role. The role may just have been revoked, so the member first tries
+   * to catch up with the leader. Without a quorum, it checks the role against its own state.
    */
   private serveToRoot(exchange: Exchange, report: () => object | Promise<object>): void {
     const { member, access } = this.sources.etcd
     const fail = (code: number, message: string): void => answerJson(exchange, statusOf(code), { code, message })
     const respond = async (): Promise<void> => {
-      const refused = access.refusalOf(askingOf(exchange), 'root')
+      const refused = access.refusalOf(credentialsOf(exchange), 'root')
       if (refused !== undefined) return fail(refused.code, refused.message)
       answerJson(exchange, 200, await report())
     }
 
+    // `readSerializable` calls back once the member's own store may be read, or else calls `fail`.
     const anyRevision = 0
     tryToCatchUp(member, () => readSerializable(member, { fail }, anyRevision, () => exchange.guard(respond)))
   }
 }
 
 /** The credentials of an HTTP request, in the form in which a gRPC call presents them. */
-function askingOf(exchange: Exchange): Asking {
+function credentialsOf(exchange: Exchange): Asking {
   return { metadata: (name) => exchange.header(name), certificateName: exchange.certificateName }
 }
 
@@ -188,8 +200,12 @@ async function backupReport(
   }
 }
 
-/** All users and roles, sorted by name. Permissions have the gateway's form. Password hashes are left out. */
+/**
+ * All users and roles, sorted by name, without the password hashes. Permissions have the same form as in the JSON
+ * gateway, which is the reason for the field name `range_end`.
+ */
 function userReport({ users: { enabled, users, roles } }: Store): object {
+  // The names of the permission types, indexed by their numbers.
   const types = Object.keys(enums['authpb.Permission.Type'])
   return {
     enabled,

@@ -3,14 +3,29 @@ import type { Store } from 'synod/internal/store'
 import { hexadecimal } from '../../base/identity.ts'
 import type { Needs } from '../../etcd/parts.ts'
 
+// The data of the console's lease page: the leases, and the locks that they hold.
+//
+// All etcd clients take a lock, or stand in an election, by writing the key NAME/LEASE, where LEASE is the ID of the
+// key's own lease. The keys with the same NAME form the lock's queue, and the oldest of them holds the lock.
+//
+// Keys are handled here in the store's text form, which has one character for each byte. The page gets them in Base64.
+
 const shownLeases = 100
 const shownLocks = 100
-const shownKeys = 3
+const shownKeysPerLease = 3
 const shownValueBytes = 100
-/** The report is built in one tick, so it looks at no more than this many leases and keys together. */
+/** Building the report blocks the member, so it looks at no more than this many leases and keys together. */
 const scanLimit = 20_000
 
-/** A key in the queue of a lock or an election. */
+/** A lease, with its keys. `keys` is empty if there were too many to look at. */
+interface ScannedLease {
+  readonly id: bigint
+  readonly ttlSeconds: number
+  readonly keyCount: number
+  readonly keys: readonly string[]
+}
+
+/** A key in the queue of a lock. */
 interface Contender {
   readonly key: string
   readonly lease: string
@@ -18,85 +33,99 @@ interface Contender {
   readonly revision: number
 }
 
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('base64')
-}
-
-/**
- * Builds the data of the console's lease page: the leases, oldest first, and the locks that they hold. `search` selects
- * those whose ID or one of whose keys contains it. Locks and elections are recognized by their keys, which all etcd
- * clients name `NAME/LEASE`.
- */
+/** Reports the leases, oldest first, whose ID or one of whose keys contains `search`, and the locks that match it. */
 export function leaseReport({ member: { store }, lessor }: Needs<'member' | 'lessor'>, search: string): object {
-  // The store's key texts have one character for each byte.
   const wanted = Buffer.from(search).toString('latin1')
-  const leases: object[] = []
-  // By the name of a lock, the keys of its holder and of those that wait.
-  const queues = new Map<string, string[]>()
-  // The keys in those queues that the search selects.
-  const matchingKeys = new Set<string>()
-  // How many more leases and keys may be looked at.
-  let budget = scanLimit
-  let matches = 0
-  // The number of leases whose keys were all looked at.
-  let scanned = 0
+  const scanned = scanLeases(store)
+  const fullyScanned = scanned.filter(({ keys, keyCount }) => keys.length === keyCount)
 
-  for (const lease of store.leases.values()) {
-    budget--
-    if (budget < 0) break
-    const { id, ttlSeconds, attached } = lease
-    const fits = attached.size <= budget
-    const keys = fits ? lease.sortedKeys().map(({ text }) => text) : []
-    budget -= keys.length
-    if (fits) scanned++
+  const matchingLeases = scanned.filter((lease) => matchesId(lease, wanted) || matchingKeys(lease, wanted).length > 0)
+  const leases = matchingLeases.slice(0, shownLeases).map((lease) => ({
+    id: hexadecimal(lease.id),
+    ttlSeconds: lease.ttlSeconds,
+    remainingSeconds: lessor.remaining(lease.id),
+    keyCount: lease.keyCount,
+    keys: matchingKeys(lease, wanted)
+      .slice(0, shownKeysPerLease)
+      .map((key) => base64(keyBytes(key))),
+  }))
 
-    // A key that ends with its own lease's ID is in the queue of a lock.
-    const matchesId = hexadecimal(id).includes(wanted)
-    const suffix = `/${id.toString(16)}`
-    for (const key of keys.filter((candidate) => candidate.endsWith(suffix))) {
-      const name = key.slice(0, -suffix.length)
-      const queue = queues.get(name) ?? []
-      queues.set(name, queue)
-      queue.push(key)
-      if (matchesId || key.includes(wanted)) matchingKeys.add(key)
-    }
-
-    // Count the lease if the search selects it, and list the first ones.
-    const found = matchesId ? keys : keys.filter((key) => key.includes(wanted))
-    if (!matchesId && found.length === 0) continue
-    matches++
-    if (matches > shownLeases) continue
-    leases.push({
-      id: hexadecimal(id),
-      ttlSeconds,
-      remainingSeconds: lessor.remaining(id),
-      keyCount: attached.size,
-      keys: found.slice(0, shownKeys).map((key) => base64(keyBytes(key))),
-    })
-  }
-
-  const isComplete = scanned === store.leases.count
-  const matchingLocks = [...queues].filter(([, keys]) => keys.some((key) => matchingKeys.has(key)))
+  // A lock matches if any key in its queue does.
+  const selectedKeys = new Set(matchingLeases.flatMap((lease) => matchingKeys(lease, wanted)))
+  const matchingLocks = [...queuesOf(scanned)].filter(([, keys]) => keys.some((key) => selectedKeys.has(key)))
   const locks = matchingLocks
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .slice(0, shownLocks)
     .map(([name, keys]) => lockOf(store, name, keys))
-  return { leaseCount: store.leases.count, matches, leases, isComplete, lockCount: matchingLocks.length, locks }
+
+  return {
+    leaseCount: store.leases.count,
+    matches: matchingLeases.length,
+    leases,
+    isComplete: fullyScanned.length === store.leases.count,
+    lockCount: matchingLocks.length,
+    locks,
+  }
 }
 
-/** The key that was created first holds the lock. */
+/** Lists leases and their keys until `scanLimit` is used up. Each lease and each key counts as one. */
+function scanLeases(store: Store): ScannedLease[] {
+  const scanned: ScannedLease[] = []
+  let budget = scanLimit
+  for (const lease of store.leases.values()) {
+    budget--
+    if (budget < 0) break
+
+    const keyCount = lease.attached.size
+    const keys = keyCount <= budget ? lease.sortedKeys().map(({ text }) => text) : []
+    budget -= keys.length
+    scanned.push({ id: lease.id, ttlSeconds: lease.ttlSeconds, keyCount, keys })
+  }
+  return scanned
+}
+
+function matchesId({ id }: ScannedLease, wanted: string): boolean {
+  return hexadecimal(id).includes(wanted)
+}
+
+/** The keys of a lease that the search selects. If it matches the lease's ID, it selects all of them. */
+function matchingKeys(lease: ScannedLease, wanted: string): readonly string[] {
+  return matchesId(lease, wanted) ? lease.keys : lease.keys.filter((key) => key.includes(wanted))
+}
+
+/** The keys in the queue of each lock, by the lock's name. */
+function queuesOf(leases: readonly ScannedLease[]): Map<string, string[]> {
+  const queues = new Map<string, string[]>()
+  for (const { id, keys } of leases) {
+    const suffix = `/${id.toString(16)}`
+    for (const key of keys.filter((candidate) => candidate.endsWith(suffix))) {
+      const name = key.slice(0, -suffix.length)
+      const queue = queues.get(name) ?? []
+      queue.push(key)
+      queues.set(name, queue)
+    }
+  }
+  return queues
+}
+
+/** Describes a lock by its holder, which is the key that was created first, and the number of other keys. */
 function lockOf(store: Store, name: string, keys: readonly string[]): object {
-  const [holder] = keys.flatMap((key) => contender(store, key)).toSorted((a, b) => a.revision - b.revision)
+  const [holder] = keys.flatMap((key) => readContender(store, key)).toSorted((a, b) => a.revision - b.revision)
   return { name: base64(keyBytes(name)), holder, waiting: keys.length - 1 }
 }
 
 /** Reads a key of a lock's queue. The result has one element, or none if the key does not exist. */
-function contender(store: Store, text: string): Contender[] {
-  const found = store.range(rangeOf(keyBytes(text)))
-  return (found.type === 'range' ? found.kvs : []).map(({ key, lease, value, createRevision }) => ({
+function readContender(store: Store, keyText: string): Contender[] {
+  const response = store.range(rangeOf(keyBytes(keyText)))
+  const entries = response.type === 'range' ? response.kvs : []
+  return entries.map(({ key, lease, value, createRevision }) => ({
     key: base64(key),
     lease: hexadecimal(lease),
     value: base64(value.subarray(0, shownValueBytes)),
     revision: createRevision,
   }))
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('base64')
 }

@@ -15,13 +15,15 @@ function nameIn(host: string): string {
 }
 
 /**
- * Returns the reason if a request for the page is refused. Unknown host names are refused to prevent DNS rebinding, by
- * which another site's pages could pass for the console. IP addresses cannot be rebound. `names` lists the cluster's
- * advertised host names.
+ * Returns the reason for refusing a request for one of the console's files, or undefined if it is allowed.
+ *
+ * The host name must be one of the cluster's `advertisedNames`. Otherwise another site could point its own name at this
+ * member (DNS rebinding), and the browser would treat that site's pages as the console's. An IP address or `localhost`
+ * cannot be misused in that way.
  */
-export function refusalOfPage(request: Request, names: ReadonlySet<string>): string | undefined {
+export function refusalOfPage(request: Request, advertisedNames: ReadonlySet<string>): string | undefined {
   const name = nameIn(hostOf(request))
-  if (isIP(name) === 0 && name !== 'localhost' && !names.has(name))
+  if (isIP(name) === 0 && name !== 'localhost' && !advertisedNames.has(name))
     return "the console is not served under this host name: use the member's IP address, or add the name to --advertise-client-urls"
 
   // Browsers say in this header which site has made the request. `none` means that the user has, as from a bookmark.
@@ -35,9 +37,9 @@ export function refusalOfPage(request: Request, names: ReadonlySet<string>): str
  * Like `refusalOfPage`, for an API call, which must also come from the console's own origin. Browsers send the origin
  * with every POST, so a call without one is refused.
  */
-export function refusalOfCall(request: Request, names: ReadonlySet<string>): string | undefined {
+export function refusalOfCall(request: Request, advertisedNames: ReadonlySet<string>): string | undefined {
   const origin = request.header('origin')?.toLowerCase()
   const isOwn = origin === `http://${hostOf(request)}` || origin === `https://${hostOf(request)}`
   if (!isOwn) return 'only the console may use this path: programs should use /v3/'
-  return refusalOfPage(request, names)
+  return refusalOfPage(request, advertisedNames)
 }

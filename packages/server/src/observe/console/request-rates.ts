@@ -43,13 +43,15 @@ export class RequestRates {
 
     let requests = 0
     let seconds = 0
-    for (const { kind, path, handling } of this.methods()) {
+    for (const { kind, path, handling: durations } of this.methods()) {
       const rpc = rpcs.get(path)
-      // The duration of a call that waits for other clients, such as Lock, says nothing about the member.
+      // A call such as Lock lasts until another client acts, so its duration says nothing about the member.
       const waitsForClients = rpc?.kind !== 'stream' && rpc?.waitsForClients === true
       if (kind !== 'unary' || waitsForClients) continue
-      for (const count of handling.counts) requests += count
-      seconds += handling.sum
+
+      // `durations` is a histogram, so its buckets add up to the number of requests.
+      for (const count of durations.counts) requests += count
+      seconds += durations.sum
     }
 
     totals.push({ at, requests, seconds })
@@ -60,6 +62,7 @@ export class RequestRates {
   samples(): readonly RateSample[] {
     const now = this.clock()
     return this.totals.slice(1).map((end, i) => {
+      // `slice` has shifted the indexes by one, so `totals[i]` is the element before `end`.
       const start = this.totals[i] ?? end
       const requests = end.requests - start.requests
       return {

@@ -6,7 +6,7 @@ import { histograms, labelled } from './metric.ts'
 import type { Labels, MetricDefinition } from './metric.ts'
 import type { Sources } from './sources.ts'
 
-/** Status code names, as grpc-go spells them. */
+/** The names of gRPC's status codes, indexed by code, and spelled as in etcd's metrics. */
 const codeNames = [
   'OK',
   'Canceled',
@@ -27,7 +27,10 @@ const codeNames = [
   'Unauthenticated',
 ]
 
-/** The metrics of calls. They include requests to the JSON gateway, because etcd's turns them into gRPC calls. */
+/**
+ * The metrics of calls. Each definition has a name, a help text, and a function that returns `[labels, value]` pairs.
+ * Requests to the JSON gateway count as calls too, as they do in etcd, whose gateway turns them into gRPC calls.
+ */
 export const callMetrics: readonly MetricDefinition[] = [
   byMethod(
     'grpc_server_started_total',
@@ -40,7 +43,7 @@ export const callMetrics: readonly MetricDefinition[] = [
     'Calls completed, by method and status. Additional label: grpc_code.',
     (sources) =>
       methodsOf(sources).flatMap(({ labels, handled }) =>
-        // Zero counters are included, so that `rate()` sees the first failures.
+        // Codes that have not occurred are reported as 0. Prometheus's `rate()` would miss the first failure otherwise.
         codeNames.map((grpc_code, code) => [{ grpc_code, ...labels }, handled[code] ?? 0] as const),
       ),
   ),
@@ -78,7 +81,7 @@ function byMethod(
 }
 
 /** All calls of one method, over gRPC and the gateway. */
-interface Method {
+interface MethodTotals {
   readonly labels: Labels
   started: number
   /** The number of completed calls, indexed by gRPC status code. */
@@ -89,9 +92,9 @@ interface Method {
   readonly handling: Histogram
 }
 
-/** Sums each method's counters over all listeners. */
-function methodsOf({ grpc, web }: Sources): Method[] {
-  const byPath = new Map<string, Method>()
+/** Sums each method's counters over all gRPC listeners and the JSON gateway. */
+function methodsOf({ grpc, web }: Sources): MethodTotals[] {
+  const byPath = new Map<string, MethodTotals>()
   for (const counters of [...grpc().flatMap(({ methods }) => methods), ...web.gateway.called]) {
     const totals = byPath.get(counters.path) ?? emptyTotals(counters)
     byPath.set(counters.path, totals)
@@ -104,7 +107,8 @@ function methodsOf({ grpc, web }: Sources): Method[] {
   return [...byPath.values()]
 }
 
-function emptyTotals({ path, kind, handling }: MethodCounters): Method {
+function emptyTotals({ path, kind, handling }: MethodCounters): MethodTotals {
+  // A path has the form /SERVICE/METHOD.
   const [, grpc_service = 'unknown', grpc_method = 'unknown'] = path.split('/')
   return {
     labels: { grpc_method, grpc_service, grpc_type: grpcTypeOf(path, kind) },

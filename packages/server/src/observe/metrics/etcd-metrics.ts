@@ -8,11 +8,13 @@ import { peerTraffic, sum } from './sources.ts'
 import type { Sources } from './sources.ts'
 
 /**
- * The metrics that etcd's dashboards and alerts use, with the same names and types, where they apply to Synod. As in
- * etcd, labels are in alphabetical order, because scripts search the page for whole lines.
+ * The metrics that etcd's dashboards and alerts use, with the same names and types, where they apply to Synod. Labels
+ * are in alphabetical order as in etcd, because some scripts search the output for whole lines. Some label names are
+ * capitalized (`Remote`, `To`), and some gauges end in `_total`, also because etcd has them so.
  *
- * Each definition has a name, a help text, and a function that reads the current value from the member. For `labelled`
- * and `histograms`, that function returns a list of `[labels, value]` pairs.
+ * Each definition has a name, a help text, and a function that reads the current value from the running member. For
+ * `labelled` and `histograms`, that function returns a list of `[labels, value]` pairs. The groups are the headings of
+ * the metrics reference.
  */
 export const etcdMetricGroups: MetricGroups = {
   Member: [
@@ -38,6 +40,7 @@ export const etcdMetricGroups: MetricGroups = {
       'gauge',
       'etcd_cluster_version',
       'Always 1. Label: cluster_version (the etcd version whose API the cluster serves).',
+      // etcd reports only the major and minor version here.
       () => [[{ cluster_version: etcdClusterVersion.replace(/\.\d+$/, '') }, 1]],
     ),
     gauge('os_fd_limit', 'Maximum number of open file descriptors.', () => openFiles().limit),
@@ -135,6 +138,7 @@ export const etcdMetricGroups: MetricGroups = {
       ({ meters }) => meters.disk.journalWrite,
     ),
     gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the journal.', ({ meters }) => meters.disk.journalBytes),
+    // etcd measures the commit to its database file here. The closest equivalent is the time to apply an entry.
     histogram(
       'etcd_disk_backend_commit_duration_seconds',
       'Time to apply a log entry to the store, which is in memory.',

@@ -1,7 +1,7 @@
 import type { Gauge, Metric, Registry } from 'prom-client'
 import type { BoundMetric } from './metric.ts'
 
-/** The same content type as etcd's. No metric name needs escaping. */
+/** The same content type as etcd's. Its `escaping` parameter has no effect, because no metric name needs escaping. */
 const contentType = 'text/plain; version=0.0.4; charset=utf-8; escaping=underscores'
 
 /**
@@ -25,7 +25,7 @@ export class Exposition {
 
     const registry = await this.registry
     const text = await registry.metrics()
-    // prom-client writes `Nan`: Prometheus accepts any case, others do not.
+    // prom-client spells "not a number" as `Nan`. Prometheus accepts that, but other parsers require `NaN`.
     return { contentType, text: text.replaceAll(/ Nan$/gm, ' NaN') }
   }
 
@@ -38,7 +38,11 @@ export class Exposition {
   }
 }
 
-/** prom-client's own classes store their values. This one reads them from the definition at each scrape. */
+/**
+ * Adapts a definition to prom-client, whose own metrics store their values. The subclass reads the values at each
+ * scrape instead, and overrides `type`, so it can stand for a counter or histogram too. `Gauge` is passed in as `Base`
+ * because prom-client is loaded on demand.
+ */
 function metricOf(definition: BoundMetric, Base: typeof Gauge): Metric {
   class ReadWhenAsked extends Base {
     readonly type = definition.type
@@ -47,5 +51,6 @@ function metricOf(definition: BoundMetric, Base: typeof Gauge): Metric {
       return { ...(await super.get()), values: [...definition.read()] }
     }
   }
+  // The empty `registers` keeps the metric out of prom-client's global registry.
   return new ReadWhenAsked({ name: definition.name, help: definition.help, registers: [] })
 }

@@ -34,6 +34,7 @@ export interface BoundMetric extends Omit<MetricDefinition, 'read'> {
   read(): readonly Sample[]
 }
 
+/** Ties the definitions to the member from which they read their values. */
 export function bindMetrics(groups: MetricGroups, sources: Sources): BoundMetric[] {
   return Object.values(groups)
     .flat()
@@ -41,6 +42,7 @@ export function bindMetrics(groups: MetricGroups, sources: Sources): BoundMetric
 }
 
 type Read<Value> = (sources: Sources) => Value
+/** The series of one metric, as `[labels, value]` pairs. */
 export type ByLabels<Value> = readonly (readonly [Labels, Value])[]
 
 export function gauge(name: string, help: string, read: Read<number>): MetricDefinition {
@@ -51,6 +53,7 @@ export function counter(name: string, help: string, read: Read<number>): MetricD
   return labelled('counter', name, help, (sources) => [[{}, read(sources)]])
 }
 
+/** A metric with one series for each set of labels that `read` returns. */
 export function labelled(
   type: 'counter' | 'gauge' | 'untyped',
   name: string,
@@ -74,14 +77,19 @@ export function histogram(name: string, help: string, read: Read<Histogram>): Me
   return histograms(name, help, (sources) => [[{}, read(sources)]])
 }
 
-/** The lines of one histogram. Prometheus's buckets are cumulative, and `le` is a bucket's upper bound. */
+/**
+ * The lines of one histogram. `counts` has one bucket for each of the `bounds`, and a last one without a bound. In
+ * Prometheus's format, a bucket also includes all lower ones, and its label `le` is its upper bound.
+ */
 function samplesOf(name: string, labels: Labels, { bounds, counts, sum }: Histogram): Sample[] {
+  const buckets: Sample[] = []
   let count = 0
-  const buckets = [...counts].map((inBucket, i) => {
+  for (const [i, inBucket] of counts.entries()) {
     count += inBucket
     const le = bounds[i] === undefined ? '+Inf' : String(bounds[i])
-    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count }
-  })
+    buckets.push({ metricName: `${name}_bucket`, labels: { ...labels, le }, value: count })
+  }
+
   return [
     ...buckets,
     { metricName: `${name}_sum`, labels, value: sum },

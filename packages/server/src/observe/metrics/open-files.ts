@@ -12,6 +12,7 @@ export function openFiles(): OpenFiles {
     const limit = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
     return { used: readdirSync('/proc/self/fd').length, limit: Number(limit ?? 0) }
   } catch (error) {
+    // An error with a `code` comes from the operating system. Any other is a bug.
     if (isError(error) && 'code' in error) return { used: 0, limit: 0 }
     throw error
   }

@@ -14,14 +14,17 @@ export interface MemberMeters {
   readonly counters: MemberCounters
   /** The number of operations in flight. */
   readonly pending: () => number
+  /** How long the store takes to apply log entries, and how large they are. */
   readonly store: ApplyMeters
   readonly disk: DiskCounters
 }
 
 /** The sources of the metrics of one member. */
 export interface Sources {
+  /** The parts of the etcd server that the metrics read. */
   readonly etcd: Needs<'config' | 'member' | 'leader' | 'watches' | 'peers' | 'corruption'>
   readonly meters: MemberMeters
+  /** The counters of the connection to each peer, by its ID. */
   readonly traffic: OpenedMember['traffic']
   readonly records: Pick<RecordKeeping, 'backups' | 'audit'>
   readonly credentials: Pick<MemberCredentials, 'expiries'>
@@ -32,16 +35,21 @@ export interface Sources {
   readonly quota: ConnectionQuota
 }
 
-/** The traffic with the current members. A removed one keeps its link for a while, but must not raise alerts. */
+/**
+ * The traffic with each current member. The connection to a removed member stays for a while, but is left out, so that
+ * its failure raises no alert.
+ */
 export function peerTraffic({ etcd, traffic }: Sources): [NodeId, PeerTraffic][] {
   const members = membersOf(etcd.member.replica.status.membership)
   return [...traffic].filter(([id]) => members.includes(id))
 }
 
+/** The names of the numeric fields of `ServerCounters`. */
+type CounterName = {
+  [Name in keyof ServerCounters]: ServerCounters[Name] extends number ? Name : never
+}[keyof ServerCounters]
+
 /** Sums a counter over all listeners. */
-export function sum(
-  counted: readonly ServerCounters[],
-  field: { [Name in keyof ServerCounters]: ServerCounters[Name] extends number ? Name : never }[keyof ServerCounters],
-): number {
-  return counted.reduce((total, counters) => total + counters[field], 0)
+export function sum(listeners: readonly ServerCounters[], field: CounterName): number {
+  return listeners.reduce((total, counters) => total + counters[field], 0)
 }

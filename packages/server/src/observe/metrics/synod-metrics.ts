@@ -9,8 +9,10 @@ const version = synodVersion()
 
 /**
  * The metrics that only Synod has. Each definition has a name, a help text, and a function that reads the current value
- * from the member. For `labelled`, that function returns a list of `[labels, value]` pairs. A counter is `untyped` if
- * its name without `_total` would collide with a gauge's.
+ * from the running member. For `labelled`, that function returns a list of `[labels, value]` pairs.
+ *
+ * Two counters have the type `untyped`. OpenMetrics drops the suffix from a counter such as
+ * `synod_grpc_connections_total`, which would then collide with the gauge `synod_grpc_connections`.
  */
 export const synodMetricGroups: MetricGroups = {
   Member: [
@@ -65,6 +67,7 @@ export const synodMetricGroups: MetricGroups = {
       'gauge',
       'synod_certificate_expiry_timestamp_seconds',
       'When a certificate in use expires, in Unix time. For a file with intermediates or several CAs, the earliest time. Label: flag (such as cert-file or peer-trusted-ca-file).',
+      // The label is the flag without its leading `--`.
       ({ credentials }) => credentials.expiries().map(({ flag, time }) => [{ flag: flag.slice(2) }, time / 1000]),
     ),
   ],
@@ -163,6 +166,7 @@ export const synodMetricGroups: MetricGroups = {
     counter(
       'synod_tls_handshakes_failed_total',
       'Failed TLS handshakes with clients, for example because of an untrusted or expired certificate.',
+      // Handshakes happen both at the gRPC listeners and at those that serve only HTTP.
       ({ grpc, web }) => sum([...grpc(), ...web.listenersCounters], 'handshakesFailed'),
     ),
     labelled(
@@ -188,9 +192,9 @@ export function synodMetrics(sources: Sources): BoundMetric[] {
 }
 
 /** Sums, over all listeners, how often each limit was reached. */
-function limitHits(counted: readonly { readonly limitHits: Readonly<Record<string, number>> }[]): ByLabels<number> {
+function limitHits(listeners: readonly { readonly limitHits: Readonly<Record<string, number>> }[]): ByLabels<number> {
   const hits = new Map<string, number>()
-  for (const { limitHits: byLimit } of counted) {
+  for (const { limitHits: byLimit } of listeners) {
     for (const [limit, count] of Object.entries(byLimit)) hits.set(limit, (hits.get(limit) ?? 0) + count)
   }
   return [...hits].map(([limit, count]) => [{ limit }, count])

@@ -17,7 +17,7 @@ import type { AuditFile } from './audit-file.ts'
 import { loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
-type Client = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
+type Caller = Pick<Unary, 'path' | 'peer' | 'certificateName' | 'metadata'>
 
 interface Result extends Fields {
   /** `denied` and `rejected` requests had no effect. An `unknown` write may have been applied. */
@@ -25,7 +25,8 @@ interface Result extends Fields {
 }
 
 /**
- * The errors that count as `denied`. They are compared by message, because locks report every error with the same code.
+ * The errors that count as `denied`. They are recognized by their message, because the lock service reports all its
+ * errors with the same code.
  */
 const denials: readonly string[] = [
   errors.permissionDenied,
@@ -41,26 +42,30 @@ const denials: readonly string[] = [
  * normally committed or times out sooner.
  */
 const abandonedMs = 10_000
-const abandoned: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
+const abandonedResult: Result = { outcome: 'unknown', error: 'the call was canceled, or its connection was closed' }
 
 /**
  * Records who asked this member for what, and with which outcome (`--audit-log-file`). It observes each call, and
  * appends one record when the call ends. Reads are recorded only if they are denied, or with `--audit-log-reads`.
+ *
+ * A record consists of the caller, a `Summary` of the request (such as its keys, but no values), and a `Result`.
  */
 export class AuditLog implements Monitor {
   private readonly etcd: Parts
   readonly file: AuditFile
+  /** Catches and logs an exception in building a record, so that it does not fail the request. */
   private readonly job: SideJob
-  private readonly reads: boolean
+  private readonly recordsReads: boolean
+  /** `--audit-log-prefixes`. If there are any, requests that touch only other keys are not recorded. */
   private readonly prefixes: readonly Buffer[]
-  /** For each write whose client has left, the function that records it as unknown. */
-  private readonly unfinished = new Set<() => void>()
+  /** For each write that still has no outcome although its client has left, a function that records it as unknown. */
+  private readonly abandonedWrites = new Set<() => void>()
 
   constructor(etcd: Parts, { reads, prefixes }: AuditLogSettings, file: AuditFile, log: Logger) {
     this.job = new SideJob('the audit log', log)
     this.etcd = etcd
     this.file = file
-    this.reads = reads
+    this.recordsReads = reads
     this.prefixes = prefixes.map((prefix) => Buffer.from(prefix))
   }
 
@@ -69,79 +74,94 @@ export class AuditLog implements Monitor {
     return this.job.failures + this.file.failures
   }
 
+  /** Returns the hook that observes each call of this unary RPC, unless the RPC is exempt. */
   calls(rpc: UnaryRpc): OnCall | undefined {
     return rpc.skipsAudit === true ? undefined : (call, message) => this.observeCall(rpc, call, message)
   }
 
+  /** The same for a streaming RPC. */
   streams(rpc: StreamRpc): OnStream | undefined {
     return rpc.skipsAudit === true ? undefined : (call) => this.observeStream(rpc, call)
   }
 
   /** Call this after the member has stopped serving. */
   async close(): Promise<void> {
-    for (const giveUp of this.unfinished) giveUp()
+    for (const recordAsUnknown of this.abandonedWrites) recordAsUnknown()
     await this.file.close()
   }
 
   private observeCall(rpc: UnaryRpc, call: Unary, message: Uint8Array): CallObserver {
+    // A login changes no data, but is always recorded.
     const isLogin = rpc.isLogin === true
     const isRead = rpc.kind === 'read' && !isLogin
     const { member } = this.etcd
-    // The message is valid only until this method returns.
+    // Copy the message, which is valid only until this method returns.
     const request = Buffer.from(message)
-    const user = isLogin ? () => loginName(member.store.users.users, request) : this.identify(call)
+    const user = isLogin ? () => loginName(member.store.users.users, request) : this.userLookup(call)
 
-    // `timer` is set when the client leaves. From then on, the real outcome and the timeout both call `end`, and only
-    // the first is recorded: it is the one that finds `giveUp` in `unfinished`. `succeeded` is a transaction's branch.
-    let timer: NodeJS.Timeout | undefined
+    // If the client leaves during a write, the write may still be applied. So the record waits for the real outcome,
+    // until this timer fires or the log is closed.
+    let abandonTimer: NodeJS.Timeout | undefined
+
+    /** Records the call. For a transaction, `succeeded` says whether its conditions held, and so which branch ran. */
     const end = (result: Result, succeeded?: boolean): void => {
-      if (timer !== undefined) {
-        const wasUnfinished = this.unfinished.delete(giveUp)
-        if (!wasUnfinished) return
+      if (abandonTimer !== undefined) {
+        // Both the real outcome and the timeout lead here. The first removes the write from the set, and is recorded.
+        const isFirst = this.abandonedWrites.delete(recordAsUnknown)
+        if (!isFirst) return
       }
-      clearTimeout(timer)
+      clearTimeout(abandonTimer)
 
-      if (isRead && !this.wantsRead(result)) return
+      if (isRead && !this.shouldRecordRead(result)) return
       const summary = rpc.summarize(this.etcd.config, request, succeeded)
       // A transaction turns out to be a read if the branch that ran has no write.
-      if (summary.isRead === true && !this.wantsRead(result)) return
+      if (summary.isRead === true && !this.shouldRecordRead(result)) return
       this.record(call, user, summary, result)
     }
-    const giveUp = (): void => this.job.run(() => end(abandoned))
+    const recordAsUnknown = (): void => this.job.run(() => end(abandonedResult))
 
     return {
       job: this.job,
-      responded: (start) => {
-        if (isRead && !this.reads) return
-        const fields = responseFields(rpc, start)
+      responded: (responseStart) => {
+        // Do not decode a response that will not be recorded.
+        if (isRead && !this.recordsReads) return
+        const fields = responseFields(rpc, responseStart)
         end({ outcome: 'ok', ...fields }, fields.succeeded)
       },
-      failed: (error, trailers) => end(failure(error, trailers)),
+      failed: (error, trailers) => end(failureResult(error, trailers)),
       abandoned: () => {
         if (isRead) return
-        timer = startTimeout(giveUp, abandonedMs)
-        this.unfinished.add(giveUp)
+        abandonTimer = startTimeout(recordAsUnknown, abandonedMs)
+        this.abandonedWrites.add(recordAsUnknown)
       },
     }
   }
 
   /**
-   * Each watch gets a record when it is created or refused. Streams of lease renewals get one only if they are denied.
-   * Other streams get one at their first response. All of these count as reads.
+   * A stream may last for days, so it is not recorded at its end. What is recorded depends on its kind:
+   *
+   * - A stream of watches gets a record for each watch, when that is created or refused.
+   * - A stream of lease renewals gets a record only if it is denied.
+   * - Any other stream gets one record, for its first request, when the first response is sent.
+   *
+   * All of these count as reads.
    */
   private observeStream(rpc: StreamRpc, call: Streaming): StreamObserver {
-    const user = this.identify(call)
+    const user = this.userLookup(call)
     const isWatch = rpc.carries === 'watches'
     /** The requests without a response, oldest first. */
     const waiting: Summary[] = []
+    // With no summary, there is no request to record.
     const end = (summary: Summary | undefined, result: Result): void => {
-      if (summary !== undefined && this.wantsRead(result)) this.record(call, user, summary, result)
+      if (summary !== undefined && this.shouldRecordRead(result)) this.record(call, user, summary, result)
     }
 
     return {
       job: this.job,
       received: (message, isFirst) => {
-        if (rpc.carries === 'renewals' || !(isFirst || isWatch)) return
+        if (rpc.carries === 'renewals') return
+        if (!isWatch && !isFirst) return
+
         const summary = rpc.summarize(this.etcd.config, Buffer.from(message))
         // A watch request without keys cancels a watch or asks for progress, and gets no record.
         if (!isWatch || summary.keys !== undefined) waiting.push(summary)
@@ -152,9 +172,10 @@ export class AuditLog implements Monitor {
         if (result !== undefined) end(waiting.shift(), result)
       },
       failed: (error, trailers) => {
-        const result = failure(error, trailers)
-        // A stream that is denied before its first request still gets a record.
-        end(waiting.shift() ?? (result.outcome === 'denied' ? {} : undefined), result)
+        const result = failureResult(error, trailers)
+        // A denial is recorded even if no request is waiting. Its summary is then empty.
+        const withoutRequest = result.outcome === 'denied' ? {} : undefined
+        end(waiting.shift() ?? withoutRequest, result)
       },
     }
   }
@@ -164,24 +185,27 @@ export class AuditLog implements Monitor {
    * credentials, for example by changing the password. If none is found, the function looks again: this member may
    * learn of the token only while it serves the request.
    */
-  private identify(call: Client): () => string | undefined {
+  private userLookup(call: Caller): () => string | undefined {
     const user = this.job.run(() => userOf(this.etcd.access, call))
     return () => user ?? userOf(this.etcd.access, call)
   }
 
   /** Whether a read with this result is recorded. */
-  private wantsRead({ outcome }: Result): boolean {
-    return this.reads || outcome === 'denied'
+  private shouldRecordRead({ outcome }: Result): boolean {
+    return this.recordsReads || outcome === 'denied'
   }
 
   /** Appends a record, unless `--audit-log-prefixes` excludes all keys that the request touches. */
-  private record(call: Client, user: () => string | undefined, summary: Summary, result: Result): void {
+  private record(call: Caller, user: () => string | undefined, summary: Summary, result: Result): void {
+    // A simple request has `keys`. A transaction has `operations`, whose reads count only if reads are recorded.
     const { keys, operations } = summary
     const touched =
-      keys === undefined ? operations?.filter((operation) => this.wantsRead(result) || isWrite(operation)) : [keys]
+      keys === undefined
+        ? operations?.filter((operation) => this.shouldRecordRead(result) || isWrite(operation))
+        : [keys]
     const isSelected = (range: Keys): boolean => this.prefixes.some((prefix) => overlaps(range, prefix))
-    // A request that names no key is always recorded.
-    if (this.prefixes.length > 0 && touched?.some(isSelected) === false) return
+    // `touched` is undefined for a request that is not about keys, such as adding a user. That is always recorded.
+    if (this.prefixes.length > 0 && touched !== undefined && !touched.some(isSelected)) return
 
     this.file.append({
       time: new Date().toISOString(),
@@ -196,7 +220,8 @@ export class AuditLog implements Monitor {
   }
 }
 
-function failure(error: string, trailers: Trailers): Result {
+/** A request is known to have had no effect only if it was denied, or if the member has marked it as rejected. */
+function failureResult(error: string, trailers: Trailers): Result {
   if (denials.includes(error)) return { outcome: 'denied', error }
   return { outcome: trailers?.['synod-outcome'] === 'rejected' ? 'rejected' : 'unknown', error }
 }
@@ -204,12 +229,17 @@ function failure(error: string, trailers: Trailers): Result {
 /** Returns undefined unless the message responds to a request to create a watch. */
 function watchResult(message: Uint8Array): Result | undefined {
   const { created, canceled, cancelReason: error, header } = decode('WatchResponse', message)
+  // A member refuses a watch with a response that is both `created` and `canceled`.
   if (!created) return undefined
   if (!canceled) return { outcome: 'ok', revision: header?.revision }
   return { outcome: denials.some((denial) => error.includes(denial)) ? 'denied' : 'rejected', error }
 }
 
-/** Reads only the response's header (field 1) and its field 2, such as a count, because the rest may be large. */
+/**
+ * Extracts what the record needs from the start of a response, without decoding the rest, which may be large. Field 1
+ * of every response is the header, in which a revision of 0 means none. For some RPCs, field 2 is a number or flag
+ * worth recording, such as the count of deleted keys, which `rpc.result` reads.
+ */
 function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?: boolean } {
   const input = new ProtoReader(start)
   let field = input.next()
@@ -222,9 +252,15 @@ function responseFields(rpc: UnaryRpc, start: Uint8Array): Fields & { succeeded?
   return { revision, ...rpc.result?.(field === 2 ? input : undefined) }
 }
 
-/** Whether any of the keys may begin with the prefix. A range end of one zero byte means that there is no end. */
+/** Whether any key in the range begins with the prefix. */
 function overlaps({ key, rangeEnd }: Keys, prefix: Buffer): boolean {
-  if (prefix.equals(key.subarray(0, prefix.length))) return true
-  if (rangeEnd.length === 0 || prefix.compare(key) < 0) return false
-  return (rangeEnd.length === 1 && rangeEnd[0] === 0) || prefix.compare(rangeEnd) < 0
+  const startsInPrefix = prefix.equals(key.subarray(0, prefix.length))
+  if (startsInPrefix) return true
+
+  const isSingleKey = rangeEnd.length === 0
+  if (isSingleKey || prefix.compare(key) < 0) return false
+
+  // The range starts before the prefix, so it overlaps if it extends beyond the prefix's first key.
+  const isUnbounded = rangeEnd.length === 1 && rangeEnd[0] === 0
+  return isUnbounded || prefix.compare(rangeEnd) < 0
 }

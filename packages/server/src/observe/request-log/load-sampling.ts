@@ -16,27 +16,33 @@ import type { StreamObserver } from './observed-stream.ts'
 import { isForOneKey, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'access' | 'load'>
+/** `job` catches and logs an exception in sampling, so that it does not fail the request. */
 type Sampling = Parts & { readonly job: SideJob }
 
-/** Large messages and ranges have their own samplers, so that a few of them are not lost among many small requests. */
+/**
+ * Messages of this size, and requests for a range of keys, are sampled separately. They are rare but expensive, and a
+ * common sample would mostly miss them among the small requests.
+ */
 const largeBytes = 16 * 1024
 
 /**
  * Measures a sample of the calls, and adds it to the member's load tables, which show the busiest clients, users,
- * methods and key prefixes. A sampled call has a weight: the number of calls that it stands for.
+ * methods and key prefixes. A sampled call has a weight, which is the number of calls that it stands for: if one call
+ * in 20 is sampled, its bytes and time are counted 20 times.
  */
 export function loadSampling(etcd: Parts, log: Logger): Monitor {
   const sampling = { ...etcd, job: new SideJob('load sampling', log) }
   return { calls: (rpc) => sampleCalls(rpc, sampling), streams: (rpc) => sampleStreams(rpc, sampling) }
 }
 
+/** Returns the function that decides, for each call of one unary method, whether to measure it. */
 function sampleCalls(rpc: UnaryRpc, etcd: Sampling): OnCall {
-  const light = new Sampler()
-  const heavy = new Sampler()
+  const smallCalls = new Sampler()
+  const largeCalls = new Sampler()
   const { hasRange = false } = rpc
   return (call, message) => {
-    const isHeavy = message.length >= largeBytes || (hasRange && !isForOneKey(message))
-    const sampler = isHeavy ? heavy : light
+    const isLarge = message.length >= largeBytes || (hasRange && !isForOneKey(message))
+    const sampler = isLarge ? largeCalls : smallCalls
     const weight = sampler.next()
     return weight === 0 ? undefined : measure(rpc, etcd, call, message, weight)
   }
@@ -55,6 +61,7 @@ function measure(
   if (source === undefined) return undefined
 
   const requestBytes = message.length
+  // An abandoned call may still respond later, but is counted only once.
   let isOver = false
   const end = (responseBytes: number, errors: number): void => {
     if (isOver) return
@@ -64,6 +71,7 @@ function measure(
     const amounts = {
       requests: weight,
       bytes: weight * (requestBytes + responseBytes),
+      // A call such as Lock lasts until another client acts, so its duration is not load.
       microseconds: rpc.waitsForClients === true ? 0 : weight * 1000 * (now - began),
       watches: 0,
       errors: weight * errors,
@@ -73,7 +81,8 @@ function measure(
 
   return {
     job: etcd.job,
-    responded: (_, bytes) => end(bytes, 0),
+    responded: (_, responseBytes) => end(responseBytes, 0),
+    // A call that fails or is abandoned counts as one error, with no response bytes.
     failed: () => end(0, 1),
     abandoned: () => end(0, 1),
   }
@@ -81,14 +90,16 @@ function measure(
 
 /**
  * Samples the messages of one streaming method. Each message from the client counts as a request, and no response time
- * is measured. All streams of the method share one observer, so that it stays in the CPU cache while an event is sent
- * to many watchers.
+ * is measured.
+ *
+ * All streams of the method share one observer, whose methods are told which `call` is concerned. When an event is sent
+ * to many watchers, that one object stays in the CPU cache.
  */
 function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
   const isWatch = rpc.carries === 'watches'
-  const received = new Sampler()
-  const light = new Sampler()
-  const heavy = new Sampler()
+  const requests = new Sampler()
+  const smallResponses = new Sampler()
+  const largeResponses = new Sampler()
   const failures = new Sampler()
   /** The key prefix of each stream's first request. Not used for watches, where one stream has many prefixes. */
   const prefixByCall = new WeakMap<Streaming, string | undefined>()
@@ -100,13 +111,14 @@ function sampleStreams(rpc: StreamRpc, etcd: Sampling): OnStream {
     job: etcd.job,
     received: (message, isFirst, call) => {
       if (isFirst && !isWatch) prefixByCall.set(call, prefixOfRequest(etcd, rpc, message))
-      const weight = received.next()
+      const weight = requests.next()
       if (weight === 0) return
       const prefix = isWatch ? prefixOfRequest(etcd, rpc, message) : prefixByCall.get(call)
       add(call, prefix, { requests: weight, bytes: weight * message.length })
     },
+    // In a watch response, the third argument holds the encoded events.
     sent: (_, bytes, events, call) => {
-      const sampler = bytes >= largeBytes ? heavy : light
+      const sampler = bytes >= largeBytes ? largeResponses : smallResponses
       const weight = sampler.next()
       if (weight === 0) return
       const hasEvents = isWatch && events !== undefined
@@ -125,33 +137,39 @@ function sourceOf({ access }: Parts, call: Unary | Streaming, prefix: string | u
 }
 
 /**
- * The key prefix that a request is counted under. A transaction takes its first operation's, or else a comparison's.
+ * The key prefix that a request is counted under. For a transaction, that is the prefix of its first read or write, or
+ * of its first comparison if it has neither.
  */
 function prefixOfRequest({ config }: Parts, rpc: Rpc, message: Uint8Array): string | undefined {
   const { keys, operations } = rpc.summarize(config, message)
   const first = keys ?? operations?.find(({ type }) => type !== 'compare') ?? operations?.[0]
-  return first && prefixOfRange(interval(startOf(first.key), startOf(first.rangeEnd)))
+  return first && prefixOfRange(interval(truncated(first.key), truncated(first.rangeEnd)))
 }
 
-/** A batch of watch events is counted under its first key: field 1 (`key`) of field 2 (`kv`) of the first event. */
+/** A batch of encoded watch events is counted under the key of its first event. Only that key is decoded. */
 function prefixOfEvents(events: Uint8Array): string | undefined {
   const input = new ProtoReader(events)
+  // `next` moves to the next field and returns its number, or 0 at the end. `enter` descends into a nested message.
   if (input.next() === 0) return undefined
   input.enter()
-  while (input.next() !== 2) input.skip()
+
+  // Within the event, find `kv`, whose first field is the key.
+  const kvField = 2
+  while (input.next() !== kvField) input.skip()
   input.enter()
   input.next()
-  return prefixOfKey(keyText(startOf(input.bytes())))
+  return prefixOfKey(keyText(truncated(input.bytes())))
 }
 
 /**
- * Cuts a key to the part that can matter for its prefix. It keeps one byte more than the longest prefix, so that a
- * range end that was cut is not mistaken for the end of a prefix.
+ * Cuts off the part of a long key that cannot affect its prefix. One byte more than the longest prefix is kept, so that
+ * a key that was cut is still seen to be too long. A cut range end could otherwise look like the end of a prefix.
  */
-function startOf(key: Uint8Array): Uint8Array {
+function truncated(key: Uint8Array): Uint8Array {
   return key.subarray(0, prefixBytesMax + 1)
 }
 
+/** About this many events are measured each second. At lower rates, all of them are. */
 const samplesPerSecond = 100
 
 /**
@@ -159,15 +177,18 @@ const samplesPerSecond = 100
  * were skipped, so that weighted sums are right on average.
  */
 export class Sampler {
-  /** The events in this second, and in the one before. */
-  private events = 0
-  private previous = 0
+  /** The number of events so far in the current second. */
+  private currentSecond = 0
+  /** The number of events in the second before. */
+  private previousSecond = 0
 
   /** Counts an event. Returns its weight, or 0 if it is not sampled. */
   next(): number {
-    this.events++
-    const rate = Math.max(this.events, this.previous)
-    const isFirstAfterIdle = rate === 1 && this.previous === 0
+    this.currentSecond++
+    // Early in a second, its count is still low, so the previous second is the better estimate of the rate.
+    const rate = Math.max(this.currentSecond, this.previousSecond)
+    // The timer does not run while there are no events.
+    const isFirstAfterIdle = rate === 1 && this.previousSecond === 0
     if (isFirstAfterIdle) this.beginSecond()
 
     if (rate <= samplesPerSecond) return 1
@@ -178,9 +199,9 @@ export class Sampler {
   /** Starts the timer that ends the current second. It restarts itself until a second passes without events. */
   private beginSecond(): void {
     startTimeout(() => {
-      this.previous = this.events
-      this.events = 0
-      if (this.previous > 0) this.beginSecond()
+      this.previousSecond = this.currentSecond
+      this.currentSecond = 0
+      if (this.previousSecond > 0) this.beginSecond()
     }, 1000).unref()
   }
 }

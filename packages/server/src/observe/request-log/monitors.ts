@@ -6,13 +6,17 @@ import { rpcAt } from '../../etcd/rpcs.ts'
 import { ObservedCall, type CallObserver } from './observed-call.ts'
 import { ObservedStream, type StreamObserver } from './observed-stream.ts'
 
+// A monitor, such as the audit log, takes part in three steps. At startup, it returns a hook (`OnCall` or `OnStream`)
+// for each RPC that interests it. At each call, the hook may return an observer. The observer then learns how the call
+// goes.
+
 /** Called before the handler. Returns undefined to ignore this call. `message` is valid only until it returns. */
 export type OnCall = (call: Unary, message: Uint8Array) => CallObserver | undefined
 export type OnStream = (call: Streaming) => StreamObserver | undefined
 
 /**
- * Follows calls for one purpose, such as the audit log. Its methods are called once for each RPC, at startup, and return
- * undefined if the monitor has no interest in that RPC.
+ * Follows calls for one purpose, such as the audit log. Its methods are called once for each RPC, at startup, and
+ * return undefined if the monitor has no interest in that RPC.
  */
 export interface Monitor {
   calls(rpc: UnaryRpc): OnCall | undefined
@@ -22,21 +26,21 @@ export interface Monitor {
 /**
  * Lets the monitors observe the routes. A call is wrapped at most once, and not at all if every monitor ignores it.
  *
- * Metrics and the console's rates read the transport's counters instead, because they include the calls that never
- * reach a route, and the statuses that the transport sets.
+ * Metrics and the console's request rates are not monitors. They must also count calls that never reach a route, and
+ * statuses that the transport sets, so they read the transport's own counters.
  */
 export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: readonly Monitor[]): Map<string, Route> {
   const monitored = (path: string, route: Route): Route => {
     const rpc = rpcAt(path)
     if (rpc.kind === 'stream') {
       assert(route.stream !== undefined, 'a stream RPC has a stream route')
-      const listeners = monitors.flatMap((monitor) => monitor.streams?.(rpc) ?? [])
-      return { stream: (call) => serveStream(route, listeners, call) }
+      const hooks = monitors.flatMap((monitor) => monitor.streams?.(rpc) ?? [])
+      return { stream: (call) => serveStream(route, hooks, call) }
     }
 
     assert(route.unary !== undefined, 'a unary RPC has a unary route')
-    const listeners = monitors.flatMap((monitor) => monitor.calls(rpc) ?? [])
-    return { ...route, unary: (call, message) => serveCall(route, listeners, call, message) }
+    const hooks = monitors.flatMap((monitor) => monitor.calls(rpc) ?? [])
+    return { ...route, unary: (call, message) => serveCall(route, hooks, call, message) }
   }
   return new Map([...routes].map(([path, route]) => [path, monitored(path, route)]))
 }
@@ -44,10 +48,10 @@ export function withMonitors(routes: ReadonlyMap<string, Route>, monitors: reado
 /**
  * Lets each monitor decide whether to observe this call. Then runs the handler, unless one of them refuses the call.
  */
-function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary, message: Uint8Array): void {
+function serveCall(route: UnaryRoute, hooks: readonly OnCall[], call: Unary, message: Uint8Array): void {
   // This runs for every request, so the array is allocated only if a monitor is interested.
   let observers: CallObserver[] | undefined
-  for (const onCall of listeners) {
+  for (const onCall of hooks) {
     const observer = onCall(call, message)
     if (observer === undefined) continue
     observers ??= []
@@ -62,14 +66,15 @@ function serveCall(route: UnaryRoute, listeners: readonly OnCall[], call: Unary,
   try {
     route.unary(observed, message)
   } catch (error) {
+    // The transport responds to the exception, but the observers would not see that response.
     observed.reportFailure('internal error', undefined)
     throw error
   }
 }
 
 /** The same for a stream. A refused stream has no handler, but its observers still see what arrives. */
-function serveStream(route: StreamRoute, listeners: readonly OnStream[], call: Streaming): StreamHandler {
-  const observers = listeners.flatMap((onStream) => onStream(call) ?? [])
+function serveStream(route: StreamRoute, hooks: readonly OnStream[], call: Streaming): StreamHandler {
+  const observers = hooks.flatMap((onStream) => onStream(call) ?? [])
   const observed = new ObservedStream(call, observers)
   const refusal = observers.find((observer) => observer.refusal !== undefined)?.refusal
   if (refusal !== undefined) refuse(observed, refusal)

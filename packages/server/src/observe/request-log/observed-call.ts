@@ -4,13 +4,18 @@ import type { SideJob } from '../../base/side-job.ts'
 
 export type Trailers = Readonly<Record<string, string>> | undefined
 
-/** How much of a response in several parts the observers get: enough for its header and the number or flag after it. */
+/**
+ * If a response consists of several buffers, only this many bytes are joined for the observers. They need no more than
+ * the response's header and the one field after it.
+ */
 const startBytes = 256
 
 export interface Observer {
-  /** Receives the exceptions that the methods throw. */
+  /** Runs the observer's methods, and logs any exception from them, so that it does not fail the call. */
   readonly job: SideJob
-  /** Rejects the call before its handler sees it. All observers learn of that failure. */
+  /**
+   * If set, the call is rejected with this error, and its handler does not run. All observers see that as a failure.
+   */
   readonly refusal?: Status | undefined
 }
 
@@ -35,6 +40,8 @@ export class ObservedCall implements Required<Unary> {
   constructor(call: Unary, observers: readonly CallObserver[]) {
     this.call = call
     this.observers = observers
+
+    // A call has room for one cancel listener. Take that place, and pass the event on to the handler's listener.
     call.onCancel?.(() => {
       for (const observer of this.observers) observer.job.run(() => observer.abandoned?.())
       this.cancelListener?.()
@@ -73,7 +80,7 @@ export class ObservedCall implements Required<Unary> {
     this.cancelListener = listener
   }
 
-  /** Reserves memory for the response. False means that the handler must wait for `granted`. */
+  /** Reserves memory for the response. If it returns false, the handler must wait until `granted` is called. */
   reserve(bytes: number, granted: () => void): boolean {
     return this.call.reserve?.(bytes, granted) ?? true
   }
@@ -83,7 +90,7 @@ export class ObservedCall implements Required<Unary> {
     const bytes = tail?.reduce((sum, part) => sum + part.length, message.length) ?? message.length
     const start = tail === undefined ? message : Buffer.concat([message, ...tail], Math.min(bytes, startBytes))
 
-    // This is `job.run` written out, which saves a closure for each response.
+    // Catch exceptions here instead of using `job.run`, which would need a closure for each response.
     for (const observer of this.takeObservers()) {
       try {
         observer.responded?.(start, bytes)
@@ -100,11 +107,12 @@ export class ObservedCall implements Required<Unary> {
     this.call.fail(code, message, trailers)
   }
 
+  /** Tells the observers of a failure, without sending anything to the client. */
   reportFailure(message: string, trailers: Trailers): void {
     for (const observer of this.takeObservers()) observer.job.run(() => observer.failed?.(message, trailers))
   }
 
-  /** Returns the observers only the first time, because a second response is ignored. */
+  /** Returns the observers, and forgets them. A call ends only once, so they must not hear of a second response. */
   private takeObservers(): readonly CallObserver[] {
     const { observers } = this
     this.observers = []

@@ -18,16 +18,16 @@ export class ObservedStream implements Required<Streaming> {
   private readonly call: Streaming
   private readonly observers: readonly StreamObserver[]
   /**
-   * The observer, if there is exactly one, as for most streams. Skipping the array saves cache misses while an event
-   * goes to many watchers.
+   * The observer, if there is exactly one, as for most streams. When an event is sent to many watchers, going through
+   * each stream's array would cost a cache miss for each of them.
    */
-  private readonly only: StreamObserver | undefined
+  private readonly soleObserver: StreamObserver | undefined
   private hasReceived = false
 
   constructor(call: Streaming, observers: readonly StreamObserver[]) {
     this.call = call
     this.observers = observers
-    this.only = observers.length === 1 ? observers[0] : undefined
+    this.soleObserver = observers.length === 1 ? observers[0] : undefined
   }
 
   get path(): string {
@@ -61,16 +61,18 @@ export class ObservedStream implements Required<Streaming> {
   send(message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): boolean {
     if (this.isOver) return false
 
-    if (this.only !== undefined) this.reportSent(this.only, message, tail)
+    if (this.soleObserver !== undefined) this.reportSent(this.soleObserver, message, tail)
     else for (const observer of this.observers) this.reportSent(observer, message, tail)
     return this.call.send(message, tail)
   }
 
+  /** `tail` is the rest of the message, as one buffer or several. An exception is logged by the observer's `job`. */
   private reportSent(observer: StreamObserver, message: Uint8Array, tail?: Uint8Array | readonly Uint8Array[]): void {
     try {
-      if (tail === undefined || isInstance(tail, Uint8Array))
-        observer.sent(message, message.length + (tail?.length ?? 0), tail, this.call)
-      else {
+      if (tail === undefined || isInstance(tail, Uint8Array)) {
+        const bytes = message.length + (tail?.length ?? 0)
+        observer.sent(message, bytes, tail, this.call)
+      } else {
         const bytes = tail.reduce((sum, part) => sum + part.length, message.length)
         observer.sent(message, bytes, tail[0], this.call)
       }
@@ -79,6 +81,7 @@ export class ObservedStream implements Required<Streaming> {
     }
   }
 
+  /** Messages from the client do not pass through this wrapper, so the code that receives them calls this. */
   reportReceived(message: Uint8Array): void {
     for (const observer of this.observers) {
       try {

@@ -15,8 +15,9 @@ export class RateLimitedWarning {
   private readonly log: Logger
   private readonly message: string
   private quietUntil: Milliseconds = -Infinity
-  /** The number of warnings that were suppressed since the last logged one, and the longest of their durations. */
+  /** The number of warnings that were suppressed since the last logged one. */
   private suppressed = 0
+  /** The longest duration among the suppressed warnings. */
   private longest: Milliseconds = 0
 
   constructor(log: Logger, message: string) {

@@ -9,12 +9,16 @@ const keyTag = 0x0a
 const rangeEndTag = 0x12
 
 /**
- * Whether an encoded request begins with a key that no range end follows, which is the order in which encoders write
- * those fields. It reads a length of only one byte, so a key of 128 bytes or more counts as a range.
+ * Whether an encoded request is for a single key, as opposed to a range. It only peeks at the bytes, in the order in
+ * which encoders write them:
+ *
+ *     keyTag, the key's length, the key, and then rangeEndTag if there is a range end
+ *
+ * A length of 128 or more takes several bytes. Such a long key is simply treated as a range.
  */
 export function isForOneKey(message: Uint8Array): boolean {
-  const length = message[1] ?? 0
-  return message[0] === keyTag && length < 0x80 && message[2 + length] !== rangeEndTag
+  const keyLength = message[1] ?? 0
+  return message[0] === keyTag && keyLength < 0x80 && message[2 + keyLength] !== rangeEndTag
 }
 
 /** Undefined if authentication is disabled, or the call has no valid credentials. */
@@ -24,7 +28,10 @@ export function userOf(access: Access, call: Asking): string | undefined {
   return caller === undefined || 'type' in caller ? undefined : caller.user
 }
 
-/** The user who tries to log in. An unknown name is not returned, because it may be a misplaced password. */
+/**
+ * The name in a login request, for logging. It is undefined if the request is malformed, or if there is no such user,
+ * because someone may have typed a password in place of the name.
+ */
 export function loginName(users: ReadonlyMap<string, unknown>, message: Uint8Array): string | undefined {
   try {
     const { name } = decode('AuthenticateRequest', message)

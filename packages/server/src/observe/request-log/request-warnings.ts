@@ -14,6 +14,9 @@ import { isForOneKey, loginName, userOf } from './request-details.ts'
 
 type Parts = Needs<'config' | 'member' | 'access'>
 
+// Each kind of warning is logged at most once a second. `warn` takes the current time, a duration to report or
+// undefined, and a function that computes the warning's fields, which runs only if the warning is logged.
+
 /** Logs failed logins and slow requests with their client. */
 export function requestWarnings(etcd: Parts, log: Logger): Monitor {
   return { calls: (rpc) => (rpc.isLogin === true ? warnOfFailedLogins(etcd, log) : warnOfSlowCalls(rpc, etcd, log)) }
@@ -25,14 +28,18 @@ export function warnOfLargeDeletions(
   log: Logger,
 ): void {
   const warning = new RateLimitedWarning(log, 'deleted many keys')
+  // The listener is called after each request that has deleted many keys. `succeeded` is the branch of a transaction.
   deletions.listener = ({ call, request, succeeded, deleted, revision }) =>
     warning.warn(performance.now(), undefined, () => {
       const summary = rpcAt(call.path).summarize(config, request, succeeded)
+      // Of a transaction, show only the deletions. Any other request has no list of operations, and is shown whole.
       const operations = summary.operations?.filter(({ type }) => type === 'delete')
-      return { ...requestFields(access, call, operations ? { operations } : summary), deleted, revision }
+      const shown = operations === undefined ? summary : { operations }
+      return { ...requestFields(access, call, shown), deleted, revision }
     })
 }
 
+/** The fields that say who has made a request, and what it asked for. */
 function requestFields(access: Parts['access'], call: Unary, summary: Summary): Fields {
   const user = userOf(access, call)
   return { client: call.peer, ...(user !== undefined && { user }), method: methodOf(call), ...fieldsOf(summary) }
@@ -58,25 +65,27 @@ function warnOfFailedLogins({ member }: Parts, log: Logger): OnCall {
   }
 }
 
+/** Returns the hook that times the calls of one method, or undefined if that method is not timed. */
 function warnOfSlowCalls(rpc: UnaryRpc, etcd: Parts, log: Logger): OnCall | undefined {
   const { timed, hasRange = false } = rpc
   if (timed === undefined || etcd.config.slowRequestThreshold === 0) return undefined
 
-  const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), open: 0 }
+  const method: TimedMethod = { rpc, etcd, warning: new RateLimitedWarning(log, 'slow request'), callsBeingTimed: 0 }
   return (call, message) => {
-    // If `timed` is `sample`, only one call of the method is timed at a time. A range request for a single key is never
-    // timed.
-    const isSkipped = (timed === 'sample' && method.open > 0) || (hasRange && isForOneKey(message))
-    return isSkipped ? undefined : new TimedCall(method, call, message)
+    // For a frequent method, only one call is timed at a time, so that the cost does not grow with the load.
+    if (timed === 'sample' && method.callsBeingTimed > 0) return undefined
+    // A request for a single key is slow only if the whole member is, so its details would explain nothing.
+    if (hasRange && isForOneKey(message)) return undefined
+    return new TimedCall(method, call, message)
   }
 }
 
+/** What the timed calls of one method share. */
 interface TimedMethod {
   readonly rpc: UnaryRpc
   readonly etcd: Parts
   readonly warning: RateLimitedWarning
-  /** The number of calls that are being timed. */
-  open: number
+  callsBeingTimed: number
 }
 
 /** Logs a call that takes longer than `--slow-request-threshold`. */
@@ -84,14 +93,14 @@ class TimedCall implements CallObserver {
   private readonly method: TimedMethod
   private readonly call: Unary
   private readonly began = performance.now()
-  /** Undefined once the call has ended. */
+  /** A copy of the request, to describe it in the warning. It is dropped at the end, so a call ends only once. */
   private request: Uint8Array | undefined
 
   constructor(method: TimedMethod, call: Unary, message: Uint8Array) {
     this.method = method
     this.call = call
     this.request = Buffer.from(message)
-    method.open++
+    method.callsBeingTimed++
   }
 
   get job(): SideJob {
@@ -115,7 +124,7 @@ class TimedCall implements CallObserver {
     if (request === undefined) return
 
     this.request = undefined
-    method.open--
+    method.callsBeingTimed--
 
     const now = performance.now()
     if (now - this.began < method.etcd.config.slowRequestThreshold) return

@@ -18,7 +18,7 @@ type Parts = Needs<'member' | 'access'>
  * A response costs one more token for each full multiple of this size, because a few large ranges can saturate a
  * member.
  */
-const bytesPerRequest = 64 * 1024
+const bytesPerToken = 64 * 1024
 /** Large responses can make a bucket negative, but by no more than this many seconds' worth of tokens. */
 const debtSecondsMax = 10
 
@@ -35,6 +35,7 @@ interface Bucket {
 export class UserRateLimit implements Monitor {
   private readonly etcd: Parts
   private readonly perSecond: number
+  /** Catches and logs an exception in an observer, so that it does not fail the call. */
   private readonly job: SideJob
   private readonly warning: RateLimitedWarning
   /** Monotonic, in milliseconds. */
@@ -62,6 +63,7 @@ export class UserRateLimit implements Monitor {
     const user = this.limitedUser(call)
     if (user === undefined) return undefined
 
+    // A unary call reports its response through `responded`, and a stream reports each message through `sent`.
     const charge = (_: Uint8Array, bytes: number): void => this.charge(user, bytes)
     return { job: this.job, refusal: this.takeToken(user, call), responded: charge, sent: charge }
   }
@@ -75,28 +77,31 @@ export class UserRateLimit implements Monitor {
 
   /** Returns the error for the call if the user has no token left. */
   private takeToken(user: string, call: Unary | Streaming): Status | undefined {
-    const bucket = this.bucketOf(user)
+    const bucket = this.refilledBucket(user)
     if (bucket.tokens >= 1) {
       bucket.tokens--
       return undefined
     }
 
-    this.warning.warn(bucket.at, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
+    // The bucket has just been refilled, so its time is the current one.
+    const now = bucket.at
+    this.warning.warn(now, undefined, () => ({ client: call.peer, user, method: methodOf(call) }))
+
     const waitMs = Math.ceil((1000 * (1 - bucket.tokens)) / this.perSecond)
     const limit = `this user is limited to ${this.perSecond} requests per second (--user-rate-limit)`
     return { ...tooManyRequests, reason: `${limit}: retry in ${waitMs} ms` }
   }
 
   private charge(user: string, responseBytes: number): void {
-    if (responseBytes < bytesPerRequest) return
+    if (responseBytes < bytesPerToken) return
 
-    const bucket = this.bucketOf(user)
-    const left = bucket.tokens - Math.floor(responseBytes / bytesPerRequest)
+    const bucket = this.refilledBucket(user)
+    const left = bucket.tokens - Math.floor(responseBytes / bytesPerToken)
     bucket.tokens = Math.max(left, -debtSecondsMax * this.perSecond)
   }
 
   /** Returns the user's bucket, refilled for the time that has passed. */
-  private bucketOf(user: string): Bucket {
+  private refilledBucket(user: string): Bucket {
     const { perSecond, buckets } = this
     const now = this.clock()
     let bucket = buckets.get(user)
@@ -111,7 +116,10 @@ export class UserRateLimit implements Monitor {
     return bucket
   }
 
-  /** Removes the buckets of deleted users. It waits until at least half are such, so that its cost is amortized. */
+  /**
+   * Removes the buckets of deleted users. That takes a pass over all buckets, so it is done only once there are twice
+   * as many buckets as users.
+   */
   private forgetDeletedUsers(): void {
     const { users } = this.etcd.member.store.users
     if (this.buckets.size < 2 * users.size) return

@@ -23,16 +23,19 @@ export type BenOrEnvironment = Environment<Message, Durable> & Decides
 export const roundsKeptAhead = 64
 
 /**
- * A node that runs Ben-Or's randomized binary consensus. The decision is reported through `env.decide`.
+ * A node that runs Ben-Or's randomized binary consensus among n nodes, of which f may be faulty.
  *
  * A round consists of "exchanges". In each, a node sends a vote to all nodes, and waits for n − f votes:
  * 1. Report: the node's current value.
  * 2. Proposal: the value that a majority has reported, or `?` if there is none.
- * 3. Confirmation, only with a confirmed common coin: the value that a majority has proposed, or `?`.
+ * 3. Confirmation, only if the coin's option `confirmed` is set: the value that a majority has proposed, or `?`.
  *
- * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). Its own votes are in
- * `state.said`, and those that it has received are in `state.heard`. Rounds count from 1, so round 0 means that the
- * node has no input yet. There is only one decision, which is reported with index 1.
+ * After the last exchange, the node decides a value, adopts one, or tosses a coin (`endRound`). A node that decides
+ * announces that to the others, and normally stops voting (`helpOrStop`).
+ *
+ * The node's own votes are in `state.said`, whose index is the round minus 1. The votes that it has received are in
+ * `state.heard`. Rounds count from 1, so round 0 means that the node has no input yet. The decision is reported through
+ * `env.decide`, which is designed for a log of decisions. There is only one here, so its index is always 1.
  */
 export class BenOr implements Protocol<BenOrState, Message, Durable> {
   state: BenOrState = initialState()
@@ -49,10 +52,12 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     this.thresholds = thresholdsOf(options, nodes.length)
   }
 
+  /** Replays one stored vote or decision after a restart. */
   restore(record: Durable): void {
     fold(this.state, record)
   }
 
+  /** Continues from the restored state. Received votes are not stored, so an active node requests them again. */
   start(): void {
     const { decided, round } = this.state
     if (decided !== undefined) {
@@ -109,10 +114,11 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     if (hasStopped(state) || from in state.deciders) return
     state.deciders[from] = message
 
-    const same = this.reportsOf(message.value)
+    const same = this.announcementsOf(message.value)
     const needed = options.faults === 'crash' ? 1 : options.f + 1
-    // Use the latest reported round. It is at least the honest node's round, so any property that holds from that round
-    // on still holds.
+    // A decision in round r promises that all nodes start every later round with its value. A faulty node might claim
+    // too early a round, for which that is false. The latest claim is safe, because it is no earlier than an honest
+    // one.
     const latest = Math.max(...same.map(({ round }) => round))
     if (state.decided !== undefined) this.helpOrStop(state.decided)
     else if (same.length >= needed) this.decide(latest, message.value)
@@ -121,8 +127,8 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   }
 
   /** The announcements from other nodes that they have decided this value. */
-  private reportsOf(value: Bit): readonly Decided[] {
-    return Object.values(this.state.deciders).filter((report) => report.value === value)
+  private announcementsOf(value: Bit): readonly Decided[] {
+    return Object.values(this.state.deciders).filter((announcement) => announcement.value === value)
   }
 
   /** Advances as long as there are enough votes. Votes for later rounds may have arrived early. */
@@ -150,8 +156,9 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
   }
 
   /**
-   * Decides a value that has enough votes. Adopts a value that has a few, since no node can have decided any other.
-   * Otherwise tosses a coin.
+   * Decides a value if it has enough votes. Otherwise begins the next round. If a value has at least `adopt` votes,
+   * another node may have decided it, and none can have decided the opposite, so this node continues with that value.
+   * If no value has that many, it tosses a coin.
    */
   private endRound(votes: readonly Choice[]): void {
     const { state, thresholds } = this
@@ -173,7 +180,10 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     return this.env.choose(2) === 0 ? 0 : 1
   }
 
-  /** The vote is made durable before it is sent. The node receives its own vote like any other. */
+  /**
+   * Casts a vote, which also moves the node on to that round and exchange. The vote is made durable before it is sent.
+   * The node receives its own vote like any other. If the exchange stalls, the timer calls `timeout`.
+   */
   private vote(type: Exchange, round: number, value: Choice): void {
     const { state, env } = this
     assert(state.said[round - 1]?.[type] === undefined, 'one vote per round and exchange')
@@ -186,7 +196,7 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.setTimer('repeat', this.options.repeat, 2 * this.options.repeat)
   }
 
-  /** The decision is sent to the others, for whom it replaces this node's votes in all later rounds. */
+  /** Decides, and announces that to the others. They count the announcement as this node's vote in all later rounds. */
   private decide(round: number, value: Bit): void {
     const { state, env } = this
     const decided: Decided = { type: 'decided', round, value }
@@ -214,24 +224,27 @@ export class BenOr implements Protocol<BenOrState, Message, Durable> {
     env.clearTimer('repeat')
   }
 
-  /** Whether the others could wait forever if this node stopped voting. The README has the argument. */
+  /** Whether the others could wait forever if this node, which has decided, stopped voting. */
   private isNeeded({ round, value }: Decided): boolean {
     const { state, options } = this
     // With crash faults, this node's announcement of its decision is enough for every other node to decide.
     if (options.faults === 'crash') return false
 
-    // The announcement stands in for this node's votes only in later rounds, so it must have voted in this one.
+    // The others count the announcement as this node's vote only in the rounds after the decision. So it is enough if
+    // the node has cast its real votes in the round of the decision. (With Byzantine faults, the proposal is the last.)
     const hasCastAllVotes = state.said[round - 1]?.proposal !== undefined
     if (hasCastAllVotes) return false
 
-    // Of 2f + 1 deciders, f + 1 are honest, and their announcements are enough for every other node. This node is one.
-    const deciders = this.reportsOf(value).length + 1
+    // The node has decided from announcements, without finishing that round. It may stop once 2f + 1 nodes, including
+    // itself, have decided. At least f + 1 of those are honest, and their announcements make every other node decide.
+    const deciders = this.announcementsOf(value).length + 1
     return deciders < 2 * options.f + 1
   }
 
   /** Asks all nodes to send their votes for the current round again. */
   private requestVotes(): void {
     const { state, env, options } = this
+    // `sendAhead` does not wait for pending writes to become durable. A request promises nothing, so it need not.
     for (const id of this.nodes) env.sendAhead(id, { type: 'missing', round: state.round })
     env.setTimer('repeat', options.repeat, 2 * options.repeat)
   }
@@ -262,6 +275,7 @@ function mostVoted(votes: readonly Choice[]): { readonly value: Bit; readonly co
   return ones > zeros ? { value: 1, count: ones } : { value: 0, count: zeros }
 }
 
+/** Wraps the bit as the `Command` that `env.decide` expects. No client has sent it, so it has no origin or sequence. */
 function commandOf(value: Bit): Command {
   const bytes = encodeUtf8(String(value))
   return { origin: '', sequence: 0, checksum: crc32(bytes), bytes }

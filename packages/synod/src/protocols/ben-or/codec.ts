@@ -17,6 +17,7 @@ export const benOrCodec: Codec<Message, Durable> = {
     if (record.type === 'missing') throw new Malformed('a Ben-Or "missing" message is not a valid journal record')
     return record
   },
+  // Ben-Or has only small messages, so none is sent with a lower priority, and none has bulk data attached.
   urgency: () => 'urgent',
   attachment: () => undefined,
 }

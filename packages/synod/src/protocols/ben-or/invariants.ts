@@ -2,6 +2,11 @@ import type { Invariant, NodeId } from '../../core/index.ts'
 import { exchanges, type Bit, type Choice } from './messages.ts'
 import type { BenOrState, Votes } from './state.ts'
 
+// An invariant's `watch` is called once for each run, and returns a check that may keep state. After every event, the
+// check gets the node that has just acted, and all nodes. It returns a description of the violation, or undefined.
+//
+// `said` holds a node's own votes, with those of round r at index r - 1. `heard` holds the votes that it has received.
+
 /** The view of a node that invariants check. */
 export interface BenOrNode {
   readonly id: NodeId
@@ -36,16 +41,17 @@ const oneProposalPerRound: Invariant<BenOrNode> = {
 const decisionsLock: Invariant<BenOrNode> = {
   name: 'a decision locks its value',
   watch: () => {
-    let first: { readonly round: number; readonly value: Bit; readonly id: NodeId } | undefined
+    // The decision with the lowest round so far, and the node that made it.
+    let earliest: { readonly round: number; readonly value: Bit; readonly id: NodeId } | undefined
     return (_, nodes) => {
       for (const { id, durable } of nodes) {
         const { decided } = durable
         if (decided === undefined) continue
-        if (first === undefined || decided.round < first.round) first = { ...decided, id }
+        if (earliest === undefined || decided.round < earliest.round) earliest = { ...decided, id }
       }
-      if (first === undefined) return undefined
+      if (earliest === undefined) return undefined
 
-      const { round, value, id } = first
+      const { round, value, id } = earliest
       for (const { id: other, state } of nodes) {
         // Index i holds the votes of round i + 1, so this searches the rounds after the decision.
         const later = state.said.findIndex(({ report }, i) => i >= round && report !== undefined && report !== value)
@@ -61,10 +67,10 @@ const decisionsLock: Invariant<BenOrNode> = {
 const votesAreKept: Invariant<BenOrNode> = {
   name: 'votes are kept',
   watch: () => {
-    const last = new Map<NodeId, readonly Votes[]>()
+    const durableVotesByNode = new Map<NodeId, readonly Votes[]>()
     return ({ id, state, durable }) => {
-      const before = last.get(id) ?? []
-      last.set(id, durable.said)
+      const before = durableVotesByNode.get(id) ?? []
+      durableVotesByNode.set(id, durable.said)
       for (const [i, votes] of before.entries()) {
         for (const exchange of exchanges) {
           const stored = votes[exchange]

@@ -5,7 +5,10 @@ export type Bit = 0 | 1
 /** A value, or `?` if there was no value to vote for. */
 export type Choice = Bit | '?'
 
-/** The exchanges of a round, in order. The third is not in Ben-Or's paper: see `BenOrOptions.coin`. */
+/**
+ * A round consists of these exchanges of votes, in order. The third is not in Ben-Or's paper. It is used only with a
+ * common coin, to keep a scheduler that sees the coin from preventing a decision.
+ */
 export const exchanges = ['report', 'proposal', 'confirmation'] as const
 export type Exchange = (typeof exchanges)[number]
 

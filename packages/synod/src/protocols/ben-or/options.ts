@@ -1,7 +1,7 @@
 import { assert, seeded, random, type Milliseconds } from '../../core/index.ts'
 import type { Bit } from './messages.ts'
 
-/** Options for `BenOr`. Every node must use the same fault model, `f` and coin. */
+/** Options for `BenOr`, whose number of nodes is called n. Every node must use the same fault model, `f` and coin. */
 export interface BenOrOptions {
   /**
    * The fault model. `crash` (the default) requires n > 2f. `byzantine` requires n > 5f and a local coin, and allows
@@ -37,9 +37,9 @@ export const defaultBenOrOptions: Omit<BenOrOptions, 'f'> = { faults: 'crash', c
 
 /** How many votes each step needs. */
 export interface Thresholds {
-  /** The number of votes to wait for. More may never arrive. */
+  /** The number of votes to wait for, n - f. The faulty nodes may never send theirs. */
   readonly enough: number
-  /** The vote count that only one value can reach, at any node. It is based on n, not on the votes received. */
+  /** A vote count so high that two nodes can never see it for different values in the same exchange. */
   readonly majority: number
   /** The vote count at which a node decides a value. */
   readonly decide: number
@@ -53,17 +53,22 @@ export function thresholdsOf({ faults, f, coin }: BenOrOptions, n: number): Thre
 
   if (faults === 'crash') {
     assert(n > 2 * f, 'crash faults: n > 2f')
+    // A node misses at most f votes. So if one node decides on f + 1 votes, every other sees at least one, and adopts.
     return { enough: n - f, majority: Math.floor(n / 2) + 1, decide: f + 1, adopt: 1 }
   }
 
   assert(n > 5 * f, 'Byzantine faults: n > 5f')
   assert(coin.type === 'local', 'Byzantine faults require a local coin')
+
+  // Two sets of more than (n + f) / 2 nodes share an honest one, which votes only one way. To be adopted, a value needs
+  // f + 1 votes, so that at least one of them is honest.
   const majority = Math.floor((n + f) / 2) + 1
   return { enough: n - f, majority, decide: majority, adopt: f + 1 }
 }
 
 /** Returns the common coin for a round. It is the same on all nodes that use the same seed. */
 export function commonCoin(seed: number, round: number): Bit {
+  // Multiplying by a large odd constant gives consecutive rounds very different seeds.
   const stream = seeded(seed + Math.imul(round, 0x9e3779b1))
   return random(stream) < 0.5 ? 0 : 1
 }

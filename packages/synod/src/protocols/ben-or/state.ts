@@ -14,12 +14,16 @@ export interface BenOrState {
   decided: Decided | undefined
   /** The decisions that other nodes have reported. */
   deciders: ByNode<Decided>
-  /** True while the node has decided, but keeps voting because others may need its votes. Only with Byzantine faults. */
+  /**
+   * True while the node has decided, but keeps voting because others may need its votes. Only with Byzantine faults.
+   */
   isHelping?: boolean
 }
 
+/** A node's own votes in one round. An exchange is missing until the node has voted in it. */
 export type Votes = Partial<Record<Exchange, Choice>>
 
+/** The votes received in one round: for each exchange, the vote of each sender. */
 export type Heard = { readonly round: number } & Record<Exchange, ByNode<Choice>>
 
 export function initialState(): BenOrState {
@@ -31,7 +35,10 @@ export function hasStopped({ decided, isHelping }: BenOrState): boolean {
   return decided !== undefined && isHelping !== true
 }
 
-/** Applies a record. This is the only way that durable state changes, both at run time and during recovery. */
+/**
+ * Applies one of the node's own votes, or its decision. This is the only way that durable state changes, both at run
+ * time and during recovery. After a vote, the node waits for the others' votes in the same round and exchange.
+ */
 export function fold(state: BenOrState, record: Durable): void {
   if (record.type === 'decided') {
     state.decided = record
@@ -45,7 +52,7 @@ export function fold(state: BenOrState, record: Durable): void {
   state.waitsFor = type
 }
 
-/** Returns the mutable table of votes received for a round. */
+/** Returns the table of the votes received in a round, for the caller to add to. Creates it if there is none yet. */
 export function receivedVotes(state: BenOrState, round: number): Heard {
   const known = state.heard.find((heard) => heard.round === round)
   if (known !== undefined) return known
