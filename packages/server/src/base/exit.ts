@@ -7,7 +7,10 @@ export const exitCodes = {
   failed: 1,
   /** The command line, the environment or the input is wrong: nothing was tried. */
   usage: 2,
-  /** A write got no response and may have been applied, or may still be. Also: the model checker ran out of memory. */
+  /**
+   * The outcome is unknown. A write got no response, so it may have been applied, or may still be. The command that
+   * runs the model checker also uses this code if it runs out of memory before it has a verdict.
+   */
   unknown: 3,
   /** `get` of one key that does not exist. */
   notFound: 4,

@@ -16,7 +16,7 @@ export function isOpenToAll({ mode }: Pick<Stats, 'mode'>): boolean {
   return hasFileModes() && (mode & 0o007) !== 0
 }
 
-/** Whether any user but the owner has access. */
+/** Whether any user but the owner has access. Unlike in `isOpenToAll`, access by the file's group counts. */
 export function isOpenToOthers({ mode }: Pick<Stats, 'mode'>): boolean {
   return hasFileModes() && (mode & 0o077) !== 0
 }

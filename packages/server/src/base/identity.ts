@@ -12,9 +12,9 @@ export interface FirstMember {
   readonly peerUrl: string
   /** The others, if it has several. */
   readonly otherPeerUrls?: readonly string[]
-  /** The id in the API. */
+  /** The member's ID, as etcd's API reports it. */
   readonly id: bigint
-  /** The id for peers, journal and logs: the same number as 16 hexadecimal digits. */
+  /** The same ID as 16 hexadecimal digits. This form is used between members, on disk and in log messages. */
   readonly node: NodeId
 }
 
@@ -25,18 +25,21 @@ export function peerUrlsOf({ peerUrl, otherPeerUrls = [] }: Pick<FirstMember, 'p
 /** The initial members and their IDs. Every initial member computes the same result. */
 export interface ClusterIdentity {
   readonly id: bigint
-  /** The same ID as 16 hexadecimal digits. Members send it to each other when they connect (`Hello.cluster`). */
+  /** The same ID as 16 hexadecimal digits. Members exchange it when they connect, and reject other clusters. */
   readonly text: string
   /** In the order of their ids. */
   readonly members: readonly FirstMember[]
 }
 
 /**
- * Derives the IDs from `--initial-cluster` and `--initial-cluster-token`, regardless of the list's order and the
- * members' names. A member's ID depends on its peer URLs and the token, so clusters with different tokens share no ID
- * even on the same addresses. The cluster ID depends on the member IDs, on the public keys if members sign messages,
- * and on the engine unless it is Raft, so that members with different engines reject each other. `signers` has the
- * public keys by member name.
+ * Derives the IDs of the initial members and of the cluster. The order of `members` does not affect them, and the
+ * members' names are not hashed. `token` is `--initial-cluster-token`.
+ *
+ * - A member's ID depends on its peer URLs and the token. Clusters with different tokens therefore share no ID, even on
+ *   the same addresses.
+ * - The cluster ID depends on the token and the member IDs. It also depends on the engine, unless that is the default
+ *   (Raft), so that members with different engines reject each other. If members sign their messages, it depends on
+ *   their public keys too, which `signers` has by member name.
  */
 export function identify(
   members: readonly Omit<FirstMember, 'id' | 'node'>[],
@@ -58,20 +61,20 @@ export function identify(
 }
 
 /**
- * Derives the ID of a member that is added to a PBFT cluster. All consenting members must arrive at the same ID, and a
- * key is never used twice.
+ * Derives the ID of a member that is added to a running PBFT cluster from its public key. Several members must each
+ * consent to the addition, and this way they all arrive at the same ID. The ID is unique because a key is never reused.
  */
 export function memberWithKey(publicKey: string): NodeId {
   return hexadecimal(digest('synod signer', publicKey))
 }
 
-/** The number of leading digits of a cluster ID that identify its initial members. A restore does not change them. */
+/** The ID of a restored cluster keeps this many leading digits of the ID that `identify` gives its initial members. */
 const digitsOfMembers = 8
 
 /**
- * Derives the ID of a restored cluster. The first half identifies its members, as in `identify`, and the second half
- * the restored data, which the strings in `state` describe (for example, a snapshot's digest). The cluster therefore
- * rejects members that were restored from another file or not at all, and members of the original cluster.
+ * Derives the ID of a cluster that is restored from a backup. The first half comes from its initial members. The second
+ * half comes from the strings in `state`, which identify the restored data (for example, a snapshot's digest). The
+ * cluster therefore rejects members that were restored from another file or not at all, and those of the original one.
  */
 export function restoredCluster({ text }: ClusterIdentity, ...state: readonly string[]): string {
   return text.slice(0, digitsOfMembers) + hexadecimal(digest('synod restored', ...state)).slice(digitsOfMembers)
@@ -82,7 +85,7 @@ export function hasSameMembers(cluster: string, other: string): boolean {
   return cluster.slice(0, digitsOfMembers) === other.slice(0, digitsOfMembers)
 }
 
-/** The first 64 bits of SHA-256. Zero means "no member" in the API, so no member gets it. */
+/** Derives an ID from the first 64 bits of a SHA-256. Zero means "no member" in the API, so it is replaced by 1. */
 function digest(...parts: readonly string[]): bigint {
   const hash = createHash('sha256')
   // Each part is hashed with its length, so that two different lists never give the same bytes.

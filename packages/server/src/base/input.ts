@@ -5,7 +5,10 @@ import { CommandError, messageOf, UsageError } from './exit.ts'
 // Reads the files and the standard input that users give to a command. Sizes are limited, text is decoded strictly, and
 // every error names the input.
 
-/** The default limit for a file or standard input: devices and pipes may be endless, and a string holds 512 MB at most. */
+/**
+ * The default size limit for a file or standard input. There must be a limit, because devices and pipes may be endless,
+ * and a JavaScript string holds at most 512 MB.
+ */
 const inputBytesMax = 256_000_000
 const chunkBytes = 1 << 20
 const newline = 0x0a
@@ -14,8 +17,8 @@ const newline = 0x0a
 export class NotText extends UsageError {}
 
 /**
- * A file that a member needs at startup cannot be read. It may be mounted later, so this is not a `UsageError`, after
- * which a service manager would not try again.
+ * A file that a member needs at startup cannot be read. The file may be mounted later, so the member should be started
+ * again. That is why this is not a `UsageError`, whose exit code tells a service manager not to retry.
  */
 export class UnavailableFile extends CommandError {}
 
@@ -25,36 +28,40 @@ export interface InputLimit {
   readonly advice?: string
 }
 
-/** Reads a text file. Throws a `UsageError` that mentions `name` if it is unreadable, or `NotText`. */
+/** Reads a text file. `name` is how error messages refer to it. Throws a `UsageError`, which may be a `NotText`. */
 export function readText(file: string, name: string = file): string {
   return decodeText(readBytes(file, name), name)
 }
 
 /** Like `readText`, for a file that may be binary. */
 export function readBytes(file: string, name: string = file, limit: InputLimit = {}): Buffer {
-  const input = new Input(name, limit)
+  const input = new LimitedInput(name, limit)
   try {
     const descriptor = openSync(file, 'r')
     try {
-      const { size } = fstatSync(descriptor)
-      input.checkSize(size)
-
-      // The first read takes all of a regular file. Pipes and devices report the size 0, and are read in chunks.
-      let length = size || chunkBytes
-      for (;;) {
-        const chunk = Buffer.allocUnsafe(length)
-        const count = readSync(descriptor, chunk)
-        if (count === 0) return input.bytes()
-
-        // Copy a partly filled chunk, so that its unused space can be freed.
-        input.add(count === length ? chunk : Buffer.from(chunk.subarray(0, count)))
-        length = chunkBytes
-      }
+      return readToEnd(descriptor, input)
     } finally {
       closeSync(descriptor)
     }
   } catch (error) {
-    throw input.unreadable(error)
+    throw input.errorFor(error)
+  }
+}
+
+function readToEnd(descriptor: number, input: LimitedInput): Buffer {
+  const { size } = fstatSync(descriptor)
+  input.checkSize(size)
+
+  // The first read takes all of a regular file. Pipes and devices report the size 0, and are read in chunks.
+  let length = size || chunkBytes
+  for (;;) {
+    const chunk = Buffer.allocUnsafe(length)
+    const count = readSync(descriptor, chunk)
+    if (count === 0) return input.bytes()
+
+    // Copy a partly filled chunk, so that its unused space can be freed.
+    input.add(count === length ? chunk : Buffer.from(chunk.subarray(0, count)))
+    length = chunkBytes
   }
 }
 
@@ -72,25 +79,25 @@ export async function readStandardInput(): Promise<string> {
 }
 
 export async function readStandardBytes(limit: InputLimit = {}): Promise<Buffer> {
-  return readStream(process.stdin, new Input('standard input', limit))
+  return readStream(process.stdin, new LimitedInput('standard input', limit))
 }
 
 /** Like `readBytes`, without blocking the main thread. */
 export async function readBytesAsync(file: string, name: string, limit: InputLimit): Promise<Buffer> {
-  return readStream(createReadStream(file), new Input(name, limit))
+  return readStream(createReadStream(file), new LimitedInput(name, limit))
 }
 
-async function readStream(stream: AsyncIterable<Buffer>, input: Input): Promise<Buffer> {
+async function readStream(stream: AsyncIterable<Buffer>, input: LimitedInput): Promise<Buffer> {
   try {
     for await (const chunk of stream) input.add(chunk)
   } catch (error) {
-    throw input.unreadable(error)
+    throw input.errorFor(error)
   }
   return input.bytes()
 }
 
 /** Collects the chunks of one input, and enforces its size limit. */
-class Input {
+class LimitedInput {
   private readonly name: string
   private readonly limit: InputLimit
   private readonly chunks: Buffer[] = []
@@ -102,7 +109,7 @@ class Input {
   }
 
   /** Returns the error to throw for a failed read. An error of the size limit is passed on unchanged. */
-  unreadable(error: unknown): UsageError {
+  errorFor(error: unknown): UsageError {
     if (error instanceof UsageError) return error
     return new UsageError(`${this.name} cannot be read: ${messageOf(error)}`, { cause: error })
   }
@@ -129,15 +136,17 @@ class Input {
 }
 
 /**
- * Decodes UTF-8, or UTF-16 if there is a byte-order mark or the first character is ASCII next to a zero byte. The mark
- * is removed. Other encodings are not guessed, because two different values could decode to the same one.
+ * Decodes text in UTF-8 or UTF-16, and removes its byte-order mark. Throws `NotText` for anything else. Other encodings
+ * are not guessed, because a wrong guess could decode two different values to the same one.
  */
 export function decodeText(bytes: Buffer, name: string): string {
+  // UTF-16 shows in the first two bytes. They are either a byte-order mark, or an ASCII character, of which one byte is
+  // zero: the second in little-endian order, and the first in big-endian order.
   const firstTwoBytes = bytes.length < 2 ? undefined : bytes.readUInt16BE(0)
   const isLittleEndian = firstTwoBytes === 0xfffe || (bytes[0] !== 0 && bytes[1] === 0)
   const isBigEndian = firstTwoBytes === 0xfeff || (bytes[0] === 0 && bytes[1] !== 0 && bytes.length > 1)
   if (isLittleEndian) return decodeUtf16(bytes, name)
-  if (isBigEndian) return decodeUtf16(swapped(bytes), name)
+  if (isBigEndian) return decodeUtf16(toLittleEndian(bytes), name)
   if (isUtf8(bytes)) return bytes.toString('utf8').replace(/^\uFEFF/, '')
 
   const { line, offset } = firstInvalid(bytes)
@@ -158,11 +167,14 @@ function decodeUtf16(littleEndian: Buffer, name: string): string {
 }
 
 /** Converts big-endian UTF-16 in place. An odd length is invalid anyway, and is left for the decoder to reject. */
-function swapped(bytes: Buffer): Buffer {
+function toLittleEndian(bytes: Buffer): Buffer {
   return bytes.length % 2 === 0 ? bytes.swap16() : bytes
 }
 
-/** Whether there is a control character that no text encoding uses. Converting such a file would destroy it. */
+/**
+ * Whether the bytes have a control character that text does not use. The error message must not advise converting such
+ * a file to UTF-8, which would destroy it.
+ */
 function isBinary(bytes: Uint8Array): boolean {
   // Text may have the characters from bell to carriage return, and escape.
   return bytes.some((byte) => byte < 0x20 && (byte < 0x07 || byte > 0x0d) && byte !== 0x1b)

@@ -2,7 +2,8 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { size } from './size.ts'
 
-// A member keeps its whole store in memory, so the store's limits are derived from the memory that the process has.
+// A member keeps its whole store in memory, so the store's two limits are derived from the memory that the process has.
+// One limits the store's use of V8's heap. The other, the quota, limits the size of its data.
 
 const mebibyte = 1024 * 1024
 
@@ -14,6 +15,7 @@ export interface Memory {
   readonly machineBytes: number
 }
 
+/** The memory that this process may use. */
 export function memoryHere(): Memory {
   // The container's memory limit. If there is none, Node.js reports 0, or more than the machine has.
   const constrained = process.constrainedMemory() || Infinity
@@ -26,9 +28,9 @@ export function memoryHere(): Memory {
 const heapBesideStore = 160 * mebibyte
 
 /**
- * The most heap that the store may use, in bytes. That is half of what remains beside `heapBesideStore`, because a
- * member that receives a snapshot holds both the old store and the new one. On a very small heap, it is an eighth of
- * the total.
+ * The most heap that the store may use, in bytes. It gets half of what remains after `heapBesideStore`, because a
+ * member that receives a snapshot holds the old store and the new one at once. On a very small heap, little or nothing
+ * would remain, so the store always gets at least an eighth of the total.
  */
 export function storeHeapMax({ heapBytes }: Memory): number {
   return Math.floor(Math.max(heapBytes / 8, (heapBytes - heapBesideStore) / 2))
@@ -46,8 +48,8 @@ export function defaultQuota(memory: Memory): number {
 }
 
 /**
- * The quota for a value of `--quota-backend-bytes`, where 0 selects the default. In etcd, -1 turns the quota off, but
- * Synod's data must fit in memory.
+ * The quota for a value of `--quota-backend-bytes`. 0 selects the default. -1 turns the quota off in etcd, but Synod's
+ * data must fit in memory, so here it selects the largest quota that does.
  */
 export function quotaOf(setting: number, memory: Memory): number {
   if (setting < 0) return quotaMax(memory)

@@ -3,9 +3,13 @@ import type * as Sea from 'node:sea'
 import { basename, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-// The files that come with this package. The single executable holds them as assets, under their relative paths.
+// Gives access to the files that come with this package. Usually they are on disk. But Synod is also released as a
+// single executable (Node.js's "SEA"), which has them built in as assets, named by their paths within the package.
 
-/** The path of one of this package's files. This module is two folders deep in the source, the build and the bundle. */
+/**
+ * The absolute path of a file, given its path within the package. `../../` is the package's root, whether this module
+ * runs from the source, from the compiled build or from the bundle.
+ */
 export function packagePath(path: string): string {
   return fileURLToPath(new URL(`../../${path}`, import.meta.url))
 }
@@ -21,10 +25,12 @@ function assets(): typeof Sea | undefined {
   return sea?.isSea() === true ? sea : undefined
 }
 
+/** The inverse of `packagePath`: converts an absolute path to the name of its asset. */
 function assetName(path: string): string {
   return relative(packagePath(''), path).replaceAll(sep, '/')
 }
 
+/** Reads a file by the absolute path that `packagePath` gives, from disk or from the executable. */
 export function readPackageFile(path: string): Buffer {
   const sea = assets()
   return sea === undefined ? readFileSync(path) : Buffer.from(sea.getAsset(assetName(path)))
@@ -34,31 +40,37 @@ export function readPackageFile(path: string): Buffer {
 export function packageFilesIn(folder: string): string[] {
   const names = assets()?.getAssetKeys()
   if (names !== undefined) return names.filter((name) => name.startsWith(`${assetName(folder)}/`)).map(packagePath)
+
   if (!existsSync(folder)) return []
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))
 }
 
-/** Self-contained programs for threads, by the name of their file. */
+/** The scripts that `retainThreadProgram` has built, by the name of the program's file. */
 const retained = new Map<string, string>()
 
 /**
- * Keeps a bundled program in memory with the files that it requires, so that a thread can start even if those files are
- * gone. It stores them as one script: a table of CommonJS modules by path, and a small `require` that runs them.
+ * Reads a worker thread's program into memory, so that the thread can still start if the package's files are removed
+ * while this process runs.
+ *
+ * A bundled program consists of CommonJS files that load each other with `require("./name")`. This joins them into one
+ * script, which has a table of those modules by path, and a function `load` that stands in for `require`.
  */
 export function retainThreadProgram(file: URL): void {
   const name = basename(file.pathname)
   const paths = new Set([`./${name}`])
   const modules: string[] = []
 
-  // The loop also visits the paths that it adds.
+  // Follow each file's `require` calls. Iterating over a Set also visits the paths that are added meanwhile.
   for (const path of paths) {
     const source = readFileSync(new URL(path, file), 'utf8')
     for (const [required] of source.matchAll(/(?<=require\(")\.\/[^"]+/g)) paths.add(required)
     modules.push(`'${path}': { run(exports, require, module) {${source}\n} }`)
   }
 
+  // In the script, a path that is not in the table is one of Node.js's own modules. Any other module runs when it is
+  // first loaded, which is when it gets its `exports`.
   retained.set(
     name,
     `const modules = { ${modules.join(', ')} }
@@ -72,8 +84,9 @@ export function retainThreadProgram(file: URL): void {
 }
 
 /**
- * Returns the URL that `new Worker` needs to run one of this package's programs: a `data:` URL if the program is
- * retained or is an asset, and otherwise the file itself. In both cases, the URL ends with the file's name.
+ * Returns the URL that `new Worker` needs to run one of this package's programs. If the program is retained or is an
+ * asset, this is a `data:` URL with the script, and with the file's name as its fragment. Otherwise it is `file`
+ * itself.
  */
 export function threadProgram(file: URL): URL {
   const name = basename(file.pathname)

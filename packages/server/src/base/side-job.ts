@@ -1,5 +1,6 @@
 import type { Logger } from 'synod/internal/core'
 
+/** After an error has been logged, further ones are only counted for this long. */
 const quietMs = 10_000
 
 /**
@@ -7,6 +8,7 @@ const quietMs = 10_000
  * is logged, and neither fails a request nor stops the member.
  */
 export class SideJob {
+  /** The number of exceptions so far, whether or not they were logged. */
   failures = 0
   private readonly name: string
   private readonly log: Logger
@@ -28,7 +30,7 @@ export class SideJob {
     }
   }
 
-  /** Logs at most one error in ten seconds, with the number of failures so far. */
+  /** Records an exception. Logs at most one in ten seconds, together with the number of failures so far. */
   failed(error: unknown): void {
     this.failures++
     const now = performance.now()

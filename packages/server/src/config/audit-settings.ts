@@ -12,6 +12,7 @@ export interface AuditLogSettings {
   readonly prefixes: readonly string[]
 }
 
+/** The flags of `synod start` for the audit log. A flag without an `argument` is a boolean. */
 export const auditLogSettings = settingTable([
   {
     flag: '--audit-log-file',
@@ -31,6 +32,7 @@ export const auditLogSettings = settingTable([
   },
 ])
 
+/** The values of those flags, under their names in camelCase: `--audit-log-file` is `auditLogFile`. */
 export type AuditLogOptions = ValuesOf<typeof auditLogSettings>
 
 /** Returns undefined if the audit log is off. Throws a `UsageError` that names the flag. */

@@ -31,9 +31,10 @@ export const authSettings = settingTable([
   },
 ])
 
+/** The values of the flags above and of `--client-cert-auth`, under their names in camelCase. */
 type AuthOptions = ValuesOf<typeof authSettings> & Pick<TlsOptions, 'clientCertAuth'>
 
-/** How JWTs are signed and verified. Members keep no state for them. */
+/** How JSON Web Tokens (JWTs) are signed and verified. Unlike simple tokens, they need no state on the members. */
 export interface JwtSettings {
   /** The algorithm, as in a token's header. */
   readonly method: string
@@ -53,7 +54,10 @@ export interface AuthSettings {
   readonly usersByCertificate: boolean
 }
 
-/** Also reads the JWT key files. Throws a `UsageError` or `UnavailableFile` that names the flag. */
+/**
+ * Converts the flags to settings, and reads the JWT key files if there are any. Throws a `UsageError` or
+ * `UnavailableFile` that names the flag.
+ */
 export function authSettingsOf(options: AuthOptions): AuthSettings {
   return {
     jwt: jwtSettings(options.authToken),
@@ -68,9 +72,9 @@ const signingMethods = /^(?:[RPEH]S(?:256|384|512)|EdDSA)$/
 
 /** Reads the `name=value` options that follow `jwt` in `--auth-token`. */
 function parseJwtOptions(pairs: readonly string[]): Map<string, string> {
-  const bare = pairs.find((pair) => !pair.includes('='))
-  if (bare !== undefined)
-    throw new UsageError(`--auth-token: expected an option as name=value, not ${JSON.stringify(bare)}`)
+  const withoutValue = pairs.find((pair) => !pair.includes('='))
+  if (withoutValue !== undefined)
+    throw new UsageError(`--auth-token: expected an option as name=value, not ${JSON.stringify(withoutValue)}`)
 
   const options = new Map<string, string>()
   for (const pair of pairs) {
@@ -103,7 +107,8 @@ function jwtSettings(text: string): JwtSettings | undefined {
       ttlMs: parseTtl(options.get('ttl')),
     }
   } catch (error) {
-    // Add the flag to the message, but keep the class: a service manager retries only if a file was unavailable.
+    // Add the flag to the message, but keep the kind of error, because it decides the exit code. A service manager
+    // starts the member again if a key file was only unavailable, but not after a usage error.
     const message = `--auth-token: ${messageOf(error)}`
     throw error instanceof UnavailableFile ? new UnavailableFile(message) : new UsageError(message)
   }
@@ -111,7 +116,7 @@ function jwtSettings(text: string): JwtSettings | undefined {
 
 /** Parses the lifetime of a JWT to milliseconds. */
 function parseTtl(text: string = '5m'): number {
-  const time = parseTime(text)
-  if (time < 1000) throw new UsageError(`ttl ${text}: at least 1s is expected`)
-  return time
+  const ttlMs = parseTime(text)
+  if (ttlMs < 1000) throw new UsageError(`ttl ${text}: at least 1s is expected`)
+  return ttlMs
 }

@@ -7,13 +7,16 @@ export type AutoCompaction =
   | { readonly mode: 'periodic'; readonly periodMs: number }
   | { readonly mode: 'revision'; readonly revisions: number }
 
-/** Typed as strings, not as a union, because programs written for released versions pass the mode as any string. */
+/**
+ * The list's type determines the type of the option `autoCompactionMode`. It must be `string` rather than a union of
+ * the two modes, because programs written for released versions pass any string there.
+ */
 const modes: readonly string[] = ['periodic', 'revision']
 
 const hourMs = 3_600_000
 const shortestPeriodMs = 1000
 
-/** etcd's flags, with its defaults. */
+/** The flags for automatic compaction. They have etcd's names, and etcd's defaults (`fallback`). */
 export const compactionSettings = settingTable([
   {
     flag: '--auto-compaction-mode',
@@ -31,30 +34,36 @@ export const compactionSettings = settingTable([
   },
 ])
 
-/** Returns undefined if automatic compaction is off. Throws a `UsageError` that names the flag. */
+/**
+ * Interprets the values of the two flags. Returns undefined if the retention is 0, which turns automatic compaction
+ * off. Throws a `UsageError` that names the flag.
+ */
 export function autoCompaction(mode: string, retention: string): AutoCompaction | undefined {
-  const flag = `--auto-compaction-retention ${retention}`
-  // Undefined unless the retention is a plain number, as opposed to a duration such as 10m.
+  const setting = `--auto-compaction-retention ${retention}`
+
+  // The retention is either a plain number or a duration such as 10m. A plain number counts revisions in revision mode,
+  // and hours in periodic mode. Both modes have the same upper limit: as hours, it must convert exactly to
+  // milliseconds.
   const count = /^\d+$/.test(retention) ? Number(retention) : undefined
-  if (count !== undefined && !Number.isSafeInteger(count * hourMs)) throw new UsageError(`${flag} is too large`)
+  if (count !== undefined && !Number.isSafeInteger(count * hourMs)) throw new UsageError(`${setting} is too large`)
 
   if (mode === 'revision') {
     if (count === undefined)
-      throw new UsageError(`${flag}: with --auto-compaction-mode revision, a number of revisions is expected`)
+      throw new UsageError(`${setting}: with --auto-compaction-mode revision, a number of revisions is expected`)
     return count === 0 ? undefined : { mode, revisions: count }
   }
 
-  // In periodic mode, a plain number counts hours.
-  const periodMs = count === undefined ? parsePeriod(retention, flag) : count * hourMs
+  const periodMs = count === undefined ? parsePeriod(retention, setting) : count * hourMs
   if (periodMs === 0) return undefined
-  if (periodMs < shortestPeriodMs) throw new UsageError(`${flag}: at least 1s is expected, or 0 for no compaction`)
+  if (periodMs < shortestPeriodMs) throw new UsageError(`${setting}: at least 1s is expected, or 0 for no compaction`)
   return { mode: 'periodic', periodMs }
 }
 
-function parsePeriod(text: string, flag: string): number {
+/** Parses a duration to milliseconds. An error message begins with `setting`. */
+function parsePeriod(text: string, setting: string): number {
   try {
     return parseTime(text)
   } catch (error) {
-    throw new UsageError(`${flag}: ${messageOf(error)}, or a number of hours`)
+    throw new UsageError(`${setting}: ${messageOf(error)}, or a number of hours`)
   }
 }

@@ -16,6 +16,7 @@ export interface BackupSettings {
 const defaultInterval = '24h'
 const defaultKeep = 7
 
+/** The flags of `synod start` for scheduled backups. */
 export const backupSettings = settingTable([
   {
     flag: '--backup-dir',
@@ -42,6 +43,7 @@ export const backupSettings = settingTable([
   },
 ])
 
+/** The values of those flags, under their names in camelCase. A flag that was not given is undefined. */
 export type BackupOptions = ValuesOf<typeof backupSettings>
 
 /** Returns undefined if backups are off. Throws a `UsageError` that names the flag. */
@@ -56,12 +58,15 @@ export function backupSettingsOf(options: BackupOptions, dataDirectory: string):
   // A shell does not expand ~ in `--backup-dir=~/x`, so that would create a directory named ~.
   if (backupDir === '' || /^~(?:\/|$)/.test(backupDir))
     throw new UsageError(`--backup-dir ${JSON.stringify(backupDir)}: expected the path of a directory, without ~`)
+
   const directory = resolve(backupDir)
+  // Both paths get a trailing separator, so that /data-backups does not count as being inside /data.
   const isInsideData = `${directory}${sep}`.startsWith(`${resolve(dataDirectory)}${sep}`)
   if (isInsideData)
     throw new UsageError(
       `--backup-dir ${backupDir} is inside the data directory: choose another, ideally on another disk`,
     )
+
   if (command?.trim() === '') throw new UsageError('--backup-command is empty: expected a shell command')
 
   return {
@@ -74,11 +79,13 @@ export function backupSettingsOf(options: BackupOptions, dataDirectory: string):
 
 /** Parses `--backup-interval` to milliseconds. */
 function intervalOf(text: string): number {
+  let intervalMs: number
   try {
-    const interval = parseTime(text)
-    if (interval >= 1000) return interval
+    intervalMs = parseTime(text)
   } catch (error) {
     throw new UsageError(`--backup-interval: ${messageOf(error)}`)
   }
+
+  if (intervalMs >= 1000) return intervalMs
   throw new UsageError(`--backup-interval ${text}: at least 1s is expected. To turn backups off, omit --backup-dir`)
 }

@@ -6,12 +6,16 @@ import { isYes } from './options.ts'
 import { resolveSigners, type SigningSettings } from './signers.ts'
 import type { StartOptions } from './start-settings.ts'
 
-// An engine that tolerates Byzantine faults needs signing keys, and rules out or limits some other settings. Each check
-// throws a `UsageError` that names the flag.
+// With `--engine pbft`, a cluster tolerates Byzantine faults: members that lie, and do not only crash. Such a cluster
+// needs signing keys, and rules out or limits some other settings. The checks for that are here. Each throws a
+// `UsageError` that names the flag.
+
+/** The largest `--max-request-bytes` that a Byzantine engine allows. */
+const requestBytesMax = 12 * 1024 * 1024
 
 /**
- * Checks the settings for an engine whose members sign their messages: the number of members, authenticated peer
- * connections, and the keys. Returns undefined for the other engines.
+ * Returns the signing keys for a Byzantine engine, after checking that the cluster has a suitable number of members
+ * and authenticated peer connections. Returns undefined for the other engines, whose members sign nothing.
  */
 export function resolveSigning(options: StartOptions, cluster: ClusterIdentity): SigningSettings | undefined {
   const { engine, signingKeyFile, signersFile, insecurePeers } = options
@@ -21,14 +25,15 @@ export function resolveSigning(options: StartOptions, cluster: ClusterIdentity):
     throw new UsageError('--signing-key-file and --signers-file are only for --engine pbft: remove them')
   }
 
-  const { length } = cluster.members
+  const memberCount = cluster.members.length
   const { min, max } = initialMembers
-  // A cluster that `--force-new-cluster` has reduced to one member grows back one member at a time.
+  // The minimum applies only to a new cluster. `--force-new-cluster` reduces a cluster to one member, and the others
+  // then join that existing cluster one at a time, so it is too small for a while.
   const mayBeSmaller = options.initialClusterState === 'existing' || isYes(options.forceNewCluster)
-  const least = mayBeSmaller ? 1 : min
-  if (length < least || length > max)
+  const fewestMembers = mayBeSmaller ? 1 : min
+  if (memberCount < fewestMembers || memberCount > max)
     throw new UsageError(
-      `--engine ${engine} needs ${min} to ${max} members, but --initial-cluster names ${length}. Four members tolerate one Byzantine fault, and seven tolerate two`,
+      `--engine ${engine} needs ${min} to ${max} members, but --initial-cluster names ${memberCount}. Four members tolerate one Byzantine fault, and seven tolerate two`,
     )
 
   if (isYes(insecurePeers))
@@ -39,6 +44,10 @@ export function resolveSigning(options: StartOptions, cluster: ClusterIdentity):
   return resolveSigners(options, cluster)
 }
 
+/**
+ * `--accept-reverted-majority` is for a cluster in which most members' disks were put back to an earlier state. It lets
+ * the cluster continue from the most complete log that is left, so it relies on each member's word about its log.
+ */
 export function checkRevertedMajority({ acceptRevertedMajority, engine }: StartOptions): void {
   if (!isYes(acceptRevertedMajority) || !faultModels[engine].isByzantine) return
   throw new UsageError(
@@ -53,8 +62,11 @@ export function checkLeaderPriority({ leaderPriority = 0, engine }: StartOptions
   )
 }
 
-/** In Byzantine mode, the store has a fixed size limit (its "budget"). Throws if the quota is above it. */
-export function mustFitBudget(quotaBytes: number, engine: EngineName): void {
+/**
+ * With a Byzantine engine, the store has a fixed size limit (`budgetLimits.storeBytes`). Throws if the operator's quota
+ * is above that limit.
+ */
+export function checkQuota(quotaBytes: number, engine: EngineName): void {
   const { storeBytes } = budgetLimits
   if (!faultModels[engine].isByzantine || quotaBytes <= storeBytes) return
   throw new UsageError(
@@ -63,12 +75,15 @@ export function mustFitBudget(quotaBytes: number, engine: EngineName): void {
   )
 }
 
-/** In Byzantine mode, every member enforces fixed limits on the requests of the others. */
+/**
+ * With a Byzantine engine, every member enforces fixed limits on the requests that the others pass on. This member's
+ * own limits for clients therefore cannot be higher.
+ */
 export function checkRequestLimits({ engine, maxRequestBytes, maxTxnOps = 0 }: StartOptions): void {
   if (!faultModels[engine].isByzantine) return
 
   const limits = [
-    ['--max-request-bytes', maxRequestBytes, 12 * 1024 * 1024],
+    ['--max-request-bytes', maxRequestBytes, requestBytesMax],
     ['--max-txn-ops', maxTxnOps, txnOperationsMax],
   ] as const
   for (const [flag, value, limit] of limits)

@@ -20,12 +20,15 @@ const suites: Readonly<Record<TlsVersion, Readonly<Record<string, string>>>> = {
   },
 }
 
-/** Go also knows the two ChaCha20 suites of TLS 1.2 by their names from before IANA registered them. */
+/**
+ * etcd is written in Go, which also accepts the two ChaCha20 suites of TLS 1.2 by older names. Those lack the ending
+ * `_SHA256` of IANA's names.
+ */
 const shortGoName = /^TLS_ECDHE_(ECDSA|RSA)_WITH_CHACHA20_POLY1305$/
 
 /**
- * Returns the cipher list for OpenSSL. As in etcd, a TLS version for which no suite is named keeps its defaults. Throws
- * a `UsageError` for an unknown name, or if no named suite belongs to an allowed version.
+ * Converts the value of `--cipher-suites` to a cipher list for OpenSSL. `min` and `max` are the allowed TLS versions.
+ * Throws a `UsageError` for an unknown name, or if no named suite belongs to an allowed version.
  */
 export function cipherList(text: string, min: TlsVersion, max: TlsVersion | undefined): string {
   const known = { ...suites['TLSv1.2'], ...suites['TLSv1.3'] }
@@ -37,18 +40,24 @@ export function cipherList(text: string, min: TlsVersion, max: TlsVersion | unde
       )
   }
 
-  const enabledVersions = (['TLSv1.2', 'TLSv1.3'] as const).filter(
-    (version) => min <= version && version <= (max ?? version),
-  )
-  if (!names.some((name) => enabledVersions.some((version) => Object.hasOwn(suites[version], name))))
+  // The names of the versions sort from old to new, so they can be compared as strings.
+  const isAllowed = (version: TlsVersion): boolean => min <= version && (max === undefined || version <= max)
+  const allowedVersions = (['TLSv1.2', 'TLSv1.3'] as const).filter(isAllowed)
+  const hasUsableSuite = names.some((name) => allowedVersions.some((version) => Object.hasOwn(suites[version], name)))
+  if (!hasUsableSuite)
     throw new UsageError(
-      `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${enabledVersions.join(', ')}`,
+      `--cipher-suites: none of ${names.join(', ')} belongs to an allowed TLS version: ${allowedVersions.join(', ')}`,
     )
 
-  const chosen = (['TLSv1.3', 'TLSv1.2'] as const).flatMap((version) => {
-    const named = names.filter((name) => Object.hasOwn(suites[version], name))
-    if (named.length === 0) return Object.values(suites[version])
-    return named.map((name) => present(suites[version][name], 'the name is a suite of this version'))
-  })
-  return chosen.join(':')
+  return [...openSslNames('TLSv1.3', names), ...openSslNames('TLSv1.2', names)].join(':')
+}
+
+/**
+ * OpenSSL's names for those of the named suites that belong to one TLS version. As in etcd, a version for which no
+ * suite is named keeps all of its suites.
+ */
+function openSslNames(version: TlsVersion, ianaNames: readonly string[]): string[] {
+  const named = ianaNames.filter((name) => Object.hasOwn(suites[version], name))
+  if (named.length === 0) return Object.values(suites[version])
+  return named.map((name) => present(suites[version][name], 'the name is a suite of this version'))
 }

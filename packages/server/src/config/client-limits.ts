@@ -16,7 +16,7 @@ export const headerBytesMax: number = 64 * 1024
  */
 const transportAllowance = 512 * 1024
 
-/** The limits of HTTP/2 on a client port, where they differ from the library's defaults. */
+/** The HTTP/2 limits of a client port. Limits that are not listed here keep the defaults of our gRPC server. */
 export function clientLimits(
   config: Pick<ServerConfig, 'maxRequestBytes' | 'maxConcurrentStreams'>,
 ): Partial<Limits> & Pick<Limits, 'messageBytesMax'> {
@@ -24,24 +24,31 @@ export function clientLimits(
     messageBytesMax: config.maxRequestBytes + transportAllowance,
     concurrentStreamsMax: config.maxConcurrentStreams,
     headerListBytesMax: headerBytesMax,
-    // A client may cancel a whole burst of calls, for example when their deadlines pass together.
+    // HTTP/2 cancels a call by resetting its stream. The limit is high because a client may cancel a whole burst of
+    // calls, for example when their deadlines pass together.
     resetsPerSecondMax: 100_000,
   }
 }
 
-/** The memory that client connections may hold, shared by gRPC and JSON on all ports. Less on a small machine. */
+/**
+ * The memory that client connections may hold, shared by gRPC and JSON on all ports: 512 MiB in all and 64 MiB for one
+ * connection, or less on a small machine.
+ */
 export function clientMemoryBudget(): MemoryBudget {
   const totalBytesMax = Math.min(512 * mebibyte, memoryHere().machineBytes / 16)
   return new MemoryBudget({ totalBytesMax, connectionBytesMax: Math.min(64 * mebibyte, totalBytesMax / 4) })
 }
 
 /**
- * Limits on the writes, and separately on the reads, that wait for consensus. One connection can carry a burst of tens
- * of thousands of calls, which should queue rather than be rejected.
+ * Limits the requests that wait for consensus, by their number, their total size, and the size of each. Writes and
+ * reads are counted separately. The limits are generous because one connection can carry a burst of tens of thousands
+ * of calls, which should queue rather than be rejected.
  */
 export function pendingLimits(engine: EngineName): Partial<MemberOptions['proposals']> {
+  // A sixteenth of the machine's memory, but between 64 and 256 MiB.
   const bytes = Math.max(64 * mebibyte, Math.min(256 * mebibyte, memoryHere().machineBytes / 16))
-  // The largest request and its encoding's overhead fit in a peer frame of 40 MiB. PBFT has a lower limit of its own.
+  // 38 MiB holds the largest allowed request (32 MiB) with the overhead of its encoding, and still fits in a message
+  // between members (40 MiB). PBFT, the Byzantine engine, keeps the lower default.
   const operationBytes = faultModels[engine].isByzantine ? defaultOperationBytes : 38 * mebibyte
   return { operations: 100_000, bytes, operationBytes }
 }

@@ -3,7 +3,10 @@ import { isLoopback, isWildcard, parseClientAddresses, type Address } from './ad
 import type { ServerConfig } from './server-config.ts'
 import type { StartOptions } from './start-settings.ts'
 
-/** Checks the URLs on which a member listens for clients, and those that it advertises to them. */
+/**
+ * Parses and checks the URLs on which a member listens for clients, and those that it advertises to them. Throws a
+ * `UsageError` for an error, and appends lesser problems to `warnings`.
+ */
 export function resolveClients(
   options: StartOptions,
   warnings: string[],
@@ -17,28 +20,48 @@ export function resolveClients(
   if (shared !== undefined)
     throw new UsageError(`--listen-client-http-urls: ${shared.url} is also in --listen-client-urls: use another port`)
 
-  if (options.advertiseClientUrls !== undefined) {
-    const advertised = parseClientAddresses(options.advertiseClientUrls, '--advertise-client-urls')
-    const unserved = advertised.find(({ secure }) => !clientAddresses.some((address) => address.secure === secure))
-    if (unserved !== undefined) {
-      const served = unserved.secure ? 'plaintext' : 'TLS'
-      warnings.push(`--advertise-client-urls has ${unserved.url}, but --listen-client-urls accepts only ${served}`)
-    }
-    return { clientAddresses, httpAddresses, advertisedClientUrls: advertised.map(({ url }) => url) }
-  }
-
-  // Without --advertise-client-urls, the member advertises its listening addresses, so clients must be able to use
-  // them.
-  const wildcard = clientAddresses.find(isWildcard)
-  if (wildcard !== undefined) {
-    throw new UsageError(
-      `--listen-client-urls ${wildcard.url} listens on all addresses: set --advertise-client-urls to the one that clients should use`,
-    )
-  }
-  return { clientAddresses, httpAddresses, advertisedClientUrls: undefined }
+  const advertisedClientUrls = resolveAdvertisedUrls(options.advertiseClientUrls, clientAddresses, warnings)
+  return { clientAddresses, httpAddresses, advertisedClientUrls }
 }
 
-/** Parses the addresses to listen on. Plaintext beyond loopback must be asked for with `http://`. */
+/**
+ * Parses `--advertise-client-urls`. Returns undefined if the flag is not given, in which case the member advertises the
+ * addresses on which it listens.
+ */
+function resolveAdvertisedUrls(
+  text: string | undefined,
+  listening: readonly Address[],
+  warnings: string[],
+): string[] | undefined {
+  if (text === undefined) {
+    refuseWildcard(listening)
+    return undefined
+  }
+
+  const advertised = parseClientAddresses(text, '--advertise-client-urls')
+  const withOtherScheme = advertised.find(({ secure }) => !listening.some((address) => address.secure === secure))
+  if (withOtherScheme !== undefined) {
+    const accepted = withOtherScheme.secure ? 'plaintext' : 'TLS'
+    warnings.push(
+      `--advertise-client-urls has ${withOtherScheme.url}, but --listen-client-urls accepts only ${accepted}`,
+    )
+  }
+  return advertised.map(({ url }) => url)
+}
+
+/** An address such as 0.0.0.0 cannot be advertised, because clients cannot connect to it. */
+function refuseWildcard(listening: readonly Address[]): void {
+  const wildcard = listening.find(isWildcard)
+  if (wildcard === undefined) return
+  throw new UsageError(
+    `--listen-client-urls ${wildcard.url} listens on all addresses: set --advertise-client-urls to the one that clients should use`,
+  )
+}
+
+/**
+ * Parses the addresses to listen on. If other machines can reach an address, the operator must choose plaintext
+ * explicitly by writing `http://`. A bare `host:port` is an error there.
+ */
 function clientListeners(text: string, flag: string, warnings: string[]): readonly Address[] {
   const addresses = parseClientAddresses(text, flag)
   mustHaveOneScheme(addresses, flag)
@@ -63,11 +86,13 @@ function clientListeners(text: string, flag: string, warnings: string[]): readon
  * the plaintext clients, which need no certificate.
  */
 function mustHaveOneScheme(addresses: readonly Address[], flag: string): void {
-  const both = addresses.find(
+  const withBothSchemes = addresses.find(
     ({ host, port, secure }) =>
       secure && port !== 0 && addresses.some((other) => !other.secure && other.host === host && other.port === port),
   )
 
-  if (both === undefined) return
-  throw new UsageError(`${flag}: port ${both.port} cannot serve both TLS and plaintext: use another port for one`)
+  if (withBothSchemes === undefined) return
+  throw new UsageError(
+    `${flag}: port ${withBothSchemes.port} cannot serve both TLS and plaintext: use another port for one`,
+  )
 }

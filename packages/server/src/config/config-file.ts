@@ -12,14 +12,19 @@ import { errorInFile } from './setting-lines.ts'
 import type { SettingFault, SettingLines } from './setting-lines.ts'
 import { closest } from '../base/suggestions.ts'
 
-/** Maps the keys in the TLS sections of etcd's configuration files to flag names, by section. */
+/**
+ * In etcd's configuration files, the TLS settings are nested in two sections. For each section, this converts a key to
+ * the name of its flag. For example, `cert-file` in `peer-transport-security` sets `--peer-cert-file`.
+ */
 const tlsSections: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) => (name.startsWith('allowed-') ? `client-cert-${name}` : name),
   'peer-transport-security': (name) => (name.startsWith('allowed-') ? `peer-cert-${name}` : `peer-${name}`),
 }
 
-/** Matches the keys that such a section may contain, besides `allowed-…`. Others, such as `name`, are errors there. */
-const tlsKeyPattern = /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/
+/** Whether a TLS section may contain this key. The keys of other settings, such as `name`, are errors there. */
+function isTlsKey(name: string): boolean {
+  return /cert|key-file|trusted-ca-file|auto-tls|crl-file|skip-client-san/.test(name) || name.startsWith('allowed-')
+}
 
 /** The candidates to suggest for an unknown key. */
 const settingNames = startSettings.flatMap(({ flag, hidden }) => (hidden === true ? [] : [flag.slice('--'.length)]))
@@ -28,22 +33,25 @@ const settingNames = startSettings.flatMap(({ flag, hidden }) => (hidden === tru
 const neverInFiles: ReadonlySet<string> = new Set(['config-file', 'help'])
 
 /**
- * Applies a YAML or JSON configuration file. Its keys are the flag names without the dashes, and a key without a value
- * sets nothing. Flags and environment variables take precedence. Returns every error with its line, so that
- * `resolveConfig` can report them together with conflicts between settings. An unknown key is always an error: a member
- * that silently starts with a default is worse than one that does not start. `overridden` in the result has a message
- * for each setting of the file that an environment variable overrides.
+ * Reads a YAML or JSON configuration file, and sets the options of `command` from it. The file's keys are the flag
+ * names without the dashes. A key without a value sets nothing, and flags and environment variables take precedence.
+ *
+ * An unknown key is always an error: a member that silently starts with a default is worse than one that does not
+ * start. Errors in single settings are not thrown but returned as `faults`, so that the caller can report them together
+ * with conflicts between settings. The result's `overridden` has a message for each setting of the file that an
+ * environment variable overrides.
  */
 export function applyConfigFile(command: Command, file: string): SettingLines & { readonly overridden: string[] } {
   const settings = new SettingsFile(command, readText(file, `--config-file ${file}`))
   settings.read()
-  if (!settings.isReadable) throw errorInFile(file, settings.faults)
+  if (!settings.isValidYaml) throw errorInFile(file, settings.faults)
   if (settings.isBlank) {
     throw new UsageError(
       `--config-file ${file} is empty, so the member would form a new single-member cluster with the defaults. If you want that, omit the flag`,
     )
   }
 
+  // commander records the source of each option's value. The file replaces only a default, or no value at all.
   const overridden: string[] = []
   for (const [option, value] of settings.values) {
     const key = option.attributeName()
@@ -56,35 +64,50 @@ export function applyConfigFile(command: Command, file: string): SettingLines & 
   return { file, lines: settings.lines, faults: settings.faults, overridden }
 }
 
+/** A key in the file that is meant to set a flag. */
+interface SettingKey {
+  /** The flag's name without the dashes, such as `peer-cert-file`. */
+  readonly name: string
+  /** How error messages refer to the key, such as `peer-transport-security.cert-file`. */
+  readonly label: string
+  /** Where the key begins in the file's text. */
+  readonly offset: number
+}
+
 /** Parses a configuration file into values for a command's options, and collects every error with its line. */
 class SettingsFile {
+  /** The errors, each with its line. */
   readonly faults: SettingFault[] = []
+  /** The parsed value of each option that the file sets. */
   readonly values = new Map<Option, unknown>()
   /** The line that sets each flag. */
   readonly lines = new Map<string, number>()
   /** The file has not even a comment, so it was probably left empty by mistake. */
   readonly isBlank: boolean
-  /** The file is valid YAML, so its settings are known. */
-  readonly isReadable: boolean
+  /** False after a syntax error. No settings are read then. */
+  readonly isValidYaml: boolean
+  /** The options that a file may set, by their key in the file. */
   private readonly options: ReadonlyMap<string, Option>
   private readonly text: string
   private readonly document: Document
-  /** Converts an offset in the text to its line. Parameters named `at` are such offsets. */
-  private readonly counter = new LineCounter()
+  /** Converts an offset in the text to its line. */
+  private readonly lineCounter = new LineCounter()
 
   constructor(command: Command, text: string) {
     this.isBlank = text.trim() === ''
 
+    // commander marks the `--no-…` form of a boolean flag with `negate`. A file writes `false` instead.
     const settable = command.options.filter((option) => !option.negate && !neverInFiles.has(keyOf(option)))
     this.options = new Map(settable.map((option) => [keyOf(option), option]))
 
-    // A line ends with \n, \r\n or \r (YAML 1.2, §5.4); the parser does not support the last one.
+    // YAML also allows a line to end with a lone \r (YAML 1.2, §5.4), which the parser does not support.
     this.text = text.replaceAll(/\r\n?/g, '\n')
-    // Keep every value as written, so that a token such as 12e3 does not become a number.
-    this.document = parseDocument(this.text, { schema: 'failsafe', prettyErrors: false, lineCounter: this.counter })
-    this.isReadable = this.document.errors.length === 0
+    // The failsafe schema keeps every value as a string, so that a token such as 12e3 does not become a number.
+    this.document = parseDocument(this.text, { schema: 'failsafe', prettyErrors: false, lineCounter: this.lineCounter })
+    this.isValidYaml = this.document.errors.length === 0
   }
 
+  /** Fills `values`, `lines` and `faults`. */
   read(): void {
     const { errors, warnings, contents } = this.document
     for (const { pos, code, message } of [...errors, ...warnings]) {
@@ -93,7 +116,7 @@ class SettingsFile {
       this.addFault(pos[0], problem + this.invisibleCharacterNote(pos[0]))
     }
 
-    if (!this.isReadable || contents === null) return
+    if (!this.isValidYaml || contents === null) return
     if (isMap(contents)) this.readTopLevel(contents)
     else this.addFault(contents.range?.[0] ?? 0, 'expected one setting per line, such as name: a')
   }
@@ -101,74 +124,82 @@ class SettingsFile {
   /** Reads the top level of the file: settings, and the sections in which etcd groups some of them. */
   private readTopLevel(map: YAMLMap): void {
     for (const { key, value } of map.items) {
-      const at = offsetOf(key)
+      const offset = offsetOf(key)
       const name = nameOf(key)
       const node = this.resolveAlias(value)
 
-      if (Object.hasOwn(tlsSections, name)) this.readTlsSection(name, node, at)
-      else if (name === 'socket-options') this.readSocketOptions(node, at)
+      if (Object.hasOwn(tlsSections, name)) this.readTlsSection(name, node, offset)
+      else if (name === 'socket-options') this.readSocketOptions(node, offset)
       else if (name === 'discovery-config') this.readDiscovery(node)
-      else this.readSetting(name, name, node, at)
+      else this.readSetting({ name, label: name, offset }, node)
     }
   }
 
+  /** If the value is a YAML alias (`*name`), returns the node that it refers to. */
   private resolveAlias(value: unknown): Node | null | undefined {
     return isAlias(value) ? value.resolve(this.document) : (value as Node | null)
   }
 
-  private readTlsSection(section: string, node: Node | null | undefined, at: number): void {
+  private readTlsSection(section: string, node: Node | null | undefined, offset: number): void {
     if (isNothing(node)) return
     if (!isMap(node)) {
-      this.addFault(at, `${section}: expected one setting per line, such as cert-file: server.crt`)
+      this.addFault(offset, `${section}: expected one setting per line, such as cert-file: server.crt`)
       return
     }
 
     for (const { key, value } of node.items) {
       const name = nameOf(key)
-      const written = `${section}.${name}`
-      if (tlsKeyPattern.test(name) || name.startsWith('allowed-')) {
-        this.readSetting(tlsSections[section]?.(name) ?? name, written, this.resolveAlias(value), offsetOf(key))
+      const label = `${section}.${name}`
+      if (isTlsKey(name)) {
+        const flagName = tlsSections[section]?.(name) ?? name
+        this.readSetting({ name: flagName, label, offset: offsetOf(key) }, this.resolveAlias(value))
       } else {
         const expected = 'cert-file, key-file, trusted-ca-file or client-cert-auth'
-        this.addFault(offsetOf(key), `${written} is unknown: expected ${expected}`)
+        this.addFault(offsetOf(key), `${label} is unknown: expected ${expected}`)
       }
     }
   }
 
-  private readSocketOptions(node: Node | null | undefined, at: number): void {
+  /** In etcd's section `socket-options`, a key such as `reuse-port` sets the flag `--socket-reuse-port`. */
+  private readSocketOptions(node: Node | null | undefined, offset: number): void {
     if (isNothing(node)) return
     if (!isMap<Node, Node | null>(node)) {
-      this.addFault(at, 'socket-options: expected one setting per line, such as reuse-port: true')
+      this.addFault(offset, 'socket-options: expected one setting per line, such as reuse-port: true')
       return
     }
 
-    for (const { key, value } of node.items)
-      this.readSetting(`socket-${String(key)}`, `socket-options.${String(key)}`, value, offsetOf(key))
+    for (const { key, value } of node.items) {
+      const name = String(key)
+      this.readSetting({ name: `socket-${name}`, label: `socket-options.${name}`, offset: offsetOf(key) }, value)
+    }
   }
 
   /**
-   * Reads the keys that turn etcd's discovery on, `token` and `endpoints`, at any depth of the section. The other keys
-   * are skipped: without those two, they have no effect in etcd either.
+   * Searches etcd's section `discovery-config`, at any depth, for the two keys that turn discovery on: `token` and
+   * `endpoints`. The other keys are skipped: without those two, they have no effect in etcd either.
    */
   private readDiscovery(node: Node | null | undefined): void {
     if (!isMap<Node, Node | null>(node)) return
 
     for (const { key, value } of node.items) {
       const name = String(key)
-      if (name !== 'token' && name !== 'endpoints') this.readDiscovery(value)
-      else this.readSetting(`discovery-${name}`, `discovery-config.${name}`, value, offsetOf(key))
+      if (name === 'token' || name === 'endpoints')
+        this.readSetting({ name: `discovery-${name}`, label: `discovery-config.${name}`, offset: offsetOf(key) }, value)
+      else this.readDiscovery(value)
     }
   }
 
-  /** `name` is the flag's name, `written` the key as the file has it, and `at` the key's offset in the text. */
-  private readSetting(name: string, written: string, node: Node | null | undefined, at: number): void {
+  /** Records the value of one key, or what is wrong with it. */
+  private readSetting(key: SettingKey, node: Node | null | undefined): void {
+    const { name, label, offset } = key
     const option = this.options.get(name)
     if (option === undefined) {
-      this.reportUnknown(at, name, written)
+      this.reportUnknown(key)
       return
     }
 
-    // An etcd alias and Synod's own flag are the same setting.
+    // Some of etcd's flags are other names for one of Synod's. Lines are recorded under Synod's name, so that a setting
+    // which the file has under both names counts as set twice.
     const flag = ownFlagOf(`--${name}`)
     const earlierLine = this.lines.get(flag)
     try {
@@ -176,25 +207,29 @@ class SettingsFile {
       // A key without a value is treated as absent.
       if (text === undefined) return
       if (earlierLine !== undefined) {
-        this.addFault(at, `${written} is already set in line ${earlierLine}: remove one of them`)
+        this.addFault(offset, `${label} is already set in line ${earlierLine}: remove one of them`)
         return
       }
 
-      this.lines.set(flag, this.counter.linePos(at).line)
+      this.lines.set(flag, this.lineAt(offset))
       this.values.set(option, valueOf(option, text))
-
-      // URLs are parsed again later, but an error here gets its line.
-      if (/client(-http)?-urls$/.test(name)) parseClientAddresses(text, written)
-      else if (name.endsWith('-urls')) parseAddresses(text, written)
+      checkUrls(key, text)
     } catch (error) {
       if (!(error instanceof InvalidArgumentError || error instanceof UsageError)) throw error
-      const problem = error.message.startsWith(`${written}: `) ? error.message : `${written}: ${error.message}`
-      this.addFault(at, problem, flag)
+
+      // Every message must begin with the key. Those about URLs already do.
+      const problem = error.message.startsWith(`${label}: `) ? error.message : `${label}: ${error.message}`
+      this.addFault(offset, problem, flag)
     }
   }
 
+  private lineAt(offset: number): number {
+    return this.lineCounter.linePos(offset).line
+  }
+
+  /** `flag` is the setting that the line was meant to set, if that is known. */
   private addFault(offset: number, problem: string, flag?: string): void {
-    this.faults.push({ line: this.counter.linePos(offset).line, says: problem, flag })
+    this.faults.push({ line: this.lineAt(offset), says: problem, flag })
   }
 
   /**
@@ -202,17 +237,27 @@ class SettingsFile {
    * right but is wrong was often copied from a web page.
    */
   private invisibleCharacterNote(offset: number): string {
-    const line = this.text.split('\n')[this.counter.linePos(offset).line - 1] ?? ''
+    const line = this.text.split('\n')[this.lineAt(offset) - 1] ?? ''
+    // Looks for a space other than the ordinary one (Zs), or a formatting character (Cf).
     const [stray] = /(?! )[\p{Zs}\p{Cf}]/u.exec(line) ?? []
     return stray === undefined ? '' : `; the line has ${describeCharacter(stray)}`
   }
 
-  private reportUnknown(at: number, name: string, written: string): void {
+  private reportUnknown({ name, label, offset }: SettingKey): void {
     const suggestion = closest(name, settingNames)
     if (suggestion === undefined)
-      this.addFault(at, `${written} is unknown: keys must be flag names, see \`synod start --help\``)
-    else this.addFault(at, `${written} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
+      this.addFault(offset, `${label} is unknown: keys must be flag names, see \`synod start --help\``)
+    else this.addFault(offset, `${label} is unknown: did you mean ${suggestion}?`, `--${suggestion}`)
   }
+}
+
+/**
+ * Throws if a setting that holds URLs has an invalid one. The URLs are parsed again when the member starts, but only an
+ * error that is found now can be reported with its line.
+ */
+function checkUrls({ name, label }: SettingKey, text: string): void {
+  if (/client(-http)?-urls$/.test(name)) parseClientAddresses(text, label)
+  else if (name.endsWith('-urls')) parseAddresses(text, label)
 }
 
 /** The key that sets an option: its flag without the dashes. */
@@ -234,21 +279,26 @@ function isNothing(node: Node | null | undefined): boolean {
   return isScalar(node) && (node.value === '' || (node.type === 'PLAIN' && /^(~|null)$/i.test(String(node.value))))
 }
 
-/** Returns undefined if there is no value. A list is equivalent to comma-separated values. */
+/**
+ * The text that a value would have on the command line, where a list is written with commas. Returns undefined if there
+ * is no value.
+ */
 function textOf(node: Node | null | undefined): string | undefined {
   if (isNothing(node)) return undefined
   if (isSeq(node)) {
+    // An item that is empty, or is itself a list, gives undefined and is refused.
     const parts = node.items.map((item) => (isSeq(item) ? undefined : textOf(item as Node | null)))
     if (parts.includes(undefined)) throw new UsageError('expected a value, or a list of values')
     return parts.length === 0 ? undefined : parts.join(',')
   }
   if (!isScalar(node)) throw new UsageError('expected a value, or a list of values')
 
-  // Drop the final newline of a block scalar.
+  // A value in block style (after `|` or `>`) ends with a newline, which is not meant to be part of it.
   const isBlock = node.type?.startsWith('BLOCK_') === true
   const text = isBlock ? String(node.value).replace(/\n+$/, '') : String(node.value)
 
-  // Refuse invisible characters anywhere, and spaces or typographic quotes at either end.
+  // Refuse what copying from a web page leaves behind: a control character, an invisible character or an unusual space
+  // anywhere, and an ordinary space or a typographic quotation mark at either end.
   const [, stray] = /([\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|(?! )\p{Zs}|^ | $|^[“”„«»‘’‚]|[“”„«»‘’]$)/u.exec(text) ?? []
   if (stray === undefined) return text
   throw new UsageError(
@@ -270,6 +320,7 @@ function withoutExponent(text: string): string {
 
 /** Converts a setting's text as the command line would. Throws a `UsageError` if it is invalid. */
 function valueOf(option: Option, text: string): unknown {
+  // etcd has flags that Synod accepts only with certain values.
   const refusal = refusalOfEtcdFlag(option.long ?? '', text)
   if (refusal !== undefined) throw new UsageError(`${JSON.stringify(text)}: ${refusal}`)
 
@@ -280,6 +331,7 @@ function valueOf(option: Option, text: string): unknown {
   }
 
   try {
+    // The parser's second argument is the flag's previous value. A file sets each flag only once.
     return option.parseArg === undefined ? text : option.parseArg(withoutExponent(text), undefined)
   } catch (error) {
     if (error instanceof InvalidArgumentError) throw new UsageError(`${JSON.stringify(text)}: ${error.message}`)

@@ -12,6 +12,7 @@ export interface CorruptionCheckSettings {
 
 const defaultInterval = '10m'
 
+/** The flags of `synod start` for corruption checks. */
 export const corruptionCheckSettings = settingTable([
   {
     flag: '--corrupt-check-time',
@@ -27,18 +28,18 @@ export const corruptionCheckSettings = settingTable([
 
 export type CorruptionCheckOptions = ValuesOf<typeof corruptionCheckSettings>
 
-/** Throws a `UsageError` that names the flag. */
+/** Converts the flags to settings, and may append to `warnings`. Throws a `UsageError` that names the flag. */
 export function corruptionCheckSettingsOf(
   { corruptCheckTime, initialCorruptCheck, engine }: CorruptionCheckOptions & { readonly engine: EngineName },
   warnings: string[] = [],
 ): CorruptionCheckSettings {
   const settings = { intervalMs: intervalOf(corruptCheckTime), atStartup: initialCorruptCheck !== false }
 
-  // The checks are on by default, so warn only if the operator has asked for them.
-  const isAsked =
-    (corruptCheckTime !== undefined && settings.intervalMs < Infinity) ||
-    (initialCorruptCheck !== undefined && settings.atStartup)
-  if (isAsked && faultModels[engine].isByzantine) {
+  // A Byzantine engine never runs the checks. They are on by default, so a warning about that is useful only if the
+  // operator has turned them on explicitly.
+  const asksForPeriodicChecks = corruptCheckTime !== undefined && settings.intervalMs < Infinity
+  const asksForInitialCheck = initialCorruptCheck !== undefined && settings.atStartup
+  if ((asksForPeriodicChecks || asksForInitialCheck) && faultModels[engine].isByzantine) {
     warnings.push(
       `corruption checks do not run with --engine ${engine}, because a Byzantine member could forge their results: ` +
         'use synod endpoint hashkv',
@@ -52,12 +53,14 @@ export function corruptionCheckSettingsOf(
  * configuration files.
  */
 function intervalOf(text: string = defaultInterval): number {
+  let intervalMs: number
   try {
-    const interval = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)
-    if (interval === 0) return Infinity
-    if (interval >= 1000) return interval
+    intervalMs = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)
   } catch (error) {
     throw new UsageError(`--corrupt-check-time: ${messageOf(error)}`)
   }
+
+  if (intervalMs === 0) return Infinity
+  if (intervalMs >= 1000) return intervalMs
   throw new UsageError(`--corrupt-check-time ${text}: expected at least 1s, or 0 to start no periodic checks`)
 }

@@ -10,9 +10,13 @@ export const corsSettings = settingTable([
   },
 ])
 
-/** Returns the origins as browsers send them. Throws a `UsageError` that names the flag. */
+/**
+ * Parses `--cors` to origins in the form in which browsers send them, and may append to `warnings`. Throws a
+ * `UsageError` that names the flag.
+ */
 export function corsOriginsOf(text: string = '', warnings: string[]): string[] {
-  const origins = text.split(',').flatMap((entry) => (entry.trim() === '' ? [] : originOf(entry.trim())))
+  const entries = text.split(',').map((entry) => entry.trim())
+  const origins = entries.filter((entry) => entry !== '').map(originOf)
   if (origins.includes('*'))
     warnings.push('--cors * lets every web page send requests to this member, from any browser that can reach it')
   return origins
@@ -21,7 +25,10 @@ export function corsOriginsOf(text: string = '', warnings: string[]): string[] {
 /** Normalizes one entry of `--cors`. Throws if it has a path, or a wildcard inside a URL. */
 function originOf(text: string): string {
   if (text === '*') return text
+
   const url = URL.canParse(text) ? new URL(text) : undefined
-  if (url !== undefined && url.href === `${url.origin}/` && !text.includes('*')) return url.origin
+  // A URL with nothing after its host and port is normalized to its origin and a slash.
+  const isOnlyOrigin = url !== undefined && url.href === `${url.origin}/`
+  if (isOnlyOrigin && !text.includes('*')) return url.origin
   throw new UsageError(`--cors: ${text}: expected * or an origin without a path, such as https://app.example.com`)
 }

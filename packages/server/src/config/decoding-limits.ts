@@ -9,13 +9,17 @@ import type { ServerConfig } from './server-config.ts'
 export type TxnSettings = Pick<ServerConfig, 'maxTxnOps'>
 
 const { heapBytes } = memoryHere()
+
 /**
- * The most operations in a transaction, including nested ones. Each is allowed 2 KiB of heap, because a transaction is
- * decoded several times: to be checked, logged and applied.
+ * The most operations that a transaction may have in all, counting those of nested transactions. The limit allows 2 KiB
+ * of heap for each operation, because a transaction is decoded several times: to be checked, logged and applied.
  */
 const totalOperationsMax = Math.floor(heapBytes / 2048)
 
-/** Decodes a client's transaction. Throws `TooMany` before one that is too long can fill the heap. */
+/**
+ * Decodes a client's transaction. Throws `TooMany` as soon as it exceeds `--max-txn-ops` or `totalOperationsMax`,
+ * before it can fill the heap.
+ */
 export function decodeTxn({ maxTxnOps }: TxnSettings, message: Uint8Array): TxnRequest {
   return readTxnWithin(message, maxTxnOps, totalOperationsMax)
 }
@@ -27,7 +31,10 @@ export interface JsonLimits {
   readonly valuesMax: number
 }
 
-/** A JSON message may have one value for each KiB of the heap limit. */
+/**
+ * A JSON message may have one value for each KiB of the heap limit. An array may be as long as a list in a gRPC request
+ * (`listLengthMax`), or as the operations of a transaction if `--max-txn-ops` allows more.
+ */
 export function jsonLimits({ maxTxnOps }: TxnSettings): JsonLimits {
   return { arrayLengthMax: Math.max(maxTxnOps, listLengthMax), valuesMax: Math.floor(heapBytes / 1024) }
 }

@@ -3,27 +3,31 @@ import type { Command } from 'commander'
 import { messageOf, UsageError } from '../base/exit.ts'
 import { environmentName, parseTime, yesOrNo } from './options.ts'
 
-// Lets Synod start with etcd's flags. The tables say how each flag that Synod lacks is treated, and the functions
-// below them apply that to a parsed command line.
+// Lets Synod start with etcd's flags. The first half of this file has tables that say how each flag that Synod lacks is
+// treated. The second half applies those tables to a command line that commander, our parser, has read.
 
-/**
- * How Synod treats an etcd flag that it does not have.
- *
- * - `alias`: Synod has it under another name.
- * - `accepted`: these values, etcd's defaults among them, describe what Synod does anyway.
- * - `gates`: a list of `Name=true` and `Name=false`, each of which is treated as in `featureGates`.
- * - `ignored`: any value is accepted, since ignoring it is harmless. A warning is logged at startup.
- *
- * Any other value is refused with the reason in `why`: a member that only looks configured is worse than one that does
- * not start. If a flag has both `accepted` and `ignored`, only the values that are not accepted cause the warning.
- */
-export type Treatment = Alias | { readonly gates: true } | Unsupported
+/** How Synod treats an etcd flag that it does not have. */
+export type Treatment = Alias | GateList | Unsupported
 
+/** Synod has the same setting under another name. */
 interface Alias {
+  /** Synod's flag. */
   readonly alias: string
+  /** Converts etcd's value, if Synod's flag takes another form or unit. */
   readonly convert?: (text: string) => string | number | boolean
 }
 
+/** The flag's value is a list of `Name=true` and `Name=false`. Each name has its own treatment in `featureGates`. */
+type GateList = { readonly gates: true }
+
+/**
+ * Synod has no such setting. The values in `accepted`, etcd's defaults among them, describe what Synod does anyway, so
+ * they pass silently. What happens to any other value depends on the second field:
+ *
+ * - With `why`, the value is refused for that reason. A member that only looks configured is worse than one that does
+ *   not start.
+ * - With `ignored`, it is harmless to ignore the value. The member starts, and logs that explanation as a warning.
+ */
 type Unsupported =
   | { readonly accepted?: readonly string[]; readonly why: string }
   | { readonly accepted?: readonly string[]; readonly ignored: string }
@@ -32,7 +36,6 @@ type Unsupported =
 const noDatabase = 'Synod does not use a bbolt database'
 const noDiscovery = 'discovery is not supported: list the members in --initial-cluster'
 const noWalLimit = 'journal files are kept for as long as they are needed, and then reused'
-
 const ownKeepAlive = 'Synod has fixed keepalive limits: see docs/reference/limits.md'
 const noVersion2 = 'only the v3 API is supported'
 const noProxy = 'Synod has no proxy mode'
@@ -42,12 +45,15 @@ const oneCheck = 'the periodic corruption check also covers compactions: see --c
 const keptEntries = '10,000 entries are kept behind a snapshot'
 const ownSockets = 'sockets use the Node.js defaults'
 
-/** Parses a Go duration to whole milliseconds. etcd's configuration files use nanoseconds without a unit. */
-function milliseconds(text: string): number {
+/**
+ * Parses a Go duration to whole milliseconds. etcd's configuration files write durations as nanoseconds without a unit,
+ * which takes at least seven digits for a millisecond or more.
+ */
+function toMilliseconds(text: string): number {
   return Math.round(/^\d{7,}$/.test(text) ? Number(text) / 1_000_000 : parseTime(text))
 }
 
-function boolean(text: string): boolean {
+function parseBoolean(text: string): boolean {
   const isOn = yesOrNo(text)
   if (isOn === undefined) throw new UsageError(`${text} is not a boolean: expected true or false`)
   return isOn
@@ -66,7 +72,7 @@ function eachTreatedAs(flags: readonly string[], treatment: Treatment): Record<s
   return Object.fromEntries(flags.map((flag) => [flag, treatment]))
 }
 
-/** The flags of etcd 3.5 to 3.7 that are in `startSettings`, with the same name and meaning. */
+/** The flags of etcd 3.5 to 3.7 that Synod has too, with the same name and meaning. They need no treatment. */
 export const sharedEtcdFlags: readonly string[] = `
   --name --data-dir --config-file --listen-client-urls --advertise-client-urls --listen-peer-urls
   --initial-advertise-peer-urls --listen-metrics-urls --initial-cluster --initial-cluster-token --initial-cluster-state
@@ -81,14 +87,17 @@ export const sharedEtcdFlags: readonly string[] = `
   .trim()
   .split(/\s+/)
 
-/** All other flags of etcd 3.5 to 3.7, and the logging flags of 3.4. */
+/**
+ * All other flags of etcd 3.5 to 3.7, and the logging flags of 3.4. A default duration is listed in `accepted` in each
+ * of its spellings, such as '5s' and, in nanoseconds, '5000000000'.
+ */
 export const etcdFlags: Readonly<Record<string, Treatment>> = {
   '--experimental-max-learners': { alias: '--max-learners' },
   '--experimental-watch-progress-notify-interval': { alias: '--watch-progress-notify-interval' },
   '--experimental-corrupt-check-time': { alias: '--corrupt-check-time' },
-  '--experimental-initial-corrupt-check': { alias: '--initial-corrupt-check', convert: boolean },
+  '--experimental-initial-corrupt-check': { alias: '--initial-corrupt-check', convert: parseBoolean },
   ...withExperimentalNames({
-    '--warning-unary-request-duration': { alias: '--slow-request-threshold', convert: milliseconds },
+    '--warning-unary-request-duration': { alias: '--slow-request-threshold', convert: toMilliseconds },
     '--warning-apply-duration': {
       ignored: 'the log entry for a slow request includes its apply time: see --slow-request-threshold',
     },
@@ -154,7 +163,8 @@ export const etcdFlags: Readonly<Record<string, Treatment>> = {
     ignored: 'writes are always synced on a quorum before they are acknowledged',
   },
   '--enable-pprof': { accepted: ['false'], ignored: 'profiles come from Node.js: node --cpu-prof, or --inspect' },
-  // A second directory could be stale or missing, and the member would then forget its votes.
+  // Synod keeps its journal with the rest of its data. A separate directory could be stale or missing after a restart,
+  // and the member would then forget its votes.
   '--wal-dir': { ignored: 'the journal stays in --data-dir: put that on the fast disk' },
   ...eachTreatedAs(['--discovery', '--discovery-srv', '--discovery-endpoints', '--discovery-token'], {
     why: noDiscovery,
@@ -219,22 +229,27 @@ export function isEtcdFlag(flag: string): boolean {
 export function addEtcdFlags(command: Command): Command {
   for (const flag of Object.keys(etcdFlags)) {
     const option = new Option(`${flag} [value]`, 'etcd flag').env(environmentName(flag)).hideHelp()
-    // As in etcd, the lists of repeated flags add up.
+    // As in etcd, `--feature-gates` may be given several times, and its lists are then joined.
     if (flag === '--feature-gates') option.argParser((text: string, before?: string) => `${before ?? ''},${text}`)
     command.addOption(option)
   }
   return command
 }
 
-/** The sources of an option's value, from the lowest precedence to the highest. */
-const precedence: readonly (string | undefined)[] = [undefined, 'default', 'config', 'env', 'cli']
+/** A flag or a single feature gate, with the value that the operator gave it. */
+interface GivenSetting {
+  /** How messages refer to the setting, such as `--pre-vote` or `--feature-gates AllAlpha`. */
+  readonly label: string
+  readonly treatment: Alias | Unsupported
+  readonly text: string
+}
 
 /**
- * Copies aliases to Synod's flags, and returns warnings for ignored flags. Throws a `UsageError` for unsupported
- * values.
+ * Applies the treatments to the etcd flags that were given: copies each alias's value to Synod's flag, returns a
+ * warning for each ignored value, and throws a `UsageError` for a refused one.
  */
 export function takeEtcdFlags(command: Command): string[] {
-  const ignored: string[] = []
+  const warnings: string[] = []
   for (const option of command.options) {
     const flag = option.long ?? ''
     const treatment = etcdFlags[flag]
@@ -244,27 +259,22 @@ export function takeEtcdFlags(command: Command): string[] {
 
     // A flag without a value stands for true.
     const text = typeof given === 'string' ? given : 'true'
-    for (const use of usesOf(flag, treatment, text)) {
-      if ('alias' in use.treatment) copyAlias(command, option, use.treatment.alias, converted(use.treatment, use))
-      else ignored.push(...warningsOf(use.treatment, use))
+    for (const setting of settingsIn(flag, treatment, text)) {
+      if ('alias' in setting.treatment)
+        copyAlias(command, option, setting.treatment.alias, convertedValue(setting.treatment, setting))
+      else warnings.push(...checkUnsupported(setting.treatment, setting))
     }
   }
-  return ignored
+  return warnings
 }
 
-/** A flag or a feature gate, with the value that it was given. */
-interface Use {
-  readonly setting: string
-  readonly treatment: Alias | Unsupported
-  readonly text: string
+/** An ordinary flag is one setting. `--feature-gates` holds one for each gate in its list. */
+function settingsIn(label: string, treatment: Treatment, text: string): GivenSetting[] {
+  return 'gates' in treatment ? text.split(',').flatMap(parseGate) : [{ label, treatment, text }]
 }
 
-/** Returns the one use of an ordinary flag, or a use for each gate that `--feature-gates` lists. */
-function usesOf(setting: string, treatment: Treatment, text: string): Use[] {
-  return 'gates' in treatment ? text.split(',').flatMap(usesOfGate) : [{ setting, treatment, text }]
-}
-
-function usesOfGate(gate: string): Use[] {
+/** Parses one `Name=true` or `Name=false` from the list of `--feature-gates`. An empty entry gives no setting. */
+function parseGate(gate: string): GivenSetting[] {
   if (gate.trim() === '') return []
 
   const [, name = '', value = ''] = /^\s*(\w+)\s*=\s*(\w+)\s*$/.exec(gate) ?? []
@@ -273,23 +283,24 @@ function usesOfGate(gate: string): Use[] {
     throw new UsageError(`--feature-gates: ${JSON.stringify(gate)}: expected Name=true or Name=false`)
 
   const treatment = Object.hasOwn(featureGates, name) ? featureGates[name] : undefined
-  if (treatment !== undefined) return usesOf(`--feature-gates ${name}`, treatment, String(isOn))
+  if (treatment !== undefined) return settingsIn(`--feature-gates ${name}`, treatment, String(isOn))
   throw new UsageError(`--feature-gates: ${name} is unknown: expected ${Object.keys(featureGates).join(', ')}`)
 }
 
-function converted({ convert }: Alias, { setting, text }: Use): string | number | boolean {
+/** The value of an alias, in the form that Synod's flag takes. */
+function convertedValue({ convert }: Alias, { label, text }: GivenSetting): string | number | boolean {
   try {
     return convert?.(text) ?? text
   } catch (error) {
-    throw new UsageError(`${setting}: ${messageOf(error)}`)
+    throw new UsageError(`${label}: ${messageOf(error)}`)
   }
 }
 
 /** Returns no warning for an accepted value, and one for an ignored value. Throws a `UsageError` for a refused one. */
-function warningsOf(treatment: Unsupported, { setting, text }: Use): string[] {
+function checkUnsupported(treatment: Unsupported, { label, text }: GivenSetting): string[] {
   if (isAccepted(treatment.accepted, text)) return []
-  if ('ignored' in treatment) return [`${setting} has no effect: ${treatment.ignored}`]
-  throw new UsageError(`${setting} ${text}: ${treatment.why}`)
+  if ('ignored' in treatment) return [`${label} has no effect: ${treatment.ignored}`]
+  throw new UsageError(`${label} ${text}: ${treatment.why}`)
 }
 
 function isAccepted(accepted: readonly string[] = [], text: string): boolean {
@@ -298,17 +309,20 @@ function isAccepted(accepted: readonly string[] = [], text: string): boolean {
   return accepted.includes(text) || accepted.includes(normalized)
 }
 
-/** Returns why an etcd flag cannot have this value. Returns undefined if it can, or if it is not an etcd flag. */
+/**
+ * Tells why `takeEtcdFlags` would refuse this value, without applying it. Returns undefined if the value is allowed, or
+ * if the flag is not in `etcdFlags`.
+ */
 export function refusalOfEtcdFlag(flag: string, text: string): string | undefined {
-  const treatment = Object.hasOwn(etcdFlags, flag) ? etcdFlags[flag] : undefined
+  const treatment = treatmentOf(flag)
   if (treatment === undefined || 'ignored' in treatment) return undefined
   if ('why' in treatment) return isAccepted(treatment.accepted, text) ? undefined : treatment.why
 
-  // Converting an alias and checking a gate both throw if the value is refused.
+  // What remains is an alias or a list of gates. Run their parsers and checks only to see whether one of them throws.
   try {
-    for (const use of usesOf(flag, treatment, text)) {
-      if ('alias' in use.treatment) use.treatment.convert?.(use.text)
-      else warningsOf(use.treatment, use)
+    for (const setting of settingsIn(flag, treatment, text)) {
+      if ('alias' in setting.treatment) setting.treatment.convert?.(setting.text)
+      else checkUnsupported(setting.treatment, setting)
     }
     return undefined
   } catch (error) {
@@ -316,20 +330,29 @@ export function refusalOfEtcdFlag(flag: string, text: string): string | undefine
   }
 }
 
+function treatmentOf(flag: string): Treatment | undefined {
+  return Object.hasOwn(etcdFlags, flag) ? etcdFlags[flag] : undefined
+}
+
 /** Whether Synod accepts this value of an etcd flag and does nothing with it. */
 export function isWithoutEffect(flag: string, text: string): boolean {
-  return Object.hasOwn(etcdFlags, flag) && ownFlagOf(flag) === flag && refusalOfEtcdFlag(flag, text) === undefined
+  const isAlias = ownFlagOf(flag) !== flag
+  return Object.hasOwn(etcdFlags, flag) && !isAlias && refusalOfEtcdFlag(flag, text) === undefined
 }
 
 /** Synod's name for an etcd flag that is an alias. Returns any other flag unchanged. */
 export function ownFlagOf(flag: string): string {
-  const treatment = Object.hasOwn(etcdFlags, flag) ? etcdFlags[flag] : undefined
+  const treatment = treatmentOf(flag)
   return treatment !== undefined && 'alias' in treatment ? treatment.alias : flag
 }
+
+/** commander's names for the sources of a value, from the lowest precedence to the highest. Undefined means not set. */
+const precedence: readonly (string | undefined)[] = [undefined, 'default', 'config', 'env', 'cli']
 
 /** Gives Synod's `flag` the value of its etcd `alias`, unless the flag was set by a source of higher precedence. */
 function copyAlias(command: Command, alias: Option, flag: string, value: string | number | boolean): void {
   const option = command.options.find(({ long }) => long === flag)
+  // Every `alias` in the table names one of the command's options, so this error would be a bug in the table.
   if (option === undefined) throw new TypeError(`${flag} is a setting of ${command.name()}`)
 
   const key = option.attributeName()
@@ -340,6 +363,8 @@ function copyAlias(command: Command, alias: Option, flag: string, value: string 
     throw new UsageError(`${alias.long} and ${flag} are the same setting: give one of them`)
 
   if (precedence.indexOf(aliasSource) < precedence.indexOf(flagSource)) return
+
+  // Parse the value as if it had been given to Synod's flag. The parser's second argument would be a previous value.
   const parsed: unknown = option.parseArg === undefined ? value : option.parseArg(String(value), undefined)
   command.setOptionValueWithSource(key, parsed, aliasSource ?? 'cli')
 }

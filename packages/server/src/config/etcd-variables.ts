@@ -12,7 +12,7 @@ type Environment = Readonly<Record<string, string | undefined>>
 interface Variable {
   readonly name: string
   readonly value: string
-  /** The flag of the same name, which may not exist. */
+  /** The flag that the name corresponds to, such as `--data-dir` for `ETCD_DATA_DIR`. There may be no such flag. */
   readonly flag: string
 }
 
@@ -27,7 +27,7 @@ export function checkEtcdVariables(
   const variables = variablesOf(environment, 'ETCD_')
   const unsafe = variables.filter((variable) => wouldChangeMember(command, variable))
   const ignorable = variables.filter((variable) => !unsafe.includes(variable))
-  const warnings = ignoring(ignorable, 'ETCD_')
+  const warnings = warningsForIgnored(ignorable, 'ETCD_')
   if (unsafe.length === 0) return { warnings, errors: [] }
 
   const renamings = unsafe.map(({ name, flag }) => `${name} to ${environmentName(flag)}`)
@@ -43,9 +43,11 @@ function wouldChangeMember(command: Command, { flag, value }: Variable): boolean
   const isSetting = Object.hasOwn(etcdFlags, flag) || startSettings.some((setting) => setting.flag === flag)
   if (!isSetting || isWithoutEffect(flag, value) || flag.startsWith('--log-')) return false
 
+  // Some of etcd's flags have another name in Synod, which `ownFlagOf` gives.
   const option = optionOf(command, ownFlagOf(flag))
   if (option === undefined || isGiven(command, option)) return false
 
+  // Nothing has set the option, so it holds its default. A boolean flag counts as off by default.
   const defaultValue: unknown = command.getOptionValue(option.attributeName())
   return takesValue(option) ? String(defaultValue) !== value : yesOrNo(value) !== false
 }
@@ -57,25 +59,33 @@ function wouldChangeMember(command: Command, { flag, value }: Variable): boolean
 export function checkEtcdctlVariables(command: Command, environment: Environment): string[] {
   const unread = variablesOf(environment, 'ETCDCTL_').filter(({ name, flag }) => {
     const option = optionOf(command, flag)
+    // ETCDCTL_API only selects etcdctl's API version, and Synod has just one.
     return name !== 'ETCDCTL_API' && (option === undefined || !isGiven(command, option))
   })
 
   const endpoints = unread.find(({ flag }) => flag === '--endpoints')
-  // Two commands use local files and connect to nothing: doctor, which is recognized by its option --config-file, and
-  // `snapshot save --data-dir`.
-  const connects = optionOf(command, '--config-file') === undefined && command.getOptionValue('dataDir') === undefined
   const isElsewhere = endpoints !== undefined && !/^(http:\/\/)?(127\.0\.0\.1|localhost):2379$/.test(endpoints.value)
-  if (connects && isElsewhere) {
+  if (isElsewhere && connectsToCluster(command)) {
     throw new UsageError(
       'Synod does not read ETCDCTL_ENDPOINTS, and would connect to 127.0.0.1:2379 instead. ' +
         'Give --endpoints, or set SYNOD_ENDPOINTS',
     )
   }
 
-  return ignoring(unread, 'ETCDCTL_')
+  return warningsForIgnored(unread, 'ETCDCTL_')
 }
 
-/** As in etcd, an empty variable sets nothing. */
+/**
+ * All client commands connect to a cluster, except two that work on local files: `doctor`, which is the one with the
+ * option `--config-file`, and `snapshot save` when it is given `--data-dir`.
+ */
+function connectsToCluster(command: Command): boolean {
+  return optionOf(command, '--config-file') === undefined && command.getOptionValue('dataDir') === undefined
+}
+
+/**
+ * The variables with this prefix, except empty ones, which set nothing, and those that Kubernetes sets for services.
+ */
 function variablesOf(environment: Environment, prefix: string): Variable[] {
   return Object.entries(environment).flatMap(([name, value = '']) => {
     if (!name.startsWith(prefix) || value === '' || isServiceLink(name, value)) return []
@@ -83,7 +93,7 @@ function variablesOf(environment: Environment, prefix: string): Variable[] {
   })
 }
 
-function ignoring(variables: readonly Variable[], prefix: string): string[] {
+function warningsForIgnored(variables: readonly Variable[], prefix: string): string[] {
   if (variables.length === 0) return []
   return [`ignoring ${variables.map(({ name }) => name).join(', ')}: Synod reads SYNOD_* variables, not ${prefix}*`]
 }

@@ -20,12 +20,17 @@ export type InitialMemberOptions = Pick<
 > &
   Pick<SigningOptions, 'signersFile'>
 
+/** The peer addresses of one member. There is at least one. */
 type PeerAddresses = readonly [Address, ...Address[]]
-type InitialMember = Omit<FirstMember, 'id' | 'node'>
+/** An initial member as the flags describe it, before its ID has been derived. */
+type UnidentifiedMember = Omit<FirstMember, 'id' | 'node'>
 
 /**
- * Resolves the cluster and this member's peer addresses. `peerPort.tls` is undefined if the port has no certificate.
- * `peerPort` itself is undefined if its TLS flags have an error, and the checks that depend on them are then skipped.
+ * Works out the cluster, this member's entry in it, and the addresses on which this member listens for its peers.
+ * Errors that leave a usable result are collected in `checks`, so that one start reports as many as possible.
+ *
+ * `peerPort` is what came of the peer port's TLS flags. Its `tls` is undefined if the port has no certificate. If those
+ * flags had an error, `peerPort` itself is undefined, and the check that depends on them is skipped.
  */
 export function resolvePeers(
   options: StartOptions,
@@ -33,8 +38,8 @@ export function resolvePeers(
   warnings: string[],
   checks: SettingChecks,
 ): Pick<ServerConfig, 'peerAddress' | 'otherPeerAddresses' | 'cluster' | 'self' | 'hasDefaultPeerUrl'> {
-  const { cluster, self, advertised } = resolveInitialMembers(options)
-  checks.run(() => mustAgree(advertised, self))
+  const { cluster, self, advertised } = resolveCluster(options)
+  checks.run(() => checkAdvertisedUrls(advertised, self))
 
   const listening = peerAddressesIn(options.listenPeerUrls ?? peerUrlsOf(self).join(), '--listen-peer-urls')
   if (peerPort !== undefined) checks.run(() => checkPeerTls(options, peerPort.tls, listening, cluster, self, warnings))
@@ -44,15 +49,19 @@ export function resolvePeers(
   return { peerAddress, otherPeerAddresses, cluster, self, hasDefaultPeerUrl }
 }
 
-/** Validates and resolves the member's identity without starting it. */
+/** For commands that need a member's identity but do not start it. Throws a `UsageError` at the first error. */
 export function resolveInitialMember(options: InitialMemberOptions): Pick<ServerConfig, 'cluster' | 'self'> {
   checkName(options.name, '--name')
-  const { cluster, self, advertised } = resolveInitialMembers(options)
-  mustAgree(advertised, self)
+  const { cluster, self, advertised } = resolveCluster(options)
+  checkAdvertisedUrls(advertised, self)
   return { cluster, self }
 }
 
-function resolveInitialMembers(
+/**
+ * Derives the cluster from the flags, and finds this member (`self`) in it. `advertised` is the parsed
+ * `--initial-advertise-peer-urls`, if that flag is given.
+ */
+function resolveCluster(
   options: InitialMemberOptions,
 ): Pick<ServerConfig, 'cluster' | 'self'> & { readonly advertised: PeerAddresses | undefined } {
   const { name, initialCluster } = options
@@ -61,12 +70,13 @@ function resolveInitialMembers(
       ? undefined
       : peerAddressesIn(options.initialAdvertisePeerUrls, '--initial-advertise-peer-urls')
 
-  // Without --initial-cluster, this member is the only one.
+  // Without --initial-cluster, this member is the only one. The default URL comes from no flag, hence the empty name.
   const members =
     initialCluster === undefined
-      ? [initialMember(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
+      ? [memberWithAddresses(name, advertised ?? [parseAddress('http://127.0.0.1:2380', '')])]
       : parseInitialCluster(initialCluster)
 
+  // With a Byzantine engine, members sign their messages, and their public keys are part of the cluster ID.
   const { engine, signersFile } = options
   const signers = faultModels[engine].isByzantine && signersFile !== undefined ? signersIn(signersFile) : undefined
   const cluster = identify(members, options.initialClusterToken, engine, signers)
@@ -81,10 +91,10 @@ function resolveInitialMembers(
 }
 
 /** Checks that `--initial-advertise-peer-urls` lists the same URLs as `--initial-cluster` does for this member. */
-function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): void {
+function checkAdvertisedUrls(advertised: PeerAddresses | undefined, self: FirstMember): void {
   const listed = peerUrlsOf(self)
-  // A member with several URLs must confirm them. Otherwise a name that was repeated by mistake would silently leave
-  // the cluster with fewer members.
+  // A name that appears twice in --initial-cluster means one member with two URLs, but may also be a typing mistake,
+  // which would silently leave the cluster with fewer members. So such a member must confirm its URLs.
   if (advertised === undefined && listed.length > 1) {
     throw new UsageError(
       `--initial-cluster: ${self.name} appears twice: if it has several peer URLs, also list them in --initial-advertise-peer-urls`,
@@ -92,6 +102,7 @@ function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): vo
   }
   if (advertised === undefined) return
 
+  // `listed` is sorted too, so the order does not matter.
   const urls = advertised.map(({ url }) => url)
   const advertisedText = urls.toSorted().join()
   if (advertisedText === listed.join()) return
@@ -102,6 +113,7 @@ function mustAgree(advertised: PeerAddresses | undefined, self: FirstMember): vo
   )
 }
 
+/** Parses one member's peer URLs, which must differ from each other and have the same scheme. */
 function peerAddressesIn(text: string, flag: string): PeerAddresses {
   const [first, ...others] = parseAddresses(text, flag)
   assert(first !== undefined, 'a list has at least one address')
@@ -117,30 +129,30 @@ function mustBeDistinct(addresses: readonly Pick<Address, 'url'>[], flag: string
 }
 
 /** Sorts the URLs, so that members which list them in different orders compute the same IDs and membership. */
-function initialMember(name: string, addresses: PeerAddresses): InitialMember {
+function memberWithAddresses(name: string, addresses: PeerAddresses): UnidentifiedMember {
   const [peerUrl = '', ...otherPeerUrls] = addresses.map(({ url }) => url).toSorted()
   return otherPeerUrls.length === 0 ? { name, peerUrl } : { name, peerUrl, otherPeerUrls }
 }
 
 /** Parses `a=http://host:2380,b=…`. A member with several peer URLs is named once for each. */
-function parseInitialCluster(text: string): InitialMember[] {
+function parseInitialCluster(text: string): UnidentifiedMember[] {
   const pairs = text.split(',').map((part) => {
-    const at = part.indexOf('=')
-    if (at <= 0 || part.slice(at + 1).trim() === '')
+    const equals = part.indexOf('=')
+    if (equals <= 0 || part.slice(equals + 1).trim() === '')
       throw new UsageError(
         `--initial-cluster: ${JSON.stringify(part)}: expected name=http://host:port or name=https://host:port, separated by commas`,
       )
 
-    const address = parseAddress(part.slice(at + 1).trim(), '--initial-cluster')
+    const address = parseAddress(part.slice(equals + 1).trim(), '--initial-cluster')
     checkReachable(address, '--initial-cluster')
-    return { name: part.slice(0, at).trim(), url: address.url }
+    return { name: part.slice(0, equals).trim(), url: address.url }
   })
 
   mustBeDistinct(pairs, '--initial-cluster')
   const names = new Set(pairs.map(({ name }) => name))
   return [...names].map((name) => {
     const urls = pairs.filter((pair) => pair.name === name).map(({ url }) => url)
-    return initialMember(name, peerAddressesIn(urls.join(), '--initial-cluster'))
+    return memberWithAddresses(name, peerAddressesIn(urls.join(), '--initial-cluster'))
   })
 }
 

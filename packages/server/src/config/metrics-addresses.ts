@@ -24,6 +24,7 @@ export function metricsAddresses(
         `${flag}: ${url} needs --cert-file and --key-file, as the client port does: \`synod certificates create\` creates them`,
       )
     }
+    // Port 0 stands for any free port, so it never conflicts.
     if (port !== 0 && others.some((other) => other.port === port && other.host === host)) {
       throw new UsageError(`${flag}: ${url} is already used for clients or peers: choose another port`)
     }

@@ -3,8 +3,8 @@ import type { Command } from 'commander'
 import { exitCodes, UsageError } from '../base/exit.ts'
 import { closest } from '../base/suggestions.ts'
 
-// Builds commander's options from declared settings, and parses their values. All commands use it, so that flags,
-// booleans and `SYNOD_…` variables behave alike everywhere.
+// Builds the options of commander, our command-line parser, from declared settings, and parses their values. All
+// commands use this file, so that flags, booleans and `SYNOD_…` variables behave alike everywhere.
 
 /** A setting that can be given as a flag or a `SYNOD_…` environment variable. The flag takes precedence. */
 export interface Setting {
@@ -23,7 +23,10 @@ export interface Setting {
    * forgotten variable would be dangerous.
    */
   readonly environment?: boolean
-  /** Set this for a flag named `--no-x` that is not the opposite of `--x`. Its value is then the option `noX`. */
+  /**
+   * commander takes a flag named `--no-x` for the opposite of `--x`. Set this if it is a setting in its own right. Its
+   * value is then the option `noX`.
+   */
   readonly independent?: boolean
   /** The help does not list it. */
   readonly hidden?: boolean
@@ -32,14 +35,14 @@ export interface Setting {
 }
 
 /** The prefix of Synod's variables in the environment. */
-const prefix = 'SYNOD_'
+const variablePrefix = 'SYNOD_'
 
 /** The only variable without a flag. The container image sets it. */
 export const defaultDataDirVariable = 'SYNOD_DEFAULT_DATA_DIR'
 
 /** `--listen-client-urls` is `SYNOD_LISTEN_CLIENT_URLS`. */
 export function environmentName(flag: string): string {
-  return `${prefix}${flag.replace(/^--/, '').replaceAll('-', '_').toUpperCase()}`
+  return `${variablePrefix}${flag.replace(/^--/, '').replaceAll('-', '_').toUpperCase()}`
 }
 
 /** Adds the settings to a command. Each is found in the command's options under its camelCase name. */
@@ -58,6 +61,7 @@ export function addSettings(command: Command, settings: readonly Setting[]): Com
     if (parse !== undefined) option.argParser(parse)
 
     command.addOption(option)
+    // A boolean flag also gets a `--no-…` form, unless it is such a form itself (`negate`).
     if (argument === undefined && !option.negate) command.addOption(negatedOption(option))
   }
   return command
@@ -83,21 +87,27 @@ export function expandBooleanFlags(argv: readonly string[], root: Command): stri
   const booleanOptions = optionsOf(root).filter((option) => !takesValue(option))
   const booleanFlags = new Set(booleanOptions.flatMap(({ long }) => long ?? []))
   // Everything after `--` is an argument, even if it looks like a flag.
-  const end = argv.includes('--') ? argv.indexOf('--') : argv.length
+  const flagsEnd = argv.includes('--') ? argv.indexOf('--') : argv.length
 
   return argv.map((word, i) => {
     const [, flag = '', value = ''] = /^(--[a-z-]+)=(.+)$/.exec(word) ?? []
-    const isOn = i < end && booleanFlags.has(flag) ? yesOrNo(value) : undefined
+    if (i >= flagsEnd || !booleanFlags.has(flag)) return word
+
+    const isOn = yesOrNo(value)
     if (isOn === undefined) return word
     return isOn ? flag : flag.replace('--', '--no-')
   })
 }
 
+/** Whether the flag is followed by a value, as opposed to being a boolean. The value may be required or optional. */
 export function takesValue({ required, optional }: Option): boolean {
   return required || optional
 }
 
-/** Reads a boolean option, whose value is a string if it came from the environment. A missing value counts as false. */
+/**
+ * Reads a boolean option. If an environment variable has set it, its value is a string. Any string counts as true,
+ * because `checkEnvironment` has kept the variables that say false from setting the option.
+ */
 export function isYes(value: boolean | string | undefined): boolean {
   return value !== undefined && value !== false
 }
@@ -115,7 +125,8 @@ const millisecondsPerUnit: Readonly<Record<string, number>> = {
 /** Parses a Go duration such as `500ms`, `10s` or `1h30m` to milliseconds. */
 export function parseTime(text: string): number {
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)]
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text)
+  const coversWholeText = parts.map(([part]) => part).join('') === text
+  if (parts.length === 0 || !coversWholeText)
     throw new UsageError(`${text} is not a duration: expected a value such as 500ms, 10s or 2m`)
 
   return parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (millisecondsPerUnit[unit] ?? 0), 0)
@@ -142,42 +153,52 @@ export function positiveNumber(text: string): number {
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Checks Synod's variables in the environment before commander reads them. Throws a `UsageError`. */
+/**
+ * Prepares the commands under `root` for reading Synod's variables. Throws a `UsageError` for an unknown variable or an
+ * invalid boolean, and disconnects options from the variables that must not set them.
+ */
 export function checkEnvironment(environment: Environment, root: Command): void {
   const options = optionsOf(root)
   refuseUnknownVariables(environment, options)
   for (const option of options) detachUnusedVariable(option, environment)
 }
 
-/** A cluster that silently starts with a default is worse than one that does not start. */
+/**
+ * A misspelled variable is an error: a cluster that silently starts with a default is worse than one that does not
+ * start.
+ */
 function refuseUnknownVariables(environment: Environment, options: readonly Option[]): void {
   const known = new Set(options.flatMap(({ envVar }) => envVar ?? [])).add(defaultDataDirVariable)
   for (const [name, value = ''] of Object.entries(environment)) {
-    if (!name.startsWith(prefix) || known.has(name) || isServiceLink(name, value)) continue
+    if (!name.startsWith(variablePrefix) || known.has(name) || isServiceLink(name, value)) continue
 
     // Compare without the common prefix, which would make all short names look similar.
-    const byShortName = new Map([...known].map((variable) => [variable.slice(prefix.length), variable]))
-    const suggestion = byShortName.get(closest(name.slice(prefix.length), byShortName.keys()) ?? '')
+    const byShortName = new Map([...known].map((variable) => [variable.slice(variablePrefix.length), variable]))
+    const suggestion = byShortName.get(closest(name.slice(variablePrefix.length), byShortName.keys()) ?? '')
     const hint =
       suggestion === undefined ? 'see `synod <command> --help` for the known ones' : `did you mean ${suggestion}?`
     throw new UsageError(`the environment variable ${name} is unknown: ${hint}`)
   }
 }
 
-/** Keeps commander from reading a variable that is present, but must not set this option. */
+/**
+ * commander sets an option whenever the variable named in `option.envVar` exists, whatever its value. Where that would
+ * be wrong, this deletes `envVar`.
+ */
 function detachUnusedVariable(option: Option, environment: Environment): void {
   const { envVar, negate } = option
   const value = envVar === undefined ? undefined : environment[envVar]
   if (envVar === undefined || value === undefined) return
 
-  // As in etcd, an empty variable sets nothing.
+  // As in etcd, an empty variable sets nothing. Neither does one that Kubernetes has set (see `isServiceLink`).
   if (value === '' || isServiceLink(envVar, value)) delete option.envVar
   if (value === '' || takesValue(option)) return
 
   const isOn = yesOrNo(value)
   if (isOn === undefined) throw new UsageError(`${envVar} is ${JSON.stringify(value)}: expected true or false`)
-  // A boolean has two options, `--flag` and `--no-flag` (`negate`), that read the same variable.
-  // commander sets an option if its variable has any value, so detach the option that contradicts the value.
+
+  // A boolean has two options that read the same variable: `--flag`, and `--no-flag`, for which `negate` is true. Keep
+  // only the one that agrees with the value: detach `--no-flag` if the value is true, and `--flag` if it is false.
   if (isOn === negate) delete option.envVar
 }
 
@@ -185,13 +206,13 @@ function detachUnusedVariable(option: Option, environment: Environment): void {
 export function coversEnvironment(environment: Environment, root: Command): boolean {
   const isKnown = (name: string): boolean =>
     name === defaultDataDirVariable || optionsOf(root).some(({ envVar }) => envVar === name)
-  return Object.keys(environment).every((name) => !name.startsWith(prefix) || isKnown(name))
+  return Object.keys(environment).every((name) => !name.startsWith(variablePrefix) || isKnown(name))
 }
 
 /**
- * Whether Kubernetes has set this variable, rather than the operator. It describes every service of a namespace to its
- * pods in variables that begin with the service's name: `SYNOD_CLIENT_PORT=tcp://10.0.0.7:2379` describes the service
- * `synod-client`.
+ * Whether Kubernetes has set this variable, rather than the operator. Kubernetes gives each pod variables that describe
+ * the services in its namespace, and that begin with the service's name. A service named `synod-client` thus produces
+ * variables that look like ours, such as `SYNOD_CLIENT_PORT=tcp://10.0.0.7:2379`.
  */
 export function isServiceLink(name: string, value: string): boolean {
   if (/_SERVICE_(HOST|PORT(_\w+)?)$/.test(name) || /_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/.test(name))

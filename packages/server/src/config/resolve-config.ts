@@ -13,7 +13,7 @@ import {
   checkLeaderPriority,
   checkRequestLimits,
   checkRevertedMajority,
-  mustFitBudget,
+  checkQuota,
   resolveSigning,
 } from './byzantine-settings.ts'
 import { resolveClients } from './client-urls.ts'
@@ -30,6 +30,7 @@ import { startSettings, type StartOptions, type StartValues } from './start-sett
 import { autoTlsOf, clientTls, peerTls } from './tls-settings.ts'
 import { mustBeUsed } from './url-security.ts'
 
+/** The options of `synod start`, with every default filled in. */
 type Options = StartOptions & StartValues
 
 /**
@@ -38,14 +39,16 @@ type Options = StartOptions & StartValues
  */
 export function resolveConfig(given: StartOptions): ServerConfig {
   const options = withDefaults<Options>(startSettings, given)
-  // The command line has already found some problems with etcd's settings: `ignored` has warnings, and `unread` errors.
-  const warnings = [...(options.ignored ?? [])]
 
-  // A check that fails records its error and returns undefined, so that one start reports all errors.
+  // Parsing the command line has already found some problems with settings that were meant for etcd. `ignored` has
+  // warnings about flags without effect, and `unread` has errors about `ETCD_*` variables, which Synod does not read.
+  const warnings = [...(options.ignored ?? [])]
   const checks = new SettingChecks(options.settingLines)
   for (const error of options.unread ?? []) checks.add(error)
+
+  // If a check throws, `checks.run` records the error and returns undefined, so that one start reports all errors.
   checks.run(() => checkDirectoryAndName(options))
-  checks.run(() => checkTimes(options))
+  checks.run(() => checkElectionTimeout(options))
   checks.run(() => checkLeaderPriority(options))
   checks.run(() => checkRevertedMajority(options))
 
@@ -55,6 +58,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
   const auth = checks.run(() => authSettingsOf(options))
   const network = checks.run(() => resolveNetwork(options, checks, warnings))
   const storeLimits = checks.run(() => resolveStoreLimits(options, warnings))
+  // The signing keys are checked against the cluster's members, so that step is skipped if those are unknown.
   const signing = network && checks.run(() => resolveSigning(options, network.cluster))
   const backups = checks.run(() => backupSettingsOf(options, directory))
   const auditLog = checks.run(() => auditLogSettingsOf(options))
@@ -65,6 +69,7 @@ export function resolveConfig(given: StartOptions): ServerConfig {
   const { error } = checks
   if (error !== undefined) throw error
 
+  // No check has failed, so each has returned its result. `present` asserts that, with this message.
   const noError = 'settings without an error make a configuration'
   return {
     ...copiedSettingsOf(options),
@@ -97,7 +102,8 @@ type Network = ReturnType<typeof resolveClients> &
 
 /** Resolves all addresses and their TLS settings. Returns undefined if an error prevents checking them together. */
 function resolveNetwork(options: Options, checks: SettingChecks, warnings: string[]): Network | undefined {
-  // A port without a certificate gives `{ tls: undefined }`, whereas a failed check gives undefined.
+  // The TLS settings are wrapped in an object to tell two cases apart: a port without a certificate gives
+  // `{ tls: undefined }`, whereas a failed check gives undefined.
   const clientSide = checks.run(() => ({ tls: clientTls(options, checks) }))
   const peerSide = checks.run(() => ({ tls: peerTls(options, checks) }))
   const autoTls = autoTlsOf(options, checks, warnings)
@@ -109,15 +115,16 @@ function resolveNetwork(options: Options, checks: SettingChecks, warnings: strin
   const { clientAddresses, httpAddresses, advertisedClientUrls } = clients
   const peerAddresses = peerAddressesOf(peers)
   const publishedUrls = advertisedClientUrls ?? clientAddresses.map(({ url }) => url)
-  checks.run(() => mustFitContact(peers.self, publishedUrls))
-  checks.run(() => mustDiffer(clientAddresses, peerAddresses))
+  checks.run(() => checkMetadataLength(peers.self, publishedUrls))
+  checks.run(() => checkPortsDiffer(clientAddresses, peerAddresses))
 
   const tls = { clients: clientSide.tls, peers: peerSide.tls }
   const hasCertificate = (tls.clients ?? autoTls.clients) !== undefined
-  const taken = [...clientAddresses, ...httpAddresses, ...peerAddresses]
-  const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, taken, warnings)
+  const otherAddresses = [...clientAddresses, ...httpAddresses, ...peerAddresses]
+  const metrics = metricsAddresses(options.listenMetricsUrls, hasCertificate, otherAddresses, warnings)
 
-  // All of these addresses use the certificate of the client port.
+  // All of these addresses use the client certificate files. Unless `--auto-tls` supplies a certificate instead, check
+  // that the two fit together: an https:// URL needs a certificate, and a certificate needs an https:// URL.
   const clientPortAddresses = [...clientAddresses, ...httpAddresses, ...metrics]
   if (autoTls.clients === undefined)
     checks.run(() => mustBeUsed(tls.clients, clientPortAddresses, '--listen-client-urls'))
@@ -129,7 +136,7 @@ function resolveNetwork(options: Options, checks: SettingChecks, warnings: strin
 function resolveStoreLimits(options: Options, warnings: string[]): Pick<ServerConfig, 'quotaBytes' | 'storeHeapBytes'> {
   const memory = memoryHere()
   const quotaBytes = quotaOf(options.quotaBackendBytes, memory)
-  mustFitBudget(quotaBytes, options.engine)
+  checkQuota(quotaBytes, options.engine)
 
   const tooLarge = quotaWarning(quotaBytes, memory)
   if (tooLarge !== undefined) warnings.push(tooLarge)
@@ -148,7 +155,7 @@ function checkDirectoryAndName({ dataDir, name, forceNewCluster, bumpRevision }:
   checkName(name, '--name')
 }
 
-function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void {
+function checkElectionTimeout({ electionTimeout, heartbeatInterval }: StartOptions): void {
   if (electionTimeout >= 5 * heartbeatInterval) return
   throw new UsageError(
     `--election-timeout ${electionTimeout} must be at least 5 times --heartbeat-interval ${heartbeatInterval}: ` +
@@ -156,30 +163,37 @@ function checkTimes({ electionTimeout, heartbeatInterval }: StartOptions): void 
   )
 }
 
-/** Parses the flag's value to milliseconds. A plain number is in nanoseconds, as in etcd's configuration files. */
+/**
+ * Parses `--watch-progress-notify-interval` to milliseconds. A plain number is in nanoseconds, as in etcd's
+ * configuration files.
+ */
 export function progressInterval(text: string): number {
-  const flag = `--watch-progress-notify-interval ${text}`
+  const setting = `--watch-progress-notify-interval ${text}`
+  let intervalMs: number
   try {
-    const interval = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)
-    if (interval >= 1) return interval
+    intervalMs = /^\d+$/.test(text) ? Number(text) / 1e6 : parseTime(text)
   } catch (error) {
-    throw new UsageError(`${flag}: ${messageOf(error)}`)
+    throw new UsageError(`${setting}: ${messageOf(error)}`)
   }
-  throw new UsageError(`${flag}: at least 1ms is expected`)
+
+  if (intervalMs >= 1) return intervalMs
+  throw new UsageError(`${setting}: at least 1ms is expected`)
 }
 
-function mustDiffer(clientAddresses: readonly Address[], peerAddresses: readonly Address[]): void {
-  const taken = clientAddresses.find(({ port }) => port !== 0 && peerAddresses.some((peer) => peer.port === port))
-  if (taken === undefined) return
+/** Clients and peers need different ports. Port 0 stands for any free port, so it never conflicts. */
+function checkPortsDiffer(clientAddresses: readonly Address[], peerAddresses: readonly Address[]): void {
+  const clashing = clientAddresses.find(({ port }) => port !== 0 && peerAddresses.some((peer) => peer.port === port))
+  if (clashing === undefined) return
   throw new UsageError(
-    `--listen-client-urls and --listen-peer-urls are both on port ${taken.port}: use different ports`,
+    `--listen-client-urls and --listen-peer-urls are both on port ${clashing.port}: use different ports`,
   )
 }
 
 /**
- * Checks that the metadata which the member publishes (its "contact") is not too long. Zeros stand in for its disk ID.
+ * A member publishes its name, its URLs and the ID of its disk to the cluster, in a text of limited length (its
+ * "contact"). This checks that the text will fit. The disk's ID is not known yet, so zeros stand in for it.
  */
-function mustFitContact(self: FirstMember, clientUrls: readonly string[]): void {
+function checkMetadataLength(self: FirstMember, clientUrls: readonly string[]): void {
   const { length } = writeContact({ name: self.name, peerUrls: peerUrlsOf(self), clientUrls, disk: '0'.repeat(64) })
   if (length <= contactLengthMax) return
   throw new UsageError(

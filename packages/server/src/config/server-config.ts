@@ -10,7 +10,10 @@ import type { SigningSettings } from './signers.ts'
 import type { StartValues } from './start-settings.ts'
 import type { AutoTls, TlsSettings } from './tls-settings.ts'
 
-/** The settings that need no conversion. `ServerConfig` has them with the name, meaning and unit of their flags. */
+/**
+ * The settings that need no conversion. Each is copied to `ServerConfig` from the flag of the same name, such as
+ * `maxLearners` from `--max-learners`. See `synod start --help` for their meanings and units.
+ */
 const copiedSettings = [
   'name',
   'engine',
@@ -32,6 +35,7 @@ type CopiedSettings = { readonly [Name in (typeof copiedSettings)[number]]: Star
 
 /** The validated settings that a member starts with. */
 export interface ServerConfig extends CopiedSettings {
+  /** The data directory. */
   readonly directory: string
   readonly clientAddresses: readonly Address[]
   /** Addresses that serve everything but gRPC. If there are any, `clientAddresses` serve only gRPC. */
@@ -40,6 +44,7 @@ export interface ServerConfig extends CopiedSettings {
   readonly metricsAddresses: readonly Address[]
   /** The client URLs to advertise, if they differ from the listening addresses. */
   readonly advertisedClientUrls: readonly string[] | undefined
+  /** The first address to listen on for the other members. */
   readonly peerAddress: Address
   /** Further addresses to listen on for peers, with the same scheme. */
   readonly otherPeerAddresses: readonly Address[]
@@ -49,7 +54,7 @@ export interface ServerConfig extends CopiedSettings {
   readonly autoTls: AutoTls
   /** The cluster's ID and its initial members, derived from the flags. */
   readonly cluster: ClusterIdentity
-  /** This member's entry among them. */
+  /** This member's entry in `cluster.members`. */
   readonly self: FirstMember
   /** No setting names this member's peer URL, so `self` has the default one. */
   readonly hasDefaultPeerUrl: boolean
@@ -57,7 +62,10 @@ export interface ServerConfig extends CopiedSettings {
   readonly state: 'new' | 'existing'
   /** If true, the member leaves its cluster and forms a new one with its data. */
   readonly forceNewCluster: boolean
-  /** If true, a cluster whose majority has lost records continues from the best log that is left. */
+  /**
+   * If true, and most members have lost recent writes because their disks were put back to an earlier state, the
+   * cluster continues from the most complete log that is left.
+   */
   readonly acceptRevertedMajority: boolean
   /** Signing keys. Set only for PBFT. */
   readonly signing: SigningSettings | undefined
@@ -65,6 +73,7 @@ export interface ServerConfig extends CopiedSettings {
   readonly attack?: Attack
   /** If true, an etcd client's request to add a voter gets its response only once the new member votes. */
   readonly strictAdd: boolean
+  /** The size of the store above which writes are rejected. */
   readonly quotaBytes: number
   /** How much of V8's heap the store may use. Above it, writes are rejected as if the quota were exceeded. */
   readonly storeHeapBytes: number
@@ -72,12 +81,12 @@ export interface ServerConfig extends CopiedSettings {
   readonly autoCompaction: AutoCompaction | undefined
   /** The number of log entries between snapshots. */
   readonly snapshotEntries: number
-  /** In milliseconds. */
+  /** The time between progress notifications on an idle watch, in milliseconds. */
   readonly watchProgressInterval: number
   /** The origins whose web pages may use the JSON gateway. `*` stands for all. */
   readonly corsOrigins: readonly string[]
   readonly auth: AuthSettings
-  /** Open calls on one client connection. If it is `Infinity`, only memory limits them. */
+  /** The most calls that may be open on one client connection. If it is `Infinity`, only memory limits them. */
   readonly maxConcurrentStreams: number
   /** Requests per second for each user without the root role. Undefined if there is no limit. */
   readonly userRateLimit: number | undefined

@@ -16,7 +16,10 @@ export interface SettingLines {
   readonly faults: readonly SettingFault[]
 }
 
-/** Builds one error from the `faults` in lines of `file`, and `others` that involve several settings. */
+/**
+ * Builds one error that lists the `faults` in single lines of `file`, followed by `others`: the messages that belong to
+ * no single line, such as conflicts between settings.
+ */
 export function errorInFile(
   file: string,
   faults: readonly Pick<SettingFault, 'line' | 'says'>[],
@@ -28,8 +31,9 @@ export function errorInFile(
   return new UsageError(listErrors(`--config-file ${file} has`, all))
 }
 
-function listErrors(where: string, faults: readonly string[]): string {
-  return [`${where} ${faults.length} errors:`, ...faults].join('\n  ')
+/** `subject` begins the first line, as in "the settings have 2 errors:". */
+function listErrors(subject: string, messages: readonly string[]): string {
+  return [`${subject} ${messages.length} errors:`, ...messages].join('\n  ')
 }
 
 /**
@@ -39,13 +43,17 @@ function listErrors(where: string, faults: readonly string[]): string {
 export class SettingChecks {
   /** Undefined if there is no configuration file. */
   private readonly settingLines: SettingLines | undefined
+  /** The errors that the checks have found. Two checks may find the same one, which is reported once. */
   private readonly messages = new Set<string>()
 
   constructor(settingLines: SettingLines | undefined) {
     this.settingLines = settingLines
   }
 
-  /** Returns undefined if the check found an error, so checks that depend on its result must be skipped. */
+  /**
+   * Runs a check and returns its result. If the check throws a `UsageError`, this records the error and returns
+   * undefined, and the caller must skip the checks that need the result.
+   */
   run<Result>(check: () => Result): Result | undefined {
     try {
       return check()
@@ -56,8 +64,8 @@ export class SettingChecks {
     }
   }
 
-  add(fault: string): void {
-    this.messages.add(fault)
+  add(message: string): void {
+    this.messages.add(message)
   }
 
   /** One error that lists all that were collected, or undefined if there is none. */
@@ -65,7 +73,8 @@ export class SettingChecks {
     const { settingLines } = this
     const faults = settingLines?.faults ?? []
 
-    // Leave out a message about a flag whose line in the file has an error: it is probably only a consequence of that.
+    // If the line that sets a flag is invalid, the flag keeps its default, and a check may then complain about that
+    // default. Such a message is probably only a consequence of the invalid line, so leave it out.
     const flagsWithFaults = new Set(faults.map(({ flag }) => flag))
     const others = [...this.messages]
       .filter((message) => !flagsIn(message).some((flag) => flagsWithFaults.has(flag)))

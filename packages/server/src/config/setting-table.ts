@@ -31,14 +31,16 @@ export function settingTable<const Rows extends readonly Setting[]>(
 export type ValuesOf<Table> = Table extends { readonly fields?: infer Values } ? Values : never
 
 /**
- * The fields of all tables in a union, as one type. Each table becomes a function of its fields. The only parameter
- * type that fits all those functions is the intersection of the fields, which the compiler then infers.
+ * Combines the fields of several tables, given as a union, into one type. For tables with the fields `{ a: string }`
+ * and `{ b: number }`, the result is `{ a: string } & { b: number }`.
+ *
+ * TypeScript has no operator that turns a union into an intersection, so this uses the usual idiom. Each table becomes
+ * a function that takes the table's fields, and the compiler is asked for an argument that all those functions accept.
  */
-export type MergedValues<Tables> = (Tables extends unknown ? (values: ValuesOf<Tables>) => void : never) extends (
-  values: infer Merged,
-) => void
-  ? Merged
-  : never
+export type MergedValues<Tables> = AsFunctions<Tables> extends (values: infer Merged) => void ? Merged : never
+
+/** A union with one function for each table. `extends unknown` makes the compiler treat each table separately. */
+type AsFunctions<Tables> = Tables extends unknown ? (values: ValuesOf<Tables>) => void : never
 
 /** `--max-learners` becomes `maxLearners`, as in commander. */
 type FieldName<Flag> = Flag extends `--${infer Words}` ? CamelCase<Words> : never
@@ -47,7 +49,11 @@ type CamelCase<Words extends string> = Words extends `${infer First}-${infer Res
   ? `${First}${Capitalize<CamelCase<Rest>>}`
   : Words
 
-/** A flag without an argument is a boolean. Its environment variable gives a string, so read it with `isYes`. */
+/**
+ * The type of a row's value: one of its `choices`, or else what its `parse` returns, or else the text of its
+ * `argument`. A flag without an argument is a boolean, but an environment variable sets it to a string, so read it with
+ * `isYes`.
+ */
 type FieldType<Row> = Row extends { readonly choices: readonly (infer Choice)[] }
   ? Choice
   : Row extends { readonly parse: (text: string) => infer Parsed }

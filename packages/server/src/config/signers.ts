@@ -49,9 +49,10 @@ export function signersIn(file: string): ReadonlyMap<string, string> {
       throw new UsageError(`${where}: expected a member's name and its public key, separated by a space`)
     if (signers.has(name)) throw new UsageError(`${where}: ${name} appears twice`)
 
+    // Signatures do not name their signer. If two members had the same key, each vote of one would also count for the
+    // other. A key is decoded and encoded again before the comparison, because base64 can spell it in several ways.
     const normalizedKey = signerText(publicKey(key, where))
     const twin = [...signers.keys()].find((other) => signers.get(other) === normalizedKey)
-    // Signatures do not name their signer, so each vote of one member would also count for the other.
     if (twin !== undefined)
       throw new UsageError(`${where}: ${name} has the same key as ${twin}: each member needs its own`)
     signers.set(name, normalizedKey)
@@ -66,17 +67,18 @@ export function signerText(key: KeyObject): string {
 
 /** The inverse of `signerText`. Throws a `UsageError` that begins with `where`. */
 export function publicKey(text: string, where: string): KeyObject {
+  let key: KeyObject
   try {
-    const key = createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })
-    if (key.asymmetricKeyType === 'ed25519') return key
-    throw new UsageError(`${where}: the key is of type ${key.asymmetricKeyType}, but must be Ed25519`)
+    key = createPublicKey({ key: Buffer.from(text, 'base64'), format: 'der', type: 'spki' })
   } catch (error) {
-    if (error instanceof UsageError) throw error
     throw new UsageError(`${where}: expected a public key in base64: ${messageOf(error)}`)
   }
+
+  if (key.asymmetricKeyType === 'ed25519') return key
+  throw new UsageError(`${where}: the key is of type ${key.asymmetricKeyType}, but must be Ed25519`)
 }
 
-/** Throws a `UsageError` if a file or a member's key is missing. */
+/** Converts the two flags to settings. Throws a `UsageError` if a flag or a member's key is missing. */
 export function resolveSigners(
   { signingKeyFile, signersFile }: SigningOptions,
   cluster: ClusterIdentity,
@@ -88,7 +90,7 @@ export function resolveSigners(
   return { keyFile: signingKeyFile, signersFile, publicKeys: publicKeysIn(signersFile, cluster) }
 }
 
-/** The keys of these members by their ids. Throws a `UsageError` if one is missing. */
+/** The public keys of the cluster's initial members, by member ID (`node`). Throws a `UsageError` if one is missing. */
 export function publicKeysIn(signersFile: string, cluster: ClusterIdentity): SigningSettings['publicKeys'] {
   const signers = signersIn(signersFile)
   return Object.fromEntries(

@@ -13,10 +13,14 @@ import { settingTable, withDefaults, type MergedValues } from './setting-table.t
 import { signingSettings } from './signers.ts'
 import { tlsSettings } from './tls-settings.ts'
 
-// The settings of `synod start`. They have etcd's names where the meaning is the same. In each row, `argument` names
-// the flag's value in the help, and `fallback` is its default. Settings that need their own checks, such as those for
-// TLS, are declared in the files with those checks.
+// The settings of `synod start`. They have etcd's names where the meaning is the same.
+//
+// Each row of a table declares one flag. `argument` names the flag's value in the help, and a flag without one is a
+// boolean. `fallback` is the default. `settingTable` returns the rows unchanged, and only derives a typed field from
+// each, such as `maxLearners: number` from `--max-learners`. Settings that need their own checks, such as those for
+// TLS, are declared in the files with those checks. `groups`, near the end, puts all tables together.
 
+/** Parses the value of `--bump-revision`. */
 export const parseRevisionBump: (text: string) => number = integerIn(1, 1_000_000_000_000)
 
 const logFormats = ['auto', 'text', 'json'] as const
@@ -30,7 +34,7 @@ function parseLogFormat(text: string): string {
 
 const logLevels = ['debug', 'info', 'warn', 'error'] as const
 
-/** etcd has three more levels above `error`. */
+/** etcd has three more levels above `error`. They are accepted, and treated as `error`. */
 function parseLogLevel(text: string): string {
   if (['dpanic', 'panic', 'fatal'].includes(text)) return 'error'
   if (logLevels.some((level) => level === text)) return text
@@ -342,13 +346,14 @@ const groups = {
   Logging: [loggingSettings],
 } as const
 
+/** Like `groups`, with each heading's tables joined into one list. */
 export const startSettingGroups: Readonly<Record<string, readonly Setting[]>> = Object.fromEntries(
   Object.entries(groups).map(([heading, tables]) => [heading, tables.flat()]),
 )
 
 export const startSettings: readonly Setting[] = Object.values(startSettingGroups).flat()
 
-/** The settings that all members of `cluster dev` can share. */
+/** The settings that `synod cluster dev`, which runs a local cluster, can pass to all of its members alike. */
 export const sharedSettings: readonly Setting[] = startSettings.filter(({ flag }) =>
   [
     '--engine',
@@ -378,12 +383,18 @@ export const sharedSettings: readonly Setting[] = startSettings.filter(({ flag }
   ].includes(flag),
 )
 
+/** Any one of the tables in `groups`. */
+type AnyTable = (typeof groups)[keyof typeof groups][number]
+
 /** All settings of `synod start`, with each flag's name in camelCase, and with the defaults filled in. */
-export type StartValues = MergedValues<(typeof groups)[keyof typeof groups][number]>
+export type StartValues = MergedValues<AnyTable>
 
 export const startDefaults: StartValues = withDefaults(startSettings, {})
 
-/** These fields of `StartOptions` stay required: programs written for released versions do not check for undefined. */
+/**
+ * Most fields of `StartOptions` are optional. These must stay required, because programs that were written for released
+ * versions read them without checking for undefined.
+ */
 type RequiredOption =
   | 'name'
   | 'listenClientUrls'
@@ -403,7 +414,7 @@ type RequiredOption =
  * flags; see docs/reference/configuration.md.
  */
 export interface StartOptions extends Partial<Omit<StartValues, RequiredOption>>, Pick<StartValues, RequiredOption> {
-  /** etcd's `--wal-dir`, which only an import reads. */
+  /** etcd's `--wal-dir`, which only an import of etcd's data reads. It is `true` if the flag has no value. */
   readonly walDir?: string | true
   /** Warnings about etcd settings that have no effect in Synod. */
   readonly ignored?: readonly string[]

@@ -22,22 +22,21 @@ export interface TlsSettings {
   readonly outgoing?: Pick<TlsSettings, 'certificate' | 'key'> | undefined
   /** The CA for the other side's certificate, or undefined if none is required. */
   readonly authority: NamedFile | undefined
-  /**
-   * The other side's certificate must have one of these names. If undefined, any certificate from the CA is accepted.
-   */
+  /** The common names that the other side's certificate may have. If undefined, any name is accepted. */
   readonly allowedNames: readonly string[] | undefined
-  /** Like `allowedNames`, which are common names, but for the host names in the certificate. */
+  /** The other side's certificate must be valid for one of these hosts. If undefined, any host is accepted. */
   readonly allowedHosts: readonly string[] | undefined
   /** Certificate revocation lists for the other side's certificate. */
   readonly revocations?: NamedFile | undefined
   readonly minVersion: TlsVersion
   readonly maxVersion: TlsVersion | undefined
-  /** In OpenSSL's form. */
+  /** The cipher suites, in OpenSSL's form. */
   readonly ciphers: string | undefined
   /** The key exchange groups, in OpenSSL's form. */
   readonly curves?: string | undefined
 }
 
+/** Maps the values of `--tls-min-version` and `--tls-max-version` to the names that Node.js uses. */
 const versions: Readonly<Record<string, TlsVersion>> = { 'TLS1.2': 'TLSv1.2', 'TLS1.3': 'TLSv1.3' }
 
 /** The TLS flags. They have the same names as in etcd. */
@@ -141,6 +140,7 @@ export const tlsSettings = settingTable([
   { flag: '--peer-crl-file', argument: 'file', description: 'Like --client-crl-file, for peer certificates' },
 ])
 
+/** The values of those flags, under their names in camelCase. */
 export type TlsOptions = Partial<ValuesOf<typeof tlsSettings>>
 
 /**
@@ -152,7 +152,10 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
   if (isYes(clientCertAuth) && trustedCaFile === undefined)
     checks.add('--client-cert-auth needs --trusted-ca-file to verify client certificates')
 
-  const pair = bothOrNone(['--cert-file', certFile], ['--key-file', keyFile])
+  const certificateAndKey = bothOrNone(['--cert-file', certFile], ['--key-file', keyFile])
+
+  // These flags restrict clients' certificates. Clients present one only if there is a CA to verify it, and a CA in
+  // turn is of use only on a port that has its own certificate.
   const nameFlags = {
     '--client-cert-allowed-cn': clientCertAllowedCn,
     '--client-cert-allowed-hostname': clientCertAllowedHostname,
@@ -160,22 +163,22 @@ export function clientTls(options: TlsOptions, checks: SettingChecks): TlsSettin
   const { clientCrlFile } = options
   const flagsThatNeedCa = { ...nameFlags, '--client-crl-file': clientCrlFile }
 
-  if (pair === undefined) {
+  if (certificateAndKey === undefined) {
     refuseWithout('--cert-file and --key-file', { '--trusted-ca-file': trustedCaFile, ...flagsThatNeedCa })
     return undefined
   }
   if (trustedCaFile === undefined) refuseWithout('--trusted-ca-file', flagsThatNeedCa)
 
   return {
-    ...pair,
+    ...certificateAndKey,
     revocations: clientCrlFile === undefined ? undefined : namedFile('--client-crl-file', clientCrlFile),
     authority: trustedCaFile === undefined ? undefined : namedFile('--trusted-ca-file', trustedCaFile),
-    ...allowLists(nameFlags, clientCertAllowedCn, clientCertAllowedHostname),
-    ...(checks.run(() => protocolOf(options)) ?? defaultProtocol),
+    ...allowLists({ names: clientCertAllowedCn, hosts: clientCertAllowedHostname }, nameFlags),
+    ...protocolOrDefault(options, checks),
   }
 }
 
-/** Like `clientTls`, for the peer port. */
+/** Like `clientTls`, for the peer port. Here a CA is required, because peers always verify each other. */
 export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings | undefined {
   const { peerCertFile, peerKeyFile, peerTrustedCaFile, peerCertAllowedCn, peerCertAllowedHostname } = options
   const { peerCrlFile, peerClientCertFile, peerClientKeyFile } = options
@@ -184,13 +187,13 @@ export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings
     ['--peer-client-cert-file', peerClientCertFile],
     ['--peer-client-key-file', peerClientKeyFile],
   )
-  const pair = bothOrNone(['--peer-cert-file', peerCertFile], ['--peer-key-file', peerKeyFile])
+  const certificateAndKey = bothOrNone(['--peer-cert-file', peerCertFile], ['--peer-key-file', peerKeyFile])
   const nameFlags = {
     '--peer-cert-allowed-cn': peerCertAllowedCn,
     '--peer-cert-allowed-hostname': peerCertAllowedHostname,
   }
 
-  if (pair === undefined) {
+  if (certificateAndKey === undefined) {
     refuseWithout('--peer-cert-file and --peer-key-file', {
       '--peer-trusted-ca-file': peerTrustedCaFile,
       '--peer-client-cert-auth': isYes(options.peerClientCertAuth) ? 'true' : undefined,
@@ -208,15 +211,16 @@ export function peerTls(options: TlsOptions, checks: SettingChecks): TlsSettings
   }
 
   return {
-    ...pair,
+    ...certificateAndKey,
     outgoing,
     revocations: peerCrlFile === undefined ? undefined : namedFile('--peer-crl-file', peerCrlFile),
     authority: namedFile('--peer-trusted-ca-file', peerTrustedCaFile),
-    ...allowLists(nameFlags, peerCertAllowedCn, peerCertAllowedHostname),
-    ...(checks.run(() => protocolOf(options)) ?? defaultProtocol),
+    ...allowLists({ names: peerCertAllowedCn, hosts: peerCertAllowedHostname }, nameFlags),
+    ...protocolOrDefault(options, checks),
   }
 }
 
+/** The values of some flags, by flag. The value of a flag that was not given is undefined. */
 type Flags = Readonly<Record<string, string | undefined>>
 
 /** The TLS versions and algorithms of a port. */
@@ -232,10 +236,11 @@ export interface AutoTls {
  * Finds the ports for which `--auto-tls` or `--peer-auto-tls` applies. As in etcd, a certificate file takes precedence.
  */
 export function autoTlsOf(options: TlsOptions, checks: SettingChecks, warnings: string[]): AutoTls {
-  const protocolFor = (flag: string, isOn: boolean, file: string | undefined): TlsProtocol | undefined => {
+  const protocolFor = (flag: string, isOn: boolean, certificateFile: string | undefined): TlsProtocol | undefined => {
     if (!isOn) return undefined
-    if (file === undefined) return checks.run(() => protocolOf(options)) ?? defaultProtocol
-    warnings.push(`${flag} has no effect: the certificate ${file} is used`)
+    if (certificateFile === undefined) return protocolOrDefault(options, checks)
+
+    warnings.push(`${flag} has no effect: the certificate ${certificateFile} is used`)
     return undefined
   }
   return {
@@ -263,22 +268,24 @@ function namedFile(flag: string, path: string): NamedFile {
 }
 
 /**
- * Throws if any of `flags` is given although they need `missing`. Incomplete TLS settings are an error, so that a
- * member never runs unprotected by mistake.
+ * Called when the flags named in `missing` are absent. Throws if any of `flags`, which depend on them, is given.
+ * Incomplete TLS settings are an error, so that a member never runs unprotected by mistake.
  */
 function refuseWithout(missing: string, flags: Flags): void {
   const given = Object.keys(flags).find((flag) => flags[flag] !== undefined)
   if (given !== undefined) throw new UsageError(`${given} is given without ${missing}, and would protect nothing`)
 }
 
-/** Parses the allowed common names or host names, of which only one list may be given. `flags` is for the error. */
+/**
+ * Parses the common names or the host names that the other side's certificate may have. Only one of the two lists may
+ * be given. `nameFlags` has their two flags, for the error message.
+ */
 function allowLists(
-  flags: Flags,
-  names: string | undefined,
-  hosts: string | undefined,
+  { names, hosts }: Record<'names' | 'hosts', string | undefined>,
+  nameFlags: Flags,
 ): Pick<TlsSettings, 'allowedNames' | 'allowedHosts'> {
   if (names !== undefined && hosts !== undefined)
-    throw new UsageError(`${Object.keys(flags).join(' and ')} are both given: use only one of them`)
+    throw new UsageError(`${Object.keys(nameFlags).join(' and ')} are both given: use only one of them`)
   return { allowedNames: splitList(names), allowedHosts: splitList(hosts) }
 }
 
@@ -286,12 +293,20 @@ function splitList(text: string | undefined): readonly string[] | undefined {
   return text?.split(',').map((name) => name.trim())
 }
 
-/** Stands in for the result of `protocolOf` after it has reported an error, so that the other checks can go on. */
 const defaultProtocol = { minVersion: 'TLSv1.2', maxVersion: undefined, ciphers: undefined, curves: undefined } as const
 
+/**
+ * Like `protocolOf`, but after an error it records that in `checks` and returns a stand-in, so other checks can go on.
+ */
+function protocolOrDefault(options: TlsOptions, checks: SettingChecks): TlsProtocol {
+  return checks.run(() => protocolOf(options)) ?? defaultProtocol
+}
+
+/** Parses the flags for TLS versions and algorithms, which apply to both ports. Throws a `UsageError`. */
 function protocolOf(options: TlsOptions): TlsProtocol {
   const minVersion = versions[options.tlsMinVersion ?? ''] ?? 'TLSv1.2'
   const maxVersion = versions[options.tlsMaxVersion ?? '']
+  // The names of the versions sort from old to new, so they can be compared as strings.
   if (maxVersion !== undefined && maxVersion < minVersion)
     throw new UsageError(
       `--tls-max-version ${options.tlsMaxVersion} is older than --tls-min-version ${options.tlsMinVersion}`,
@@ -306,7 +321,7 @@ function protocolOf(options: TlsOptions): TlsProtocol {
   }
 }
 
-/** The key exchange groups. Maps Go's names, which etcd's flag takes, to OpenSSL's. */
+/** The key exchange groups, which the flag calls curves. Maps Go's names, which etcd's flag takes, to OpenSSL's. */
 const groups: Readonly<Record<string, string>> = {
   X25519MLKEM768: 'X25519MLKEM768',
   SecP256r1MLKEM768: 'SecP256r1MLKEM768',

@@ -6,12 +6,14 @@ import type { Row } from './bbolt-format.ts'
 import type { BboltFile } from './bbolt-reader.ts'
 import type { Bucket } from './bbolt-writer.ts'
 
-// Converts users and roles to and from the rows that hold them in an etcd database, for backups and restores. The
-// buckets follow server/storage/schema of etcd 3.5 and 3.6:
+// Converts users and roles to and from an etcd database, for backups and restores. The database consists of named
+// buckets, each with rows of a key and a value. These three follow server/storage/schema of etcd 3.5 and 3.6:
 //
-//     auth         authEnabled: 0 or 1 in a byte; authRevision: u64, big-endian
-//     authRoles    name, authpb.Role: name, permissions
-//     authUsers    name, authpb.User: name, password's hash, roles, options: no password
+//     bucket       key               value
+//     auth         "authEnabled"     one byte, 0 or 1
+//     auth         "authRevision"    u64, big-endian; it grows with each change to users or roles
+//     authRoles    the role's name   protobuf authpb.Role: name and permissions
+//     authUsers    the user's name   protobuf authpb.User: name, password hash, roles, and the option `noPassword`
 
 const rowNames = { enabled: 'authEnabled', revision: 'authRevision' } as const
 
@@ -20,7 +22,7 @@ export function authBuckets({ enabled, revision, users, roles }: Users): Bucket[
   const revisionBytes = Buffer.alloc(8)
   revisionBytes.writeBigUInt64BE(BigInt(revision))
 
-  const rows = {
+  const rowsByBucket = {
     auth: [
       { key: Buffer.from(rowNames.enabled), value: Uint8Array.of(Number(enabled)) },
       { key: Buffer.from(rowNames.revision), value: revisionBytes },
@@ -28,7 +30,7 @@ export function authBuckets({ enabled, revision, users, roles }: Users): Bucket[
     authRoles: sorted([...roles.values()].map(roleRow)),
     authUsers: sorted([...users.values()].map(userRow)),
   }
-  return Object.entries(rows).map(([name, all]) => ({ name, rows: () => all }))
+  return Object.entries(rowsByBucket).map(([name, rows]) => ({ name, rows: () => rows }))
 }
 
 function sorted(rows: readonly Row[]): Row[] {
@@ -52,8 +54,8 @@ export function readAuthBuckets(file: BboltFile): Users | undefined {
     if (name === rowNames.revision && value.length === 8) auth.revision = Number(Buffer.from(value).readBigUInt64BE())
   }
 
-  // Synod keeps for each user the auth revision since which its password is valid, and etcd does not. Using the current
-  // revision invalidates the tokens that were issued before the import.
+  // For each user, Synod records in `since` the auth revision at which the password was set, and refuses older tokens.
+  // etcd does not record that, so every user gets the current revision, which invalidates tokens from earlier ones.
   const since = auth.revision
   if (!Number.isSafeInteger(since)) return undefined
 

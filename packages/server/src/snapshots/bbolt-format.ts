@@ -1,16 +1,25 @@
 // The file format of bbolt, in which etcd keeps its data. A database has named buckets, and each bucket is a B+ tree of
 // pages that maps keys to values. One such pair is a "row". All numbers are little-endian.
 //
-//     page      a head with id (u64), kind (u16), count (u16), number of overflow pages (u32), then `count` elements
-//     branch    an element for each child: position of its first key (u32), the key's length (u32), page id (u64)
-//     leaf      an element for each row: kind (u32), position of its key (u32), lengths of key and value (u32 each)
-//     bucket    the value of a row of kind 1: page id of its tree (u64), sequence (u64); id 0: a leaf page follows here
-//     meta      magic, version, page size, 0 (u32 each), root bucket, page id of the free list, number of pages,
-//               transaction (u64 each), FNV-1a of the bytes before (u64)
+// Every page begins with a head: its ID (u64), its kind (u16), its number of elements (u16), and its number of overflow
+// pages (u32). Contents that do not fit in one page continue in those overflow pages, which have no head.
 //
-// Keys and values follow the elements, and a position is relative to its element. A page whose contents do not fit
-// continues in overflow pages, which have no head. The first two pages are meta pages, and the valid one with the
-// newest transaction is used.
+// A branch page has one element for each child page:
+//     position of the child's first key (u32), length of that key (u32), the child's page ID (u64)
+//
+// A leaf page has one element for each row:
+//     kind of row (u32), position of the key (u32), length of the key (u32), length of the value (u32)
+//
+// The keys and values come after all elements. A position counts from the start of its own element.
+//
+// The buckets are themselves rows, of the root bucket. The value of such a row is:
+//     page ID of the top of the bucket's tree (u64), a sequence counter (u64)
+// A small bucket has the page ID 0, and its only leaf page follows directly, inside the value.
+//
+// The first two pages are meta pages. If both are valid, the one with the newer transaction is used. Its fields are:
+//     magic (u32), version (u32), page size (u32), 0 (u32), the root bucket (16 bytes, as above),
+//     page ID of the list of free pages (u64), number of pages (u64), transaction (u64),
+//     FNV-1a checksum of these fields (u64)
 
 export const pageHeadBytes = 16
 export const elementBytes = 16

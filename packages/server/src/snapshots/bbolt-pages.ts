@@ -1,6 +1,10 @@
 import { elementBytes, magic, metaBytes, metaChecksum, pageHeadBytes, pageKinds, version } from './bbolt-format.ts'
 
-/** A row that is encoded only when its page is written, because the layout needs only its lengths. */
+// Encodes the pages of a bbolt database, the file format of etcd's data and of our backups. A page has a head, and then
+// an element of fixed size for each row (in a leaf) or child page (in a branch). The keys and values follow the
+// elements.
+
+/** A key and value whose lengths are known, but whose bytes are produced only when their page is written. */
 export interface SizedRow {
   readonly keyLength: number
   readonly valueLength: number
@@ -15,8 +19,9 @@ export interface Child {
 }
 
 export const pageBytes = 4096
+/** The ID of the page that lists the free pages. Pages 0 and 1 are the meta pages. */
 export const freeListPage = 2
-/** Follows the two meta pages and the free list. */
+/** The ID of the page that lists the buckets. */
 export const rootPage = 3
 
 /** The number of pages that this many bytes occupy. All after the first are overflow pages. */
@@ -25,72 +30,80 @@ export function pagesFor(bytes: number): number {
 }
 
 /**
- * Encodes consecutive bbolt pages into one buffer, for `BboltWriter`. The byte layout is in bbolt-format.ts. The
- * parameter `bytes` is always the used length of a page, including its head.
+ * A buffer that is filled with consecutive pages. In the methods that add a page, `usedBytes` is the length of the
+ * page's contents, including its head. The page takes up that length rounded up to whole pages.
  */
 export class Chunk {
   private readonly buffer: Buffer
   private readonly view: DataView
   private length = 0
 
-  constructor(bytes: number) {
-    this.buffer = Buffer.alloc(pagesFor(bytes) * pageBytes)
+  constructor(capacity: number) {
+    this.buffer = Buffer.alloc(pagesFor(capacity) * pageBytes)
     this.view = new DataView(this.buffer.buffer, this.buffer.byteOffset, this.buffer.length)
   }
 
+  /** The pages that were added so far. */
   get written(): Uint8Array {
     return this.buffer.subarray(0, this.length)
   }
 
-  hasSpaceFor(bytes: number): boolean {
-    return this.length + bytes <= this.buffer.length
+  hasSpaceFor(usedBytes: number): boolean {
+    return this.length + usedBytes <= this.buffer.length
   }
 
   /** Appends a page with `count` elements, and writes its head. Returns the offset of its first element. */
-  addPage(id: number, kind: number, count: number, bytes: number): number {
+  addPage(id: number, kind: number, count: number, usedBytes: number): number {
     const { view, length: at } = this
+    const overflowPages = pagesFor(usedBytes) - 1
     view.setBigUint64(at, BigInt(id), true)
     view.setUint16(at + 8, kind, true)
     view.setUint16(at + 10, count, true)
-    view.setUint32(at + 12, pagesFor(bytes) - 1, true)
+    view.setUint32(at + 12, overflowPages, true)
 
-    this.length += pagesFor(bytes) * pageBytes
+    this.length += pagesFor(usedBytes) * pageBytes
     return at + pageHeadBytes
   }
 
-  /** Writes an element of fixed size for each row, followed by all keys and values. `kind` is 0 for ordinary rows. */
-  addLeaf(id: number, rows: readonly SizedRow[], bytes: number, kind = 0): void {
+  /**
+   * Appends a leaf page. Each element has the row's kind, the distance from the element to the key, and the lengths of
+   * key and value. `kind` is 0 for ordinary rows, and `bucketRow` for the rows that describe buckets.
+   */
+  addLeaf(id: number, rows: readonly SizedRow[], usedBytes: number, kind = 0): void {
     const { buffer, view } = this
-    let element = this.addPage(id, pageKinds.leaf, rows.length, bytes)
-    let at = element + rows.length * elementBytes
+    let elementAt = this.addPage(id, pageKinds.leaf, rows.length, usedBytes)
+    let dataAt = elementAt + rows.length * elementBytes
     for (const row of rows) {
-      view.setUint32(element, kind, true)
-      view.setUint32(element + 4, at - element, true)
-      view.setUint32(element + 8, row.keyLength, true)
-      view.setUint32(element + 12, row.valueLength, true)
+      view.setUint32(elementAt, kind, true)
+      view.setUint32(elementAt + 4, dataAt - elementAt, true)
+      view.setUint32(elementAt + 8, row.keyLength, true)
+      view.setUint32(elementAt + 12, row.valueLength, true)
 
-      row.writeKey(buffer, at)
-      row.writeValue(buffer, at + row.keyLength)
+      row.writeKey(buffer, dataAt)
+      row.writeValue(buffer, dataAt + row.keyLength)
 
-      element += elementBytes
-      at += row.keyLength + row.valueLength
+      elementAt += elementBytes
+      dataAt += row.keyLength + row.valueLength
     }
   }
 
-  /** Writes an element of fixed size for each child, followed by the first key of each. */
-  addBranch(id: number, children: readonly Child[], bytes: number): void {
+  /**
+   * Appends a branch page. Each element has the distance from the element to the child's first key, the length of that
+   * key, and the child's page ID.
+   */
+  addBranch(id: number, children: readonly Child[], usedBytes: number): void {
     const { buffer, view } = this
-    let element = this.addPage(id, pageKinds.branch, children.length, bytes)
-    let at = element + children.length * elementBytes
+    let elementAt = this.addPage(id, pageKinds.branch, children.length, usedBytes)
+    let dataAt = elementAt + children.length * elementBytes
     for (const { id: child, first } of children) {
-      view.setUint32(element, at - element, true)
-      view.setUint32(element + 4, first.keyLength, true)
-      view.setBigUint64(element + 8, BigInt(child), true)
+      view.setUint32(elementAt, dataAt - elementAt, true)
+      view.setUint32(elementAt + 4, first.keyLength, true)
+      view.setBigUint64(elementAt + 8, BigInt(child), true)
 
-      first.writeKey(buffer, at)
+      first.writeKey(buffer, dataAt)
 
-      element += elementBytes
-      at += first.keyLength
+      elementAt += elementBytes
+      dataAt += first.keyLength
     }
   }
 
@@ -106,6 +119,7 @@ export class Chunk {
     meta.writeBigUInt64LE(BigInt(pages), 40)
     // The transaction number only has to differ between the two meta pages.
     meta.writeBigUInt64LE(BigInt(id), 48)
+    // The last field is the checksum of all that precede it.
     meta.writeBigUInt64LE(metaChecksum(meta.subarray(0, 56)), 56)
   }
 }

@@ -24,7 +24,7 @@ interface Meta {
 }
 
 /** A row of a leaf page, with the kind that tells whether its value is a bucket. */
-interface Element extends Row {
+interface LeafRow extends Row {
   readonly kind: number
 }
 
@@ -49,7 +49,7 @@ export class BboltFile {
   readonly path: string
   private readonly descriptor: number
   private readonly meta: Meta
-  /** The rows of the root bucket, by bucket name. */
+  /** For each bucket, by name, the value that says where its rows are. */
   private readonly buckets = new Map<string, Uint8Array>()
 
   constructor(path: string) {
@@ -66,7 +66,7 @@ export class BboltFile {
         )
       }
 
-      for (const { kind, key, value } of this.elements(this.meta.root, 0))
+      for (const { kind, key, value } of this.rowsBelow(this.meta.root, 0))
         if (kind === bucketRow) this.buckets.set(Buffer.from(key).toString(), value)
     } catch (error) {
       this.close()
@@ -78,7 +78,7 @@ export class BboltFile {
     closeSync(this.descriptor)
   }
 
-  /** Where the database ends; a checksum may follow. */
+  /** The offset at which the database ends in the file. In a backup, a checksum follows. */
   get end(): number {
     return this.meta.pages * this.meta.pageBytes
   }
@@ -103,44 +103,47 @@ export class BboltFile {
 
     const header = Buffer.from(value.buffer, value.byteOffset, value.length)
     const root = Number(header.readBigUInt64LE())
-    // A small bucket has no tree: its only leaf page follows the header.
-    if (root === 0) yield* this.leaf(this.parsePage(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
-    else yield* this.elements(root, 0, from)
+    // The value begins with the ID of the top page of the bucket's tree. A small bucket has 0 there and no tree: its
+    // only leaf page is stored in the rest of the value.
+    if (root === 0) yield* this.rowsInLeaf(this.parsePage(header.subarray(bucketBytes), `the bucket ${bucket}`), bucket)
+    else yield* this.rowsBelow(root, 0, from)
   }
 
-  /** Walks the tree below the page `id`, which is `level` levels below the root. */
-  private *elements(id: number, level: number, from?: Uint8Array): Generator<Element, void> {
+  /** Yields the rows of the subtree whose top is the page `id`. `level` is that page's depth, 0 for the whole tree. */
+  private *rowsBelow(id: number, level: number, from?: Uint8Array): Generator<LeafRow, void> {
     const page = this.readPage(id)
     const name = `page ${id}`
     if (level > levelsMax) throw this.damaged(`${name} is ${level} levels deep`)
-    if (page.kind === pageKinds.leaf) return yield* this.leaf(page, name)
+    if (page.kind === pageKinds.leaf) return yield* this.rowsInLeaf(page, name)
     if (page.kind !== pageKinds.branch) throw this.damaged(`${name} has the unexpected type ${page.kind}`)
 
     for (let i = 0; i < page.count; i++) {
-      const element = pageHeadBytes + i * elementBytes
-      if (element + elementBytes > page.bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
+      const elementAt = pageHeadBytes + i * elementBytes
+      if (elementAt + elementBytes > page.bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
 
       // All keys of a child are below the next child's first key. So skip the child if that key is not above `from`.
       const hasNext = i + 1 < page.count
-      if (from !== undefined && hasNext && branchKey(page, element + elementBytes).compare(from) <= 0) continue
+      if (from !== undefined && hasNext && branchKey(page, elementAt + elementBytes).compare(from) <= 0) continue
 
-      const child = Number(page.bytes.readBigUInt64LE(element + 8))
-      yield* this.elements(child, level + 1, from)
+      // A branch element has the position and the length of its key (u32 each), and then the child's page ID.
+      const child = Number(page.bytes.readBigUInt64LE(elementAt + 8))
+      yield* this.rowsBelow(child, level + 1, from)
     }
   }
 
   /** Yields the rows of a leaf page. `name` describes the page in error messages. */
-  private *leaf({ bytes, count }: Page, name: string): Generator<Element, void> {
+  private *rowsInLeaf({ bytes, count }: Page, name: string): Generator<LeafRow, void> {
     for (let i = 0; i < count; i++) {
-      const element = pageHeadBytes + i * elementBytes
-      if (element + elementBytes > bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
+      const elementAt = pageHeadBytes + i * elementBytes
+      if (elementAt + elementBytes > bytes.length) throw this.damaged(`${name} ends before its element ${i}`)
 
-      const keyStart = element + bytes.readUInt32LE(element + 4)
-      const valueStart = keyStart + bytes.readUInt32LE(element + 8)
-      const end = valueStart + bytes.readUInt32LE(element + 12)
+      // A leaf element has four u32: the row's kind, the distance to its key, the key's length and the value's length.
+      const keyStart = elementAt + bytes.readUInt32LE(elementAt + 4)
+      const valueStart = keyStart + bytes.readUInt32LE(elementAt + 8)
+      const end = valueStart + bytes.readUInt32LE(elementAt + 12)
       if (end > bytes.length) throw this.damaged(`${name} ends before its row ${i}`)
       yield {
-        kind: bytes.readUInt32LE(element),
+        kind: bytes.readUInt32LE(elementAt),
         key: bytes.subarray(keyStart, valueStart),
         value: bytes.subarray(valueStart, end),
       }
@@ -152,6 +155,8 @@ export class BboltFile {
     // Pages 0 and 1 are the meta pages.
     if (!(id > 1 && id < pages)) throw this.damaged(`it refers to page ${id} of ${pages}`)
 
+    // A page's head has its ID (at offset 0), kind (8), number of elements (10) and number of overflow pages (12). The
+    // overflow pages follow it directly, and hold the contents that did not fit.
     const head = this.readBytes(id * pageBytes, pageHeadBytes)
     const storedId = Number(head.readBigUInt64LE())
     if (storedId !== id) throw this.damaged(`page ${id} has the ID ${storedId}`)
@@ -180,20 +185,22 @@ export class BboltFile {
   }
 
   /**
-   * Returns the valid meta page with the newest transaction. The second one is one page into the file, but the page
-   * size is itself stored in the meta pages, and the first may be damaged. So this tries offset 0 and every possible
-   * page size.
+   * Returns the newer of the two meta pages, or the only valid one. The first is at offset 0, and the second one page
+   * later. But the page size is itself stored in the meta pages, and the first may be damaged. So this looks for the
+   * second at every possible page size: 512, 1024 and so on.
    */
   private newestMeta(): Meta {
     const found: Meta[] = []
     for (let at = 0; at <= largestPage; at = Math.max(smallestPage, 2 * at)) {
       const meta = readMeta(this.readBytes(at + pageHeadBytes, metaBytes))
+      // A second meta page is real only if it lies where its own page size says that it should.
       if (meta !== undefined && (at === 0 || at === meta.pageBytes)) found.push(meta)
     }
 
     const [newest] = found.toSorted((a, b) => Number(b.transaction - a.transaction))
     if (newest !== undefined) return newest
 
+    // This is no bbolt database. A likely mistake is to name a snapshot file from a member's data directory.
     const isInternalSnapshot = this.readBytes(0, 8).toString('latin1') === 'SYNODSNP'
     throw new SnapshotUnusable(
       isInternalSnapshot
@@ -207,16 +214,17 @@ export class BboltFile {
   }
 }
 
-/** The lowest key below an element of a branch page. Empty if the page ends before the element. */
-function branchKey({ bytes }: Page, element: number): Buffer {
-  if (element + elementBytes > bytes.length) return Buffer.alloc(0)
-  const at = element + bytes.readUInt32LE(element)
-  return bytes.subarray(at, at + bytes.readUInt32LE(element + 4))
+/** The first key of the child that a branch element points to. Empty if the page ends before the element. */
+function branchKey({ bytes }: Page, elementAt: number): Buffer {
+  if (elementAt + elementBytes > bytes.length) return Buffer.alloc(0)
+  const at = elementAt + bytes.readUInt32LE(elementAt)
+  return bytes.subarray(at, at + bytes.readUInt32LE(elementAt + 4))
 }
 
 /** Returns undefined unless the bytes are a meta page with a valid checksum. */
 function readMeta(bytes: Buffer): Meta | undefined {
   if (bytes.length < metaBytes || bytes.readUInt32LE(0) !== magic || bytes.readUInt32LE(4) !== version) return undefined
+  // The last field, at offset 56, is the checksum of all that precede it.
   if (bytes.readBigUInt64LE(56) !== metaChecksum(bytes.subarray(0, 56))) return undefined
 
   return {

@@ -16,9 +16,10 @@ type Page = { readonly id: number; readonly bytes: number } & (
   | { readonly children: readonly Child[] }
 )
 
-/** The children of a branch page that is not full yet. */
-interface Branch {
+/** A branch page that is still collecting children. */
+interface OpenBranch {
   readonly children: Child[]
+  /** Its used length so far. */
   bytes: number
 }
 
@@ -28,37 +29,39 @@ const chunkBytes = 64 * 1024
 const noRow = sized({ key: new Uint8Array(0), value: new Uint8Array(0) })
 
 /**
- * Writes a bbolt database (see bbolt-format.ts) as a stream, without seeking. The file has two meta pages, an empty
- * free list, the root page that lists the buckets, and then one B+ tree for each bucket. The first pages depend on the
- * whole layout, so the rows are read twice: `place` computes the layout, and `chunks` yields the bytes.
+ * Writes a bbolt database, the file format of etcd's data, as a stream. The file has two meta pages, an empty list of
+ * free pages, the root page that lists the buckets, and then one B+ tree for each bucket.
+ *
+ * The first pages must say how long the file is and where each tree has its top, and a stream cannot go back to fill
+ * that in. So the rows are read twice: first run `layOut` to its end, and then `chunks`.
  */
 export class BboltWriter {
   private readonly buckets: readonly Bucket[]
   /** For each bucket, its name and the page at the top of its tree. */
   private readonly roots: SizedRow[] = []
-  /** The ID of the first unused page. After `place`, this is the number of pages in the file. */
-  private next = rootPage + 1
+  /** The ID of the first unused page. After `layOut`, this is the number of pages in the file. */
+  private nextPageId = rootPage + 1
 
   /** `buckets` must be sorted by name. */
   constructor(buckets: readonly Bucket[]) {
     this.buckets = buckets
   }
 
-  /** The size of the file. Valid after `place` has finished. */
+  /** The size of the file. Valid after `layOut` has finished. */
   get size(): number {
-    return this.next * pageBytes
+    return this.nextPageId * pageBytes
   }
 
   /**
-   * The first pass: finds each bucket's root, and the file's size. Yields after each page, so that other work can go
-   * on.
+   * The first pass: finds the top page of each bucket, and the file's size. It yields after each page, so that the
+   * caller can pause for other work.
    */
-  *place(): Generator<undefined, void> {
+  *layOut(): Generator<undefined, void> {
     for (const { name, rows } of this.buckets) {
-      const tree = new Tree(this.next)
+      const tree = new Tree(this.nextPageId)
       for (const _ of tree.pages(rows())) yield undefined
       this.roots.push(sized({ key: new TextEncoder().encode(name), value: bucketValue(tree.root) }))
-      this.next = tree.next
+      this.nextPageId = tree.nextPageId
     }
   }
 
@@ -68,14 +71,14 @@ export class BboltWriter {
    */
   *chunks(): Generator<Uint8Array, void> {
     let chunk = new Chunk(chunkBytes)
-    chunk.addMeta(0, this.next)
-    chunk.addMeta(1, this.next)
+    chunk.addMeta(0, this.nextPageId)
+    chunk.addMeta(1, this.nextPageId)
     chunk.addPage(freeListPage, pageKinds.freeList, 0, pageBytes)
     chunk.addLeaf(rootPage, this.roots, leafBytes(this.roots), bucketRow)
 
-    let next = rootPage + 1
+    let nextPageId = rootPage + 1
     for (const { rows } of this.buckets) {
-      const tree = new Tree(next)
+      const tree = new Tree(nextPageId)
       for (const page of tree.pages(rows())) {
         if (!chunk.hasSpaceFor(page.bytes)) {
           yield chunk.written
@@ -84,40 +87,44 @@ export class BboltWriter {
         if ('rows' in page) chunk.addLeaf(page.id, page.rows, page.bytes)
         else chunk.addBranch(page.id, page.children, page.bytes)
       }
-      next = tree.next
+      nextPageId = tree.nextPageId
     }
 
     yield chunk.written
   }
 }
 
-/** Lays out one bucket's pages. A branch is emitted as soon as it is full, so only one per level is in memory. */
+/**
+ * Lays out one bucket's B+ tree from the bottom up. Each leaf becomes a child of the open branch above it. When a
+ * branch is full, it is emitted as a page and becomes a child of the next level. So only one branch per level is in
+ * memory.
+ */
 class Tree {
   /** The ID of the first unused page. */
-  next: number
+  nextPageId: number
   /** The page that was laid out last. When the tree is complete, this is its root. */
   root = 0
   /** The unfinished branch of each level. Level 0 is just above the leaves. */
-  private readonly branches: Branch[] = []
+  private readonly branches: OpenBranch[] = []
 
-  constructor(first: number) {
-    this.next = first
+  constructor(firstPageId: number) {
+    this.nextPageId = firstPageId
   }
 
   /** Yields the tree's pages in file order: every child comes before its branch. */
-  *pages(all: Iterable<Row | SizedRow>): Generator<Page, void> {
-    for (const rows of leavesOf(all)) {
+  *pages(allRows: Iterable<Row | SizedRow>): Generator<Page, void> {
+    for (const rows of leavesOf(allRows)) {
       const bytes = leafBytes(rows)
       const id = this.allocate(bytes)
       yield { id, bytes, rows }
       yield* this.addChild(0, { id, first: rows[0] ?? noRow })
     }
 
-    // Close the branches that are not full, except a top branch with one child, which is then the root itself. Closing
-    // a branch may add a level, which this loop visits too.
+    // Emit the branches that are still open, from the bottom up. That may add a level, which this loop visits too. A
+    // top branch with only one child is not needed, because that child can be the root itself.
     for (const [level, branch] of this.branches.entries()) {
       const isTop = branch === this.branches.at(-1)
-      if (!isTop || branch.children.length > 1) yield* this.close(level, branch)
+      if (!isTop || branch.children.length > 1) yield* this.emitBranch(level, branch)
     }
   }
 
@@ -129,13 +136,13 @@ class Tree {
   private *addChild(level: number, child: Child): Generator<Page, void> {
     const branch = (this.branches[level] ??= { children: [], bytes: pageHeadBytes })
     const size = elementBytes + child.first.keyLength
-    if (branch.children.length > 1 && branch.bytes + size > pageBytes) yield* this.close(level, branch)
+    if (branch.children.length > 1 && branch.bytes + size > pageBytes) yield* this.emitBranch(level, branch)
     branch.children.push(child)
     branch.bytes += size
   }
 
   /** Emits the branch as a page, makes that a child of the level above, and empties the branch for reuse. */
-  private *close(level: number, branch: Branch): Generator<Page, void> {
+  private *emitBranch(level: number, branch: OpenBranch): Generator<Page, void> {
     const { bytes } = branch
     const id = this.allocate(bytes)
     const children = branch.children.splice(0)
@@ -145,11 +152,12 @@ class Tree {
     yield* this.addChild(level + 1, { id, first: children[0]?.first ?? noRow })
   }
 
-  /** Assigns the next free pages, and returns the ID of the first. */
+  /** Assigns the next free pages, and returns the ID of the first. That page is the root, unless another follows. */
   private allocate(bytes: number): number {
-    this.root = this.next
-    this.next += pagesFor(bytes)
-    return this.root
+    const id = this.nextPageId
+    this.nextPageId += pagesFor(bytes)
+    this.root = id
+    return id
   }
 }
 
@@ -184,6 +192,7 @@ function leafBytes(rows: readonly SizedRow[]): number {
   return rows.reduce((sum, row) => sum + elementBytes + row.keyLength + row.valueLength, pageHeadBytes)
 }
 
+/** The value of a bucket's row in the root page: the ID of the top page of its tree, followed by zeros. */
 function bucketValue(root: number): Uint8Array {
   const value = Buffer.alloc(bucketBytes)
   value.writeBigUInt64LE(BigInt(root))

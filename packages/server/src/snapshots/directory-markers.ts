@@ -2,12 +2,12 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncDirectory } from 'synod/internal/runtime'
 
-// Two marker files in a data directory keep it from being misread: `restoring` shows that an import is incomplete, and
-// `member` keeps etcd from starting there. This module writes them, and detects the problems that they stand for.
+// Two marker files keep a data directory from being misread. This module writes them, and detects the problems that
+// they are meant to prevent.
 
-/** Exists from before a restore writes its first file until its last one is durable. */
+/** Marks an incomplete import. It exists from before a restore writes its first file until its last one is durable. */
 export const restoringFile = 'restoring'
-/** etcd keeps its data in a directory of this name, and does not start if the name belongs to a file. */
+/** etcd keeps its data in a subdirectory of this name. If a plain file has the name instead, etcd does not start. */
 const etcdName = 'member'
 
 /** What is wrong with a data directory, and what to do about it. */
@@ -41,11 +41,14 @@ export function findUnfinishedRestore(directory: string): DirectoryProblem | und
   }
 }
 
-/** Detects that etcd has run in a Synod member's directory, which is recognized by its file `identity`. */
+/**
+ * Detects that etcd has run in a Synod member's directory. The directory then has both Synod's file `identity` and
+ * etcd's subdirectory.
+ */
 export function findEtcdRun(directory: string): DirectoryProblem | undefined {
   const etcd = join(directory, etcdName)
-  // With the trailing slash, the path exists only if it is a directory, and not the marker file. This needs no access
-  // to the contents, which only etcd's user has.
+  // With the trailing slash, the path exists only if it is a directory, and not our marker file. We do not look inside,
+  // because only etcd's user may do that.
   if (!existsSync(join(directory, 'identity')) || !existsSync(`${etcd}/`)) return undefined
   return {
     found: `etcd has run in ${directory}, where it cannot read Synod's data. The writes that etcd accepted are in ${etcd}, and Synod does not include them`,

@@ -24,6 +24,7 @@ export interface EtcdFiles {
 
 /** The data of a stopped etcd member. */
 export interface EtcdData {
+  /** A Synod store with etcd's keys, leases, users and roles. */
   readonly machine: ReplicatedStore
   /** How many writes were only in the WAL. */
   readonly replayed: number
@@ -34,39 +35,49 @@ export interface EtcdData {
 }
 
 /**
- * Finds the files of the etcd member whose data directory, `member` directory or database is at `path`. Returns
- * undefined for any other file, such as a saved snapshot, and throws for any other directory. `wal` is etcd's
- * `--wal-dir`.
+ * Finds the files of the etcd member that `path` belongs to. `path` may be its data directory, the `member` directory
+ * in that, or its database file. `wal` is etcd's `--wal-dir`, if it had one. Returns undefined for any other file, such
+ * as a saved snapshot, and throws for any other directory.
  */
 export function findEtcdFiles(path: string, wal?: string): EtcdFiles | undefined {
-  return withReadErrors(path, () => {
-    if (!statSync(path).isDirectory()) {
-      // A database that is still in etcd's `snap` directory has its WAL nearby. A copy elsewhere has none.
-      const snap = dirname(realpathSync(path))
-      const walBeside = join(dirname(snap), 'wal')
-      const isInPlace = basename(snap) === 'snap' && existsSync(walBeside)
-      return wal !== undefined || isInPlace ? { database: path, wal: wal ?? walBeside } : undefined
-    }
-
-    // `path` may be the data directory or its `member`. In a directory that Synod has restored, `member` is a file.
-    const places = [join(path, 'member'), path].filter(
-      (place) => statSync(place, { throwIfNoEntry: false })?.isDirectory() === true,
-    )
-    const member = places.find((place) => statSync(join(place, 'snap/db'), { throwIfNoEntry: false }))
-    if (member !== undefined) return { database: join(member, 'snap/db'), wal: wal ?? join(member, 'wal') }
-
-    throw new SnapshotUnusable(
-      `${path} is a directory without member/snap/db: expected a snapshot file or etcd's data directory. ` +
-        "To read a Synod member's directory, use synod snapshot save --data-dir",
-    )
-  })
+  return withReadErrors(path, () =>
+    statSync(path).isDirectory() ? findInDirectory(path, wal) : findBesideFile(path, wal),
+  )
 }
 
 /**
- * Reads the database, and applies the writes that it lacks: etcd acknowledges a write once it is in the WAL, and
- * commits the database later. Changes no file. Throws `SnapshotUnusable` if a write could be lost.
+ * A database that is still in etcd's `snap` directory has its WAL nearby. A copy elsewhere has none, unless it is
+ * named.
+ */
+function findBesideFile(file: string, wal: string | undefined): EtcdFiles | undefined {
+  const snap = dirname(realpathSync(file))
+  const walBeside = join(dirname(snap), 'wal')
+  const isInPlace = basename(snap) === 'snap' && existsSync(walBeside)
+  return wal !== undefined || isInPlace ? { database: file, wal: wal ?? walBeside } : undefined
+}
+
+function findInDirectory(path: string, wal: string | undefined): EtcdFiles {
+  // etcd's `member` directory is either in `path`, or is `path` itself. Make sure that it is a directory before looking
+  // inside: in a data directory that Synod has restored, `member` is a plain file.
+  const candidates = [join(path, 'member'), path].filter(
+    (candidate) => statSync(candidate, { throwIfNoEntry: false })?.isDirectory() === true,
+  )
+  const member = candidates.find((candidate) => statSync(join(candidate, 'snap/db'), { throwIfNoEntry: false }))
+  if (member !== undefined) return { database: join(member, 'snap/db'), wal: wal ?? join(member, 'wal') }
+
+  throw new SnapshotUnusable(
+    `${path} is a directory without member/snap/db: expected a snapshot file or etcd's data directory. ` +
+      "To read a Synod member's directory, use synod snapshot save --data-dir",
+  )
+}
+
+/**
+ * Reads a stopped member's data, without changing any file. etcd acknowledges a write once it is in the WAL, and
+ * updates the database later. So this reads the database, and then applies the writes from the WAL that it lacks.
+ * Throws `SnapshotUnusable` if a write could be lost.
  */
 export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdData> {
+  // A running etcd holds an exclusive lock on its database.
   if (withReadErrors(database, () => hasExclusiveFlock(database))) {
     throw new SnapshotUnusable(
       `${database} is in use by a running etcd. Stop etcd first, or import the file that \`etcdctl snapshot save\` writes`,
@@ -78,6 +89,7 @@ export async function readEtcdFiles({ database, wal }: EtcdFiles): Promise<EtcdD
     )
   }
 
+  // The database has the format of a saved snapshot, except that no checksum follows it.
   const { machine } = await readSnapshot(database, { skipHashCheck: true, bumpRevision: 0, markCompacted: false })
   const { applied, hasAlarm, members } = readBookkeeping(database)
 
@@ -106,7 +118,8 @@ export interface EtcdMember {
 /** Reads the members from etcd's data directory, where etcd may be running. Throws `SnapshotUnusable` if it cannot. */
 export function readEtcdMembers(directory: string): EtcdMember[] {
   const database = join(directory, 'member/snap/db')
-  const members = withReadErrors(database, () => readBookkeeping(database)).members.map(memberIn)
+  const bookkeeping = withReadErrors(database, () => readBookkeeping(database))
+  const members = bookkeeping.members.map(memberIn)
   if (members.length > 0 && members.every((member) => member !== undefined)) return members
   throw new SnapshotUnusable(`${database} does not have the name and peer URLs of every member`)
 }
@@ -126,7 +139,10 @@ function memberIn(row: Uint8Array): EtcdMember | undefined {
   }
 }
 
-/** Runs `read`, and turns an error of the file system into `SnapshotUnusable`. Only etcd's user may read its files. */
+/**
+ * Runs `read`, and turns an error of the file system into `SnapshotUnusable`. Such errors are to be expected, because
+ * only etcd's user may read its files.
+ */
 function withReadErrors<Result>(path: string, read: () => Result): Result {
   try {
     return read()
@@ -140,6 +156,7 @@ function withReadErrors<Result>(path: string, read: () => Result): Result {
 interface Bookkeeping {
   /** The index of the last log entry that the database records as applied. */
   readonly applied: number
+  /** Whether an alarm is active, such as the one for a full database. etcd may reject writes then. */
   readonly hasAlarm: boolean
   /** A JSON object for each member. */
   readonly members: readonly Uint8Array[]

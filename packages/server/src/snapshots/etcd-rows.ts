@@ -3,22 +3,29 @@ import { readKeyValueFields, ProtoReader, ProtoWriter, WireError } from 'synod/i
 import { decode, write } from '../proto/codec.ts'
 import type { Row } from './bbolt-format.ts'
 
-// Encodes and decodes the rows that hold keys and leases in an etcd database, for backups and restores. The buckets
-// follow server/storage/mvcc and server/lease of etcd 3.5 and 3.6:
+// Encodes and decodes the rows that hold keys and leases in an etcd database, for backups and restores. The database
+// consists of named buckets, which follow server/storage/mvcc and server/lease of etcd 3.5 and 3.6:
 //
-//     key     revision as the key, mvccpb.KeyValue as the value; for a deletion it holds only the key
-//     lease   id (u64, big-endian), leasepb.Lease: ID, TTL, RemainingTTL
-//     meta    scheduledCompactRev, finishedCompactRev: a revision as the value; storageVersion: text
+//     bucket   key                        value
+//     key      a revision                 protobuf mvccpb.KeyValue; for a deletion, it has only the client's key
+//     lease    the ID (u64, big-endian)   protobuf leasepb.Lease: ID, TTL, RemainingTTL
+//     meta     "scheduledCompactRev"      a revision
+//     meta     "finishedCompactRev"       a revision
+//     meta     "storageVersion"           text
 //
-// A revision is its number (u64), "_", and the change's position in it (u64), big-endian; "t" follows for a deletion.
+// One transaction can change several keys at the same revision. So a revision is stored in 17 bytes, big-endian: its
+// number (u64), "_", and the position of the change within it (u64). For a deletion, a "t" (tombstone) follows.
 
 export const bucketNames = { keys: 'key', leases: 'lease', meta: 'meta' } as const
 /**
- * A compaction keeps the changes of the compacted revision itself, but some writers drop that revision's deletions. A
- * database with one of these rows in `meta` is taken to have them. etcd writes the first row. Synod writes the second
- * only if its store has those deletions.
+ * After a compaction at revision N, a watch may still start at N, and must then see the keys that N deleted. But some
+ * programs drop those deletions when they write a database. A database that has one of these two rows in `meta` is
+ * assumed to have kept them. Every database from etcd has the first. Synod writes the second if it has the deletions.
  */
 export const deletionsKeptRows = { etcd: 'consistent_index', synod: 'synodKeptDeletions' } as const
+/**
+ * The rows in `meta` with the revisions of the last compaction that has finished, and of the last that was requested.
+ */
 export const compactionRows = { finished: 'finishedCompactRev', scheduled: 'scheduledCompactRev' } as const
 /** etcd refuses a database with a storage version above its own. etcd 3.6 introduced the row, and 3.5 ignores it. */
 export const storageVersionRow: Row = { key: Buffer.from('storageVersion'), value: Buffer.from('3.6.0') }
@@ -36,7 +43,7 @@ export interface ChangeRow {
   readonly kv: KeyValue
 }
 
-/** Reused for every row. */
+/** The encoder for leases, which is reused for every row. */
 const out = new ProtoWriter()
 
 export function revisionKey(revision: number, position: number): Uint8Array {
@@ -46,7 +53,8 @@ export function revisionKey(revision: number, position: number): Uint8Array {
 }
 
 /**
- * Writes a revision at the offset `at`. The bytes there must be zero, because the position's upper half is not written.
+ * Writes a revision at the offset `at`. The bytes there must be zero: a position fits in 32 bits, so only the lower
+ * half of its u64 is written.
  */
 export function writeRevision(bytes: Buffer, at: number, revision: number, position: number): void {
   bytes.writeUInt32BE(Math.floor(revision / 2 ** 32), at)

@@ -8,9 +8,9 @@ import { BboltFile } from './bbolt-reader.ts'
 import type { EtcdFiles } from './etcd-directory.ts'
 import { readWal } from './etcd-wal.ts'
 
-// Before 3.6, etcd had a second store for its v2 API. An import leaves it out, so this file finds its keys to warn
-// about them. That store is not in the database, but in the newest TERM-INDEX.snap file beside it, as JSON, and in the
-// WAL after that index.
+// Before 3.6, etcd had a second store for its v2 API. An import leaves that store out, so this file finds its keys in
+// order to warn about them. They are not in the database. etcd saves the v2 store from time to time as JSON, in a file
+// named TERM-INDEX.snap beside the database. The changes after that log index are only in the write-ahead log (WAL).
 
 /** The users' keys are below this path. etcd keeps its members below /0. */
 const keysPath = '/1'
@@ -30,7 +30,7 @@ export function v2KeysWarning(files: EtcdFiles): string | undefined {
       'Synod has only the v3 API: move their applications to it before you retire etcd'
     )
   } catch (error) {
-    // The v3 data does not depend on these files.
+    // The import of the v3 data does not need these files, so a damaged or unreadable one only causes a warning.
     const isUnreadable = error instanceof WireError || isInstance(error, SyntaxError) || 'syscall' in Object(error)
     if (!isUnreadable) throw error
     return `cannot tell whether etcd has keys of the v2 API, which the import leaves out: ${messageOf(error)}`
@@ -60,39 +60,48 @@ function readV2Keys({ database, wal }: EtcdFiles): string[] {
     .at(-1)
 
   const paths = new Set(newest === undefined ? [] : pathsInSnapshot(join(folder, newest)))
+  // The second half of the file's name is the log index, in hexadecimal, up to which the file is complete.
   const index = newest === undefined ? 0 : Number.parseInt(newest.slice('0000000000000000-'.length), 16)
 
-  // v3 requests are replaced by empty ones, which take no memory and match no method below.
+  // To save memory, `readWal` keeps only an empty stand-in for each v3 request. It has no method, so it changes
+  // nothing.
   const keepOnlyV2 = (request: Uint8Array): Uint8Array => (isV2(request) ? Uint8Array.from(request) : nothing)
-  for (const request of readWal(wal, index, keepOnlyV2).requests) {
-    const { method, path, dir, prevValue, prevIndex, recursive } = decode('V2Request', request)
-    if (method === 'PUT' && !dir) paths.add(path)
-    // A POST appends a key to a directory, under a name that etcd chooses.
-    if (method === 'POST') paths.add(`${path}/*`)
-
-    // etcd refuses to delete the root, and a conditional deletion may have failed.
-    const isConditional = prevValue.length > 0 || prevIndex > 0
-    if (method !== 'DELETE' || path === keysPath || isConditional) continue
-    paths.delete(path)
-    if (!recursive) continue
-    for (const other of paths) if (other.startsWith(`${path}/`)) paths.delete(other)
-  }
+  for (const request of readWal(wal, index, keepOnlyV2).requests) applyV2Request(request, paths)
 
   const userPaths = [...paths].filter((path) => path.startsWith(`${keysPath}/`))
   return userPaths.map((path) => path.slice(keysPath.length)).toSorted()
 }
 
-/** A v2 request starts with its ID and its method, as fields 1 and 2. */
+/** Updates `paths`, the set of existing keys, for one request of the v2 API. */
+function applyV2Request(request: Uint8Array, paths: Set<string>): void {
+  const { method, path, dir, prevValue, prevIndex, recursive } = decode('V2Request', request)
+  if (method === 'PUT' && !dir) paths.add(path)
+  // A POST appends a key to a directory, under a name that etcd chooses.
+  if (method === 'POST') paths.add(`${path}/*`)
+  if (method !== 'DELETE') return
+
+  // etcd refuses to delete the root, and a conditional deletion may have failed. In both cases, the keys stay listed.
+  const isConditional = prevValue.length > 0 || prevIndex > 0
+  if (path === keysPath || isConditional) return
+
+  paths.delete(path)
+  if (!recursive) return
+  for (const other of paths) if (other.startsWith(`${path}/`)) paths.delete(other)
+}
+
+/** In protobuf, a v2 request starts with its ID as field 1, and its method as field 2. A v3 request has no field 2. */
 function isV2(request: Uint8Array): boolean {
   const idTag = 0x08
   if (request[0] !== idTag) return false
 
   const input = new ProtoReader(request)
+  // Skip the ID, and look at the number of the field after it.
   input.next()
   input.skip()
   return input.next() === 2
 }
 
+/** The paths of all keys in a .snap file, in which two protobuf messages wrap the JSON. */
 function pathsInSnapshot(file: string): string[] {
   const { data } = decode('raftpb.Snapshot', decode('snappb.Snapshot', readFileSync(file)).data)
 

@@ -5,13 +5,21 @@ import { decode } from '../proto/codec.ts'
 import type { Decoded } from '../proto/message-types.ts'
 
 // Reads etcd's write-ahead log (WAL), to import the writes that its database lacks. The log consists of files named
-// SEQUENCE-FIRSTINDEX.wal. Each is a series of frames, and then zeros.
+// SEQUENCE-FIRSTINDEX.wal. Each is a series of frames, followed by zeros in its unwritten part. A frame has:
 //
-//     frame    u64, little-endian: the record's length in the low 56 bits, and the padding after it in the next 3
-//     record   walpb.Record: 1 type, 2 CRC-32C of the data of all records so far, 3 data
+//     head      u64, little-endian: the record's length in the low 56 bits, and the padding's length in the next 3
+//     record    protobuf walpb.Record: a type, a CRC-32C of the data of all records so far, and the data
+//     padding   up to 7 bytes
 
-/** `entry` holds a raftpb.Entry and `state` a raftpb.HardState. `crc` begins a file with the previous file's CRC. */
-const recordTypes = { entry: 2, state: 3, crc: 4 } as const
+const recordTypes = {
+  /** The data is a log entry (raftpb.Entry). */
+  entry: 2,
+  /** The data is Raft's state (raftpb.HardState), which includes the commit index. */
+  state: 3,
+  /** Begins each file, and carries over the CRC from the previous one. */
+  crc: 4,
+} as const
+/** The number of the protobuf field that has a record's data. It is the last field. */
 const recordDataField = 3
 /** The type of a log entry that holds a request, and not a membership change. */
 const normalEntry = 0
@@ -38,8 +46,8 @@ export function walFiles(directory: string): string[] {
 }
 
 /**
- * Reads the log after the index `applied`. Throws `WireError` if any of it is damaged or missing. `keep` returns the
- * part of a request to keep in memory.
+ * Reads the log entries after the index `applied`. Throws `WireError` if any of them is damaged or missing. Each
+ * request is passed through `keep`, so that a caller can save memory by replacing those that it does not need.
  */
 export function readWal(
   directory: string,
@@ -47,6 +55,7 @@ export function readWal(
   keep = (request: Uint8Array): Uint8Array => request,
 ): WalTail {
   // Start at the file that contains the index `applied`. Earlier files hold only entries that are already applied.
+  // If every file begins later, read them all. The check for a gap below then shows whether anything is missing.
   const names = walFiles(directory)
   const first = names.findLastIndex((name) => firstIndexOf(name) <= applied)
 
@@ -66,32 +75,39 @@ export function readWal(
 
   // The entries must follow `applied` without a gap, up to the commit index. There is a gap if the member crashed while
   // it installed a snapshot: its database is then older than the log's beginning.
-  const gap = entries.findIndex(({ index }, i) => index !== applied + 1 + i)
-  if (gap >= 0 || committed > applied + entries.length)
-    throw new WireError(`entry ${applied + 1 + (gap >= 0 ? gap : entries.length)} is missing`)
+  const gapAt = entries.findIndex(({ index }, i) => index !== applied + 1 + i)
+  const consecutive = gapAt >= 0 ? gapAt : entries.length
+  if (gapAt >= 0 || committed > applied + entries.length)
+    throw new WireError(`entry ${applied + 1 + consecutive} is missing`)
 
   return { requests: entries.flatMap(({ type, data }) => (type === normalEntry ? [data] : [])), last }
 }
 
+/** The index of a file's first entry, which is the second half of its name, in hexadecimal. */
 function firstIndexOf(fileName: string): number {
   return Number.parseInt(fileName.slice('0000000000000000-'.length), 16)
 }
 
-/** Yields the records of these files in order, and verifies their CRCs. A torn record at the very end is dropped. */
+/**
+ * Yields the records of these files in order, and verifies their CRCs. If etcd crashed in the middle of writing its
+ * last record, that record is dropped. Any other damage throws `WireError`.
+ */
 function* checkedRecords(directory: string, names: readonly string[]): Generator<Decoded<'walpb.Record'>, void> {
   let crc: number | undefined
   for (const name of names) {
     const file = readFileSync(join(directory, name))
     const written = writtenPart(file)
     let at = 0
+    // The frames end where only zeros remain.
     while (written.subarray(at).some((byte) => byte !== 0)) {
       const start = at + frameHeadBytes
-      // The length has seven bytes, but six are enough for any file. `Infinity` means that the head itself is cut off.
+      // Node.js reads at most six of the length's seven bytes, which is enough for any file. If the file ends within
+      // the head, `Infinity` makes the record count as extending past the end.
       const end = start <= file.length ? start + file.readUIntLE(at, 6) : Infinity
       const record = end > start && end <= file.length ? recordIn(file.subarray(start, end), crc) : undefined
       if (record === undefined) {
-        // A record is torn if it is in the last file, extends into the unwritten part, and lacks some of its data. etcd
-        // had not synced such a record, so it had not acknowledged it either.
+        // The write was interrupted if the record is in the last file, extends into the unwritten part, and lacks some
+        // of its data. etcd had not synced such a record, so it had not acknowledged it either, and nothing is lost.
         if (name === names.at(-1) && end > written.length && isCutOff(written.subarray(start))) return
         throw new WireError(`${name} is damaged at byte ${at}`)
       }
@@ -113,21 +129,24 @@ function writtenPart(file: Buffer): Buffer {
 }
 
 /**
- * Returns undefined if the record is malformed, or does not continue the CRC `before`. For the first record, `before`
- * is undefined: that record must be of the type `crc`, and supplies the starting value.
+ * Decodes a record. Returns undefined if it is malformed, or if its CRC does not follow from `previousCrc`. The first
+ * record that is read has no previous CRC. It must be of the type `crc`, and supplies the starting value.
  */
-function recordIn(bytes: Uint8Array, before: number | undefined): Decoded<'walpb.Record'> | undefined {
+function recordIn(bytes: Uint8Array, previousCrc: number | undefined): Decoded<'walpb.Record'> | undefined {
   try {
     const record = decode('walpb.Record', bytes)
-    if (before === undefined) return record.type === recordTypes.crc ? record : undefined
-    return record.crc === crc32c(record.data, before) ? record : undefined
+    if (previousCrc === undefined) return record.type === recordTypes.crc ? record : undefined
+    return record.crc === crc32c(record.data, previousCrc) ? record : undefined
   } catch (error) {
     if (error instanceof WireError) return undefined
     throw error
   }
 }
 
-/** Whether the bytes end before the record's data is complete. If not, it is the frame's length that is damaged. */
+/**
+ * Whether `rest`, the written bytes from the start of a record, ends before the record's data is complete. If the data
+ * is all there, the write was not interrupted: the length in the frame's head is damaged, and more records may follow.
+ */
 function isCutOff(rest: Uint8Array): boolean {
   const input = new ProtoReader(rest)
   try {
@@ -136,6 +155,7 @@ function isCutOff(rest: Uint8Array): boolean {
       if (field === recordDataField) return false
     }
   } catch (error) {
+    // The reader throws `WireError` when it runs out of bytes.
     if (!(error instanceof WireError)) throw error
   }
   return true
@@ -148,9 +168,9 @@ const castagnoli = Int32Array.from({ length: 256 }, (_, byte) => {
   return value
 })
 
-/** Continues the CRC `before` over `bytes`. */
-export function crc32c(bytes: Uint8Array, before: number): number {
-  let crc = ~before
+/** Continues the CRC `previousCrc` over `bytes`. */
+export function crc32c(bytes: Uint8Array, previousCrc: number): number {
+  let crc = ~previousCrc
   for (let i = 0; i < bytes.length; i++) crc = (crc >>> 8) ^ (castagnoli[(crc ^ (bytes[i] ?? 0)) & 0xff] ?? 0)
   return ~crc >>> 0
 }

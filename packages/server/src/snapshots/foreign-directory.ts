@@ -35,12 +35,14 @@ export function foreignDataError(directory: string, found: ForeignData, settings
   return new UsageError(`${problem}\n${adviceFor(directory, found, settings)}`)
 }
 
+/** `path` is where the data was found, which may be below `directory`. */
 function adviceFor(directory: string, { kind, path }: ForeignData, settings: Settings): string {
   switch (kind) {
     case 'etcd':
-      return `To import it, stop etcd and run:\n${importSteps(path, path, settings)}`
+      return `To import it, stop etcd and run:\n${importSteps({ source: path, beside: path }, settings)}`
+    // A single file in etcd's database format, such as a backup.
     case 'bbolt':
-      return `To start from its contents, run:\n${importSteps(path, resolve(directory), settings)}`
+      return `To start from its contents, run:\n${importSteps({ source: path, beside: resolve(directory) }, settings)}`
     case 'synod':
       return `To start that member, use --data-dir ${quoted(path)}. Otherwise, move it away or choose another directory.`
     case 'other':
@@ -48,14 +50,19 @@ function adviceFor(directory: string, { kind, path }: ForeignData, settings: Set
   }
 }
 
-/**
- * The commands that import `source` into a new directory near `beside`. If `source` is etcd's data directory, the two
- * are the same. Otherwise `source` is a database file, and `beside` is the member's data directory.
- */
-function importSteps(source: string, beside: string, settings: Settings): string {
+interface ImportPaths {
+  /** What to import: etcd's data directory, or a database file. */
+  readonly source: string
+  /** The directory next to which the new one is created. For etcd's data directory, that is `source` itself. */
+  readonly beside: string
+}
+
+/** The instructions for importing data into a new directory, and starting the member there. */
+function importSteps({ source, beside }: ImportPaths, settings: Settings): string {
   const { name, initialCluster, initialAdvertisePeerUrls, initialClusterToken, engine, signersFile } = settings
   const target = targetBeside(beside)
   const isDirectory = source === beside
+
   // An undefined value leaves its flag out, as for a setting that has its default.
   const values = {
     '--etcd-wal-dir': isDirectory && typeof settings.walDir === 'string' ? settings.walDir : undefined,
@@ -73,7 +80,7 @@ function importSteps(source: string, beside: string, settings: Settings): string
   if (!isDirectory && !hasChecksum(source)) flags.unshift('--skip-hash-check')
   const steps = [`  synod snapshot restore ${[quoted(source), ...flags].join(' ')}`]
 
-  // Give the new directory to the user who ran etcd.
+  // If another user ran etcd, that user will run the member too, and must own the new directory.
   const hasOtherOwner = isDirectory && hasFileModes() && statSync(source).uid !== process.getuid?.()
   if (hasOtherOwner) steps.push(`  chown -R --reference=${quoted(source)} ${quoted(target)}`)
 
@@ -91,7 +98,8 @@ function importSteps(source: string, beside: string, settings: Settings): string
 }
 
 /**
- * A saved snapshot ends with a SHA-256 of 32 bytes, after pages that are multiples of 512. etcd's database does not.
+ * Whether the file is a saved snapshot rather than a copy of etcd's own database. Both consist of pages whose size is a
+ * multiple of 512 bytes, but only a snapshot has a SHA-256 of 32 bytes after them.
  */
 function hasChecksum(file: string): boolean {
   return statSync(file).size % 512 === 32

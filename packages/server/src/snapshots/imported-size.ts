@@ -3,14 +3,14 @@ import { BboltFile } from './bbolt-reader.ts'
 import { bucketNames, readChange } from './etcd-rows.ts'
 import { SnapshotUnusable } from './snapshot-unusable.ts'
 
-/**
- * A running etcd reuses pages as it commits, so its database is read in short slices. A slice that overlaps a commit is
- * read again.
- */
+// Estimates how large etcd's data would be in Synod, while etcd may be running. Each time etcd commits, it may reuse
+// pages that we are reading. So the database is read in short slices, and a slice that overlaps a commit is read again.
+
+/** The result of reading some consecutive rows. */
 interface Slice {
   /** How much of the quota the slice's rows would use. */
   readonly bytes: number
-  /** The key of the slice's last row. Undefined at the end of the database. */
+  /** The key of the slice's last row, after which the next slice begins. Undefined if no rows are left. */
   readonly last: Uint8Array | undefined
 }
 
@@ -20,7 +20,7 @@ const attemptsMax = 200
 
 /**
  * Returns how much of Synod's quota the revisions in etcd's database would use, including those that a compaction in
- * progress has not deleted yet. etcd may be running, so this keeps no data in memory. Throws `SnapshotUnusable`.
+ * progress has not deleted yet. It keeps no data in memory, which the running etcd may need. Throws `SnapshotUnusable`.
  */
 export function importedSize(database: string): number {
   let bytes = 0
@@ -39,7 +39,7 @@ function readSliceWithRetries(database: string, after: Uint8Array): Slice {
     try {
       return readSlice(database, after)
     } catch (error) {
-      // A page that etcd has just reused looks damaged.
+      // Retry also after an error that reports damage, because a page that etcd has just reused looks damaged.
       if (!(error instanceof SnapshotUnusable) || attempt === attemptsMax) throw error
     }
   }
@@ -52,6 +52,7 @@ function readSlice(database: string, after: Uint8Array): Slice {
     let bytes = 0
     let last: Slice['last']
     for (const row of file.rows(bucketNames.keys, after)) {
+      // `rows` starts at the beginning of a page, so it may repeat rows of the previous slice.
       if (Buffer.compare(row.key, after) <= 0) continue
 
       const change = readChange(row)

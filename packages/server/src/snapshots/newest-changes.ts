@@ -2,22 +2,24 @@ import { randomInt } from 'node:crypto'
 
 /**
  * Maps each key to the number of its newest change so far, while a snapshot file is read. Changes are numbered from 1
- * in the file's order. This is a hash table with chaining in typed arrays, with one "entry" for each key. A `Map` would
- * not do: it holds at most 2²⁴ keys, and would fill V8's heap even earlier.
+ * in the file's order.
+ *
+ * A `Map` would not do: it holds at most 2²⁴ keys, and would fill V8's heap even earlier. So this is a hash table in
+ * typed arrays. Each key has an "entry", a number from 1 that is its index in those arrays. The entries whose keys have
+ * the same hash form a linked list, a "chain". The entry 0 stands for none.
  */
 export class NewestChanges {
-  /** By hash, the first entry of a chain. Entries count from 1, and 0 ends a chain. */
+  /** By hash, the first entry of its chain. */
   private readonly chains: Uint32Array
-  /**
-   * Three arrays that are indexed by entry: the next entry in its chain, the number of its change, and where its key
-   * ends in `keys`. The key begins where the previous entry's key ends.
-   */
+  /** By entry, the next entry in its chain. */
   private readonly next: Uint32Array
+  /** By entry, the number of the key's newest change. */
   private readonly changes: Uint32Array
-  private readonly ends: Float64Array
+  /** By entry, the offset in `keys` at which its key ends. It begins where the previous entry's key ends. */
+  private readonly keyEnds: Float64Array
   /** The bytes of all keys, one after the other. */
   private keys = Buffer.alloc(1024)
-  private count = 0
+  private entryCount = 0
   /** A random seed, so that clients cannot choose keys whose hashes collide. */
   private readonly seed = randomInt(2 ** 32)
 
@@ -25,7 +27,7 @@ export class NewestChanges {
     this.chains = new Uint32Array(keysMax + 1)
     this.next = new Uint32Array(keysMax + 1)
     this.changes = new Uint32Array(keysMax + 1)
-    this.ends = new Float64Array(keysMax + 1)
+    this.keyEnds = new Float64Array(keysMax + 1)
   }
 
   /** Records the key's newest change. Returns the number of its previous change, or 0 if it had none. */
@@ -41,12 +43,12 @@ export class NewestChanges {
   }
 
   private hasKey(entry: number, key: Uint8Array): boolean {
-    return Buffer.compare(this.keys.subarray(this.ends[entry - 1], this.ends[entry]), key) === 0
+    return Buffer.compare(this.keys.subarray(this.keyEnds[entry - 1], this.keyEnds[entry]), key) === 0
   }
 
   /** Adds an entry for a new key at the front of its chain, and returns it. */
   private add(chain: number, key: Uint8Array): number {
-    const from = this.ends[this.count] ?? 0
+    const from = this.keyEnds[this.entryCount] ?? 0
     const end = from + key.length
     if (end > this.keys.length) {
       const larger = Buffer.alloc(2 * end)
@@ -55,13 +57,14 @@ export class NewestChanges {
     }
     this.keys.set(key, from)
 
-    const entry = ++this.count
-    this.ends[entry] = end
+    const entry = ++this.entryCount
+    this.keyEnds[entry] = end
     this.next[entry] = this.chains[chain] ?? 0
     this.chains[chain] = entry
     return entry
   }
 
+  /** A simple multiplicative hash. The constant is 2³² divided by the golden ratio, which mixes the bits well. */
   private hashOf(key: Uint8Array): number {
     let hash = this.seed
     for (const byte of key) {

@@ -13,7 +13,7 @@ import { SnapshotUnusable } from './snapshot-unusable.ts'
 import { StateWriter } from './state-writer.ts'
 
 export interface ReadOptions {
-  /** The file is a copy of a member's database, without the checksum that a saved snapshot ends with. */
+  /** Do not require or verify a checksum. A copy of a member's database lacks the one that ends a saved snapshot. */
   readonly skipHashCheck: boolean
   /** The amount to add to the newest revision. */
   readonly bumpRevision: number
@@ -24,13 +24,13 @@ export interface ReadOptions {
 export interface ReadSnapshot {
   /** SHA-256 of the database, in hexadecimal. */
   readonly digest: string
+  /** A store with the file's contents. */
   readonly machine: ReplicatedStore
 }
 
-/**
- * The length of the SHA-256 that ends a saved snapshot. It shows in the file's size, since pages are multiples of 512.
- */
+/** The length of the SHA-256 that ends a saved snapshot. */
 const digestBytes = 32
+/** A database's size is a multiple of this, so the remainder of a file's size shows whether a SHA-256 follows it. */
 const smallestPage = 512
 
 /**
@@ -89,25 +89,38 @@ async function checkedDigest({ path, end }: BboltFile, skipHashCheck: boolean): 
   )
 }
 
-/**
- * What happens to a change. It is `obsolete` if a compaction has made it unreadable, and `detached` if it is the newest
- * change of a key that still exists although its lease is gone.
- */
-const fates = { kept: 0, obsolete: 1, detached: 2 } as const
+/** What the import does with a change. */
+const fates = {
+  /** It is imported as it is. This is 0, so that it is the default in a new array. */
+  kept: 0,
+  /** It is left out, because a compaction has made it unreadable. */
+  obsolete: 1,
+  /** It is imported without its lease. It is the current value of a key whose lease no longer exists. */
+  detached: 2,
+} as const
 
 /**
- * Reads keys, leases, users and roles from an etcd database into a store. It goes through the changes three times: to
- * find the newest revision, to decide the fate of each change, and to write those that are kept.
+ * Reads keys, leases, users and roles from an etcd database into a store.
+ *
+ * The database has a row for each "change", which is a put or a deletion of one key, in the order of their revisions. A
+ * compaction at revision N discards history: of each key's changes up to N, it keeps only the last, and not even that
+ * if it is a deletion. The file may still have such obsolete changes, which must be left out. So this class goes
+ * through the changes three times: to find the newest revision, to decide the fate of each change, and to write those
+ * that are kept.
  */
 class StateReader {
   private readonly file: BboltFile
   private readonly options: ReadOptions
   /** The TTL in seconds, by lease ID. */
   private readonly leases = new Map<bigint, number>()
+  /** The newest revision. An empty store is at revision 1. */
   private revision = 1
   /** The revision of the last compaction, or 0 if there was none. */
   private compacted = 0
-  /** Whether the file still has all changes of the compacted revision, including its deletions. */
+  /**
+   * Whether the file still has all changes that were made at the revision `compacted` itself, including its deletions.
+   * They are then imported too, so that a watch can start at that revision.
+   */
   private hasCompactedRevision = false
   private changeCount = 0
 
@@ -129,10 +142,10 @@ class StateReader {
     const writer = new StateWriter(machine.install(), nativeChecksum, head)
     for (const [id, ttlSeconds] of leases) writer.lease(id, ttlSeconds)
 
-    let number = 0
+    let changeNumber = 0
     for (const { kv, modRevision, position } of this.changes()) {
-      number++
-      const fate = fateByChange[number]
+      changeNumber++
+      const fate = fateByChange[changeNumber]
       if (fate === fates.obsolete) continue
       writer.change({ ...kv, modRevision, lease: fate === fates.detached ? 0n : kv.lease }, position)
     }
@@ -151,22 +164,15 @@ class StateReader {
   /** Finds the newest revision, the compacted revision and the number of changes. */
   private readRevisions(): void {
     const { bumpRevision, markCompacted } = this.options
-    const compactions: readonly string[] = Object.values(compactionRows)
-    const keptDeletionsMarks: readonly string[] = Object.values(deletionsKeptRows)
-    let keepsDeletions = false
-    for (const { key, value } of this.file.rows(bucketNames.meta)) {
-      keepsDeletions ||= keptDeletionsMarks.includes(textOf(key))
-      if (!compactions.includes(textOf(key))) continue
-      // A scheduled compaction counts too, because a restarted etcd would finish it.
-      this.compacted = Math.max(this.compacted, readRevision(value)?.modRevision ?? 0)
-    }
+    const { compacted, keepsDeletions } = readCompaction(this.file)
+    this.compacted = compacted
 
     for (const { key } of this.file.rows(bucketNames.keys)) {
       const revision = readRevision(key)
       if (revision === undefined) throw this.damaged('a revision of a key cannot be read')
       this.revision = Math.max(this.revision, revision.modRevision)
-      // etcd before 3.5.16 drops the deletions of the compacted revision, although it writes the mark. So that revision
-      // counts as complete only if the file still has one of its changes.
+      // `keepsDeletions` alone is not enough, because etcd before 3.5.16 drops the deletions of the compacted revision
+      // nevertheless. So that revision counts as complete only if the file still has one of its changes.
       if (revision.modRevision === this.compacted) this.hasCompactedRevision = keepsDeletions
       this.changeCount++
     }
@@ -187,27 +193,30 @@ class StateReader {
   private decideFates(): Uint8Array {
     const fateByChange = new Uint8Array(this.changeCount + 1)
     const newest = new NewestChanges(this.changeCount)
-    // The revisions up to `partialThrough` are not kept in full: only each key's newest value survives from them.
-    // `lastPartial` is the number of the last change so far in those revisions.
+
+    // All changes after the revision `partialThrough` are imported. From the revisions up to it, the "partial" ones,
+    // only the values that were still current at the compaction survive.
     const partialThrough = this.hasCompactedRevision ? this.compacted - 1 : this.compacted
+    // The changes come in the order of their revisions, so those up to this number are in partial revisions.
     let lastPartial = 0
 
-    let number = 0
+    let changeNumber = 0
     for (const { kv, modRevision, isDeletion } of this.changes()) {
-      number++
-      const before = newest.replace(kv.key, number)
-      const isCompacted = modRevision <= partialThrough
-      if (isCompacted) lastPartial = number
+      changeNumber++
+      // The number of the key's previous change. For a new key it is 0, whose slot in `fateByChange` is never imported.
+      const previous = newest.replace(kv.key, changeNumber)
+      const isPartial = modRevision <= partialThrough
+      if (isPartial) lastPartial = changeNumber
 
-      // Decide about the key's previous change, which this one replaces. Compaction has removed it if it is in a
-      // partial revision and this change is not after the compacted one. Otherwise it stays, with its lease, as
-      // history. For a key's first change, `before` is 0, which is an unused slot.
-      if (modRevision <= this.compacted && before <= lastPartial) fateByChange[before] = fates.obsolete
-      else if (fateByChange[before] === fates.detached) fateByChange[before] = fates.kept
+      // This change replaces the previous one, whose fate is now final. If the previous one is in a partial revision
+      // and was already replaced at the compaction, it is obsolete. Otherwise it stays as history, and keeps its lease
+      // ID.
+      if (modRevision <= this.compacted && previous <= lastPartial) fateByChange[previous] = fates.obsolete
+      else if (fateByChange[previous] === fates.detached) fateByChange[previous] = fates.kept
 
-      // Decide about this change, as long as no later one replaces it.
-      if (isCompacted && isDeletion) fateByChange[number] = fates.obsolete
-      else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateByChange[number] = fates.detached
+      // Decide about this change as if it were the key's last. A later change may revise that, as above.
+      if (isPartial && isDeletion) fateByChange[changeNumber] = fates.obsolete
+      else if (kv.lease !== 0n && !this.leases.has(kv.lease)) fateByChange[changeNumber] = fates.detached
     }
     return fateByChange
   }
@@ -224,6 +233,26 @@ class StateReader {
   private damaged(what: string): SnapshotUnusable {
     return new SnapshotUnusable(`${this.file.path} is damaged: ${what}. Copy or save it again`)
   }
+}
+
+/**
+ * Reads from the bucket `meta` the revision of the last compaction, and whether the program that wrote the file is one
+ * that keeps the deletions of that revision.
+ */
+function readCompaction(file: BboltFile): { readonly compacted: number; readonly keepsDeletions: boolean } {
+  const compactionNames: readonly string[] = Object.values(compactionRows)
+  const deletionsKeptNames: readonly string[] = Object.values(deletionsKeptRows)
+
+  let compacted = 0
+  let keepsDeletions = false
+  for (const { key, value } of file.rows(bucketNames.meta)) {
+    const name = textOf(key)
+    keepsDeletions ||= deletionsKeptNames.includes(name)
+    // There is a row for the last finished compaction and one for the last scheduled. The scheduled one counts too,
+    // because a restarted etcd would finish it.
+    if (compactionNames.includes(name)) compacted = Math.max(compacted, readRevision(value)?.modRevision ?? 0)
+  }
+  return { compacted, keepsDeletions }
 }
 
 function textOf(bytes: Uint8Array): string {

@@ -22,10 +22,12 @@ import { markRestored, markRestoring, restoringFile } from './directory-markers.
 export interface RestoredDirectory {
   readonly directory: string
   readonly engine: EngineName
-  /** The IDs of the cluster and of this member. */
+  /** The cluster's ID. */
   readonly cluster: string
+  /** This member's ID. */
   readonly self: string
   readonly membership: Membership
+  /** The restored store. */
   readonly state: Pick<ReplicatedStore, 'snapshot'>
 }
 
@@ -50,10 +52,11 @@ export async function restoreDirectory(
       await fillDirectory(restored, isInterrupted)
     } finally {
       lock.release()
-      // After a failure, also remove the directory if it was created here.
+      // The directory is still empty only after a failure. If this call has created it, remove it again.
       if (isNew && filesIn(directory).length === 0) rmSync(directory, { recursive: true })
     }
   } catch (error) {
+    // A directory that cannot be created, locked or written is the operator's problem, and needs no stack trace.
     if (error instanceof StartFailed || (isError(error) && 'syscall' in error))
       throw new CommandError(`--data-dir: ${error.message}`)
     throw error
@@ -65,6 +68,7 @@ async function fillDirectory(restored: RestoredDirectory, isInterrupted: () => b
   const { directory } = restored
   try {
     markRestoring(directory)
+    // The disk runs each of its callbacks through the given function. A running member needs that hook, but we do not.
     const disk = new NodeDisk(directory, (call) => call())
     try {
       const error = await new Promise<DiskError | undefined>((done) => writeRestoredFiles(restored, disk, done))
@@ -101,16 +105,18 @@ function mustBeEmpty(directory: string): void {
 }
 
 /**
- * Writes the identity, a snapshot of the state, and a journal that begins after it. Calls `done` when it has finished.
+ * Writes the files that a member needs to start: its identity, a snapshot of the state, and a journal (the log on disk)
+ * that begins after the snapshot. Calls `done` when it has finished.
  */
 export function writeRestoredFiles(
   { engine, cluster, self, membership, state }: RestoredDirectory,
   disk: Disk,
   done: (error: DiskError | undefined) => void,
 ): void {
-  const { codec, restored } = engines[engine]
-  // Each engine defines how a restored member's journal begins. Some need the state's digest for that.
-  const beginning = restored(restoredSnapshot(membership), () => digestOf(state))
+  const { codec, restored: beginningAfterRestore } = engines[engine]
+  // Each consensus engine defines how a restored member's journal begins. Only some need the state's digest for that,
+  // so it is computed on demand.
+  const beginning = beginningAfterRestore(restoredSnapshot(membership), () => digestOf(state))
   const identity = { cluster, self, diskId: randomBytes(16).toString('hex'), protocol: codec.protocol }
   const journal = { codec, segmentBytes: defaultMemberOptions.segmentBytes, random: Math.random }
   writeRestored({ ...beginning, ...journal, disk, checksum: nativeChecksum, identity, state: state.snapshot() }, done)

@@ -11,11 +11,12 @@ import { Budget, ReplicatedStore } from 'synod/internal/store'
 import { CommandError } from '../base/exit.ts'
 import { admitsRaise } from '../base/level-support.ts'
 
-// Reads a stopped member's data directory without starting it, for `--force-new-cluster` and `snapshot save
-// --data-dir`.
+// Reads a stopped member's data directory without starting the member, for `--force-new-cluster` and
+// `snapshot save --data-dir`. The directory has a snapshot of the store, and a journal with the log entries after it.
 
 /** The data of a stopped member, with every entry of its log applied. */
 export interface SalvagedData {
+  /** The rebuilt store. */
   readonly machine: ReplicatedStore
   /** The last revision that the member knew to be committed. */
   readonly committedRevision: number
@@ -27,6 +28,9 @@ export interface SalvagedData {
   readonly damage: readonly string[]
 }
 
+/**
+ * The IDs that a directory's `identity` file records, and the consensus engine (`protocol`) that wrote the directory.
+ */
 export type MemberOnDisk = Identity & { readonly protocol: EngineName }
 
 /** Reads which member a data directory belongs to. Throws a `CommandError` if it has no member's data. */
@@ -36,17 +40,7 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   const files = new Directory(new ReadOnlyDisk(directory), nativeChecksum)
   const identity = await new Promise<Identity | Error | undefined>((done) => files.readIdentity(done))
   if (isError(identity)) throw new CommandError(`--data-dir ${directory}: ${identity.message}`)
-  if (identity === undefined) {
-    // `openings` is another file that every member writes.
-    if (existsSync(join(directory, 'openings'))) {
-      const remedy = "Restore that file from a copy of this directory, or use another member's directory or a backup"
-      throw new CommandError(`--data-dir ${directory} has a member's data, but no "identity" file. ${remedy}`)
-    }
-    const advice = existsSync(join(directory, 'member', 'snap', 'db'))
-      ? 'It is an etcd data directory: see docs/operate/migrate-from-etcd.md'
-      : 'Name the directory of the surviving member, which has the files "identity" and "journal-…"'
-    throw new CommandError(`--data-dir ${directory} has no Synod data to recover. ${advice}`)
-  }
+  if (identity === undefined) throw missingIdentityError(directory)
 
   const { protocol } = identity
   if (!isEngineName(protocol))
@@ -54,24 +48,46 @@ export async function memberOnDisk(directory: string): Promise<MemberOnDisk> {
   return { ...identity, protocol }
 }
 
+/** Explains why a directory has no `identity` file, judging by the other files in it. */
+function missingIdentityError(directory: string): CommandError {
+  // Every member also writes the file `openings`. If that exists, the directory is a member's, but has lost a file.
+  if (existsSync(join(directory, 'openings'))) {
+    const remedy = "Restore that file from a copy of this directory, or use another member's directory or a backup"
+    return new CommandError(`--data-dir ${directory} has a member's data, but no "identity" file. ${remedy}`)
+  }
+
+  const advice = existsSync(join(directory, 'member', 'snap', 'db'))
+    ? 'It is an etcd data directory: see docs/operate/migrate-from-etcd.md'
+    : 'Name the directory of the surviving member, which has the files "identity" and "journal-…"'
+  return new CommandError(`--data-dir ${directory} has no Synod data to recover. ${advice}`)
+}
+
 /** Rebuilds the store from a stopped member's snapshot and journal. It changes nothing in the directory. */
 export async function salvageDirectory(directory: string, engine: EngineName): Promise<SalvagedData> {
   const { faultModel, codec, create } = engines[engine]
-  const machine = new ReplicatedStore(nativeChecksum, undefined, faultModel.isByzantine ? new Budget() : undefined)
+
+  // With a Byzantine engine, the store enforces fixed size limits (a `Budget`). It must do so here too, so that each
+  // command has the same outcome as on the running member. The second argument, a tuning value, keeps its default.
+  const budget = faultModel.isByzantine ? new Budget() : undefined
+  const machine = new ReplicatedStore(nativeChecksum, undefined, budget)
   const files = { disk: new ReadOnlyDisk(directory), checksum: nativeChecksum, install: () => machine.install() }
 
-  // With PBFT, whether an entry may raise the cluster level depends on the membership at its index. Only the engine
-  // that has read the log knows that, so `readLog` keeps the engine for the store to ask.
+  // Only the consensus engine can interpret its journal. So `salvageMember` creates one through this function, with
+  // placeholder settings, since it will never be started.
   let reader: LogEngine<unknown, unknown, unknown> | undefined
-  machine.admitsRaise = (index, level) =>
-    reader !== undefined && isByzantineEngine(reader) && admitsRaise(reader.membershipAt(index), level)
-  const readLog = (env: Parameters<typeof create>[0]): LogEngine<unknown, unknown, unknown> => {
+  const createReader = (env: Parameters<typeof create>[0]): LogEngine<unknown, unknown, unknown> => {
     reader = create(env, neverStarted({ digest: nativeDigest }))
     return reader
   }
 
+  // Some log entries raise the cluster level, which enables newer features. With PBFT, the store obeys such an entry
+  // only if the members at its index support the level, and it has to ask that engine who those members were.
+  machine.admitsRaise = (index, level) =>
+    reader !== undefined && isByzantineEngine(reader) && admitsRaise(reader.membershipAt(index), level)
+
+  // This installs the snapshot in `machine`, and returns the commands of the log entries after it.
   const salvaged = await new Promise<Salvaged | Error>((done) =>
-    salvageMember({ ...files, codec, engine: readLog }, done),
+    salvageMember({ ...files, codec, engine: createReader }, done),
   )
   if (isError(salvaged)) throw new CommandError(`--data-dir ${directory}: ${salvaged.message}`)
 
@@ -81,7 +97,7 @@ export async function salvageDirectory(directory: string, engine: EngineName): P
     throw new CommandError(`--data-dir ${directory} has no data to recover: ${why}. Use another member's directory`)
   }
 
-  // `commands` follow the snapshot. Those up to the log index `decided` are known to be committed.
+  // The commands up to the log index `decided` are known to be committed. Apply those first, to learn their revision.
   const committed = commands.slice(0, decided - snapshotIndex)
   const later = commands.slice(committed.length)
   applyCommands(directory, machine, snapshotIndex, committed)
@@ -113,10 +129,14 @@ function applyCommands(
 ): void {
   try {
     for (const [i, command] of commands.entries()) {
-      let isUnfinished = command !== undefined && machine.applyInSteps(after + 1 + i, command.bytes, undefined)
+      if (command === undefined) continue
+
+      // A long command pauses between steps. No client waits for its result, so there are no contexts to pass.
+      let isUnfinished = machine.applyInSteps(after + 1 + i, command.bytes, undefined)
       while (isUnfinished) isUnfinished = machine.proceed()
     }
   } catch (error) {
+    // `Incompatible` means that this release cannot apply a command.
     if (!(error instanceof Incompatible)) throw error
     throw new CommandError(`--data-dir ${directory}: ${error.message}`)
   }

@@ -62,7 +62,7 @@ function etcdFile(keys: readonly Row[], meta: readonly Row[], others: Record<str
   const buckets = Object.entries({ key: keys, meta, ...others }).toSorted(([a], [b]) => (a < b ? -1 : 1))
   const writer = new BboltWriter(buckets.map(([name, rows]) => ({ name, rows: () => rows })))
   // The writer's first pass only computes the layout.
-  for (const _ of writer.place()) continue
+  for (const _ of writer.layOut()) continue
   return Buffer.concat([...writer.chunks()])
 }
 

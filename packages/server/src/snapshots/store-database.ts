@@ -15,36 +15,44 @@ import {
 } from './etcd-rows.ts'
 import { StoredChange } from './stored-change.ts'
 
-/** The work per tick: the number of changes or leases to scan, and the number of pages to lay out. */
+/** One call of `prepare` scans at most this many changes or leases. */
 const changesPerStep = 16_384
+/** One call of `prepare` lays out at most this many pages. */
 const pagesPerStep = 64
 
 /**
  * Streams a point-in-time state as an etcd database while writes continue, for backups and snapshot downloads. Call
  * `prepare` until it returns true, then `next` until it returns undefined, and `close` in any case.
  *
- * Revisions are immutable, so they are read where they are in the store's revision log, in which a "place" is the
- * position of one change. Compaction frees no memory until the source is closed.
+ * The keys are not copied. The store keeps every put and deletion (a "change") in its revision log and never modifies
+ * one, so they are read from there. A "place" is the position of one change in that log. A compaction would free old
+ * changes, so the store postpones that until this source is closed.
  */
 export class StoreDatabase implements SnapshotSource {
   readonly revision: number
   private readonly store: Store
+  /** The revision of the last compaction, or 0. */
   private readonly compacted: number
   /** Whether the store still has all changes of the compacted revision, so that a watch can start there. */
   private readonly hasCompactedRevision: boolean
   /** The TTL in seconds, by lease ID. */
   private readonly ttls = new Map<bigint, number>()
-  /** The IDs in the order of their rows. They are unsigned here, because the rows are sorted by their bytes. */
+  /**
+   * The lease IDs in the order of their rows. Rows are sorted by their bytes, which is the order of unsigned numbers.
+   */
   private leaseIds = new BigUint64Array(0)
   private readonly writer: BboltWriter
   /**
-   * The places of the changes that a range or watch can return. The writer reads the rows twice, but they are searched
-   * only once, since millions of obsolete changes may lie between them.
+   * The places of the changes that belong in the database: those that a read or a watch can still return. The writer
+   * needs the rows twice, and remembering the places saves a second search through what may be millions of obsolete
+   * ones.
    */
   private readonly readable = new PlaceRuns()
+  /** The preparation, which `prepare` advances. */
   private readonly steps: Iterator<undefined, void>
+  /** The bytes of the database, which `next` advances. */
   private readonly chunks: Iterator<Uint8Array, void>
-  /** While this reader is open, no revisions are reclaimed. */
+  /** A cursor over the revision log, up to `revision`. While it is open, the store frees no changes. */
   private readonly log: ReturnType<Store['log']['read']>
 
   constructor(store: Store) {
@@ -54,12 +62,14 @@ export class StoreDatabase implements SnapshotSource {
     this.hasCompactedRevision = store.hasCompactedRevision
     this.log = store.log.read(store.revision)
 
+    // The buckets must be sorted by name. Those for users and roles are left out if there have never been any.
     this.writer = new BboltWriter([
       ...(store.users.isUntouched ? [] : authBuckets(store.users)),
       { name: bucketNames.keys, rows: () => this.changeRows() },
       { name: bucketNames.leases, rows: () => this.leaseRows() },
       { name: bucketNames.meta, rows: () => this.metaRows() },
     ])
+    // Both are generators, so nothing runs until they are advanced.
     this.steps = this.preparing(store.leases.read())
     this.chunks = this.writer.chunks()
   }
@@ -79,13 +89,15 @@ export class StoreDatabase implements SnapshotSource {
 
     const { log } = this
     for (let changes = 1; log.next(); changes++) {
+      // A compaction makes the deletions of its own revision obsolete for reads, but a watch that starts there needs
+      // them.
       const isWatchable = this.hasCompactedRevision && log.page.modRevision(log.place) === this.compacted
       if (isWatchable || !log.page.obsolete(log.place, this.compacted)) this.readable.add(log.place)
       if (changes % changesPerStep === 0) yield undefined
     }
 
     let pages = 0
-    for (const _ of this.writer.place()) {
+    for (const _ of this.writer.layOut()) {
       pages++
       if (pages % pagesPerStep === 0) yield undefined
     }
@@ -113,6 +125,7 @@ export class StoreDatabase implements SnapshotSource {
   }
 
   private *leaseRows(): Generator<Row> {
+    // Lease IDs are signed, so view the same bytes as signed numbers again.
     for (const id of new BigInt64Array(this.leaseIds.buffer))
       yield leaseRow(id, present(this.ttls.get(id), 'every listed lease has a TTL'))
   }
@@ -123,25 +136,29 @@ export class StoreDatabase implements SnapshotSource {
     const row = (name: string): Row => ({ key: Buffer.from(name), value: revisionKey(this.compacted, 0) })
     if (isCompacted) yield* [row(compactionRows.finished), row(compactionRows.scheduled)]
     yield storageVersionRow
+    // This row tells a reader that the file has the deletions of the compacted revision.
     if (isCompacted && this.hasCompactedRevision) yield row(deletionsKeptRows.synod)
   }
 }
 
 /**
- * A set of places, added in ascending order, and kept outside V8's heap. Most are consecutive, so it stores runs.
+ * A set of places, added in ascending order, and kept outside V8's heap. Most places are consecutive, so it stores runs
+ * of them: the places 3, 4, 5 and 9 are stored as the bounds 3, 6, 9, 10.
  */
 class PlaceRuns {
   /** The start and the exclusive end of each run. */
   private bounds = new Float64Array(64)
+  /** The number of used slots in `bounds`. */
   private length = 0
 
   add(place: number): void {
     const extendsLastRun = this.length > 0 && this.bounds[this.length - 1] === place
-    if (!extendsLastRun) this.begin(place)
+    if (!extendsLastRun) this.beginRun(place)
     this.bounds[this.length - 1] = place + 1
   }
 
-  private begin(place: number): void {
+  /** Appends a run that starts at `place`. The caller sets its end. */
+  private beginRun(place: number): void {
     if (this.length === this.bounds.length) {
       const larger = new Float64Array(2 * this.length)
       larger.set(this.bounds)

@@ -3,13 +3,15 @@ import type { Store } from 'synod/internal/store'
 import type { SizedRow } from './bbolt-pages.ts'
 import { letterT, revisionBytes, writeRevision } from './etcd-rows.ts'
 
-/** The first byte of each field of mvccpb.KeyValue. */
+/** The tag, which is the first byte, of each field of the protobuf message mvccpb.KeyValue. */
 const tags = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20, value: 0x2a, lease: 0x30 } as const
 
 /**
- * The row in an etcd database for one change in the store's revision log, where `place` is its position. The row's key
- * is the revision, and its value is the protobuf message mvccpb.KeyValue. A change with version 0 is a deletion: its
- * row's key ends with "t", and its message has only the client's key.
+ * Presents one change (a put or a deletion) in the store's revision log as a row of an etcd database, for a backup.
+ *
+ * Two keys are involved. The row's key, which `keyLength` and `writeKey` are about, is the change's revision. The
+ * client's key is inside the row's value, which is the protobuf message mvccpb.KeyValue. A change with version 0 is a
+ * deletion: its row's key ends with "t", and its message has only the client's key.
  *
  * The row is encoded straight into its database page. Going through a `KeyValue` and a `ProtoWriter` would take several
  * typed arrays per row, and most of a backup's time.
@@ -17,8 +19,9 @@ const tags = { key: 0x0a, createRevision: 0x10, modRevision: 0x18, version: 0x20
 export class StoredChange implements SizedRow {
   readonly keyLength: number
   readonly valueLength: number
-  /** The page of the store's log that holds the change. */
+  /** The page of the store's log that holds the change. It is not a page of the database. */
   private readonly page: ReturnType<Store['log']['pageOf']>
+  /** The change's position in the store's log. */
   private readonly place: number
   private readonly version: number
   private readonly createRevision: number
@@ -35,9 +38,12 @@ export class StoredChange implements SizedRow {
     this.modRevision = page.modRevision(place)
     this.lease = page.lease(place)
 
-    this.keyLength = revisionBytes + (version === 0 ? 1 : 0)
+    const isDeletion = version === 0
+    this.keyLength = revisionBytes + (isDeletion ? 1 : 0)
+
+    // The log has only a reference to the client's key. The key itself is in the store's table of keys.
     this.valueLength = bytesLength(table.length(page.key(place)))
-    if (version === 0) return
+    if (isDeletion) return
 
     this.valueLength +=
       numberLength(this.createRevision) +
@@ -66,9 +72,12 @@ export class StoredChange implements SizedRow {
   }
 }
 
-// The functions below measure and write protobuf fields. A field has one byte for its tag, and one for every seven bits
-// of its number or length. It is omitted if that is 0. Each writer returns the offset after its field.
+// The functions below measure and write protobuf fields. A field has one byte for its tag, and then a number with seven
+// bits in each byte, lowest first, and the high bit set in all bytes but the last. For a field of bytes, that number is
+// their length, and the bytes follow. A field whose number is 0 is omitted. Each writer returns the offset after its
+// field.
 
+/** The length of a field with a number: one byte for the tag, and one for each power of 128 up to the number. */
 function numberLength(number: number): number {
   let length = number === 0 ? 0 : 1
   for (let limit = 1; limit <= number; limit *= 128) length++
@@ -79,6 +88,7 @@ function bytesLength(length: number): number {
   return numberLength(length) + length
 }
 
+/** A lease ID has 64 bits, so it needs its own functions for `bigint`. A negative ID is encoded as unsigned. */
 function leaseLength(id: bigint): number {
   return id === 0n ? 0 : 1 + Math.ceil(BigInt.asUintN(64, id).toString(2).length / 7)
 }

@@ -11,7 +11,7 @@ import { temporaryFolder } from '../../test/fixtures/processes.ts'
 import { revocationLists, TestAuthority, withoutSubject, writePair } from '../../test/fixtures/certificates.ts'
 import { bundle, ca as companyCa, Certificate } from '../../test/fixtures/company-pki.ts'
 import { Credentials } from './credentials.ts'
-import { mustName, type CertificateCheck } from './material.ts'
+import { hostCheck, type CertificateCheck } from './material.ts'
 import { openCredentials } from './open.ts'
 import { readRevocations } from './revocations.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
@@ -176,7 +176,7 @@ describe('at startup', () => {
       /not valid for clients/,
     )
 
-    const checkCertificate = mustName([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
+    const checkCertificate = hostCheck([{ host: 'kv.prod.example', flag: '--advertise-client-urls' }])
     expect(failure(files(), ['server'], checkCertificate)).toMatch(
       /^--cert-file .* does not name kv.prod.example \(--advertise-client-urls\).*Its names are: 127.0.0.1$/,
     )
@@ -295,7 +295,7 @@ describe('while a member runs', () => {
 
   test('a new certificate must pass the same checks as the first', async () => {
     const port = files()
-    const credentials = port.open(['server'], mustName([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
+    const credentials = port.open(['server'], hostCheck([{ host: '127.0.0.1', flag: '--listen-client-urls' }]))
     writePair(port.directory, 'a', authority.issue({ hosts: ['10.0.0.1'] }))
 
     for (let i = 0; i < 2; i++) await credentials.check()

@@ -5,7 +5,7 @@ import { CertificateFiles, type FileStates } from 'synod/internal/runtime'
 import { subjectText, type Purpose } from './certificates/certificate.ts'
 import { daysLeft, expiresSoon } from './certificates/reading.ts'
 import { isOpenToAll } from '../base/file-modes.ts'
-import { readMaterial, refusalOf, type CertificateCheck, type Material, type ReadFile } from './material.ts'
+import { readMaterial, allowListProblem, type CertificateCheck, type Material, type ReadFile } from './material.ts'
 import { revocationProblem } from './revocations.ts'
 import { filesOf, readFiles } from './tls-files.ts'
 import type { TlsSettings } from '../config/tls-settings.ts'
@@ -20,17 +20,21 @@ const reminderMs = 86_400_000
 export class Credentials {
   readonly settings: TlsSettings
   private readonly log: Logger
-  /** Reads and checks the files again. It takes their contents from `readFile`, or else reads them synchronously. */
-  private readonly read: (readFile: ReadFile | undefined) => Material
-  /** The contents of the files that are in use. */
+  /** Reads and checks the files for a reload. Without `readFile`, it reads them from disk synchronously. */
+  private readonly readAgain: (readFile: ReadFile | undefined) => Material
+  /** The checked contents of the files that are in use. */
   private material: Material
   private readonly listeners = new Set<() => void>()
+  /** Detects changes to the files by their metadata (`FileStates`), and logs reloads that fail. */
   private readonly files: CertificateFiles
   private warnedOfExpiryAt = Number.NEGATIVE_INFINITY
 
   /**
-   * Throws a `CommandError` that names the flag and the file. With `isRestart`, a certificate that has expired or is
-   * not valid yet is only logged: a running member would keep using it too, and the quorum may depend on this member.
+   * Reads the files, and throws a `CommandError` that names the flag and the file if they cannot be used. The
+   * certificate must be valid for `purposes`, and pass `checkCertificate`.
+   *
+   * `isRestart` says that the member has run before. A certificate that has expired or is not valid yet is then only
+   * logged: had the member kept running, it would still be using that certificate, and the quorum may depend on it.
    */
   constructor(
     settings: TlsSettings,
@@ -41,14 +45,15 @@ export class Credentials {
   ) {
     this.settings = settings
     this.log = log
-    this.read = (readFile) => readMaterial(settings, purposes, checkCertificate, readFile && { read: readFile })
+    this.readAgain = (readFile) =>
+      readMaterial(settings, purposes, checkCertificate, readFile === undefined ? {} : { read: readFile })
 
     const paths = filesOf(settings).map(({ path }) => path)
     this.files = new CertificateFiles(paths, log)
 
     const onOutOfDate = ({ message }: Error): void => log.error(`${message}. Until then, TLS connections may fail`)
     this.material = readMaterial(settings, purposes, checkCertificate, isRestart ? { onOutOfDate } : {})
-    this.warnOfExposure(this.files.initial)
+    this.warnIfKeyIsExposed(this.files.initial)
     this.warnOfExpiry()
   }
 
@@ -68,7 +73,7 @@ export class Credentials {
   /** Returns the reason if the other side's certificate is refused although its CA is trusted. */
   readonly refuses = (certificate: X509Certificate): string | undefined =>
     revocationProblem(certificate, this.material.authorities, this.material.revoked) ??
-    refusalOf(certificate, this.settings)
+    allowListProblem(certificate, this.settings)
 
   /** Calls `listener` after each reload. Returns a function that removes the listener. */
   readonly onRenewed = (listener: () => void): (() => void) => {
@@ -76,21 +81,24 @@ export class Credentials {
     return () => this.listeners.delete(listener)
   }
 
-  /** Reloads the files if they have changed, or if the check `isForced`. It does not block the main thread. */
+  /**
+   * Called periodically. Reloads the files if they have changed, or in any case with `isForced`, and warns of an
+   * approaching expiry. It reads the files without blocking the main thread.
+   */
   async check(isForced: boolean = false): Promise<void> {
     const states = await this.files.check(isForced)
     if (states !== undefined) this.load(states, await readFiles(this.settings))
     this.warnOfExpiry()
   }
 
-  /** Reloads the files before it returns. */
+  /** Reloads the files synchronously, whether or not they have changed. */
   reload(): void {
     this.load(this.files.examineSync())
   }
 
   /** Switches to the files' current contents. If those cannot be used, `files.load` logs why, and nothing changes. */
   private load(states: FileStates, readFile?: ReadFile): void {
-    const renewed = this.files.load(states, this.certificate.validTo, () => this.read(readFile))
+    const renewed = this.files.load(states, this.certificate.validTo, () => this.readAgain(readFile))
     if (renewed === undefined) return
 
     this.material = renewed
@@ -101,26 +109,33 @@ export class Credentials {
       serialNumber,
     })
 
-    this.warnOfExposure(states)
+    this.warnIfKeyIsExposed(states)
+    // The new certificates get their own warning at once, however recently the old ones had one.
     this.warnedOfExpiryAt = Number.NEGATIVE_INFINITY
     this.warnOfExpiry()
     for (const listener of this.listeners) listener()
   }
 
-  /** When each file in use expires. A file with several certificates expires with the first of them. */
+  /**
+   * When the certificate file and the CA file expire, in milliseconds since the epoch. A file with several certificates
+   * expires with the earliest of them.
+   */
   expiries(): { flag: string; time: number }[] {
     const { certificate, authority } = this.settings
     const leaf = { flag: certificate.flag, time: firstExpiry([this.certificate, ...this.material.intermediates]) }
     return authority === undefined ? [leaf] : [leaf, { flag: authority.flag, time: firstExpiry(this.authorities) }]
   }
 
-  /** Warns if all users can read the key file. It comes first in `stats`, and has a string there if `stat` failed. */
-  private warnOfExposure({ stats: [key] }: FileStates): void {
+  /** Warns if all users of the machine have access to the key file. */
+  private warnIfKeyIsExposed({ stats }: FileStates): void {
+    // `stats` is in the order of `filesOf`, which puts the key first. A file that could not be examined has a string.
+    const [key] = stats
     const isKeyOpenToAll = typeof key === 'object' && isOpenToAll(key)
     const { flag, path } = this.settings.key
     if (isKeyOpenToAll) this.log.warn(`${flag} ${path} is accessible to all users of this machine: chmod 600 ${path}`)
   }
 
+  /** Warns of each certificate in use that expires soon or has expired. Repeats that once a day. */
   private warnOfExpiry(): void {
     const now = Date.now()
     if (now - this.warnedOfExpiryAt < reminderMs) return
@@ -133,11 +148,12 @@ export class Credentials {
     ]
 
     for (const { file, x509 } of inUse) {
-      const days = daysLeft(x509, now)
       if (!expiresSoon(x509, now)) continue
+      const days = daysLeft(x509, now)
 
       this.warnedOfExpiryAt = now
       const when = `${days < 0 ? 'has expired' : `expires in ${days} days`} (${x509.validTo})`
+      // An intermediate shares its file with the member's own certificate, so the message must say which one is meant.
       const which = this.material.intermediates.includes(x509) ? `the CA ${subjectText(x509.subject)} in ` : ''
       const message = `${which}${file.flag} ${file.path} ${when}`
       this.log.warn(`${message}: renew it; no restart is needed (docs/operate/tls.md)`)

@@ -11,13 +11,16 @@ import { readRevocations, type Revocations } from './revocations.ts'
 
 /** The checked contents of one port's certificate, key, CA and revocation files. */
 export interface Material {
-  /** The first certificate in its file. */
+  /** This member's own certificate, which is the first in its file. */
   readonly certificate: X509Certificate
   /** The other certificates in that file that link it to a trusted CA. */
   readonly intermediates: readonly X509Certificate[]
+  /** The CAs that this port trusts. */
   readonly authorities: readonly X509Certificate[]
   readonly revoked: Revocations
+  /** The certificate, key, CAs and protocol settings, in the form that Node.js's TLS functions take. */
   readonly options: SecureContextOptions
+  /** The context that was created from `options`. */
   readonly context: SecureContext
 }
 
@@ -42,42 +45,42 @@ export function readMaterial(
   settings: TlsSettings,
   purposes: readonly Purpose[],
   checkCertificate: CertificateCheck,
-  { read = readNamedFile, onOutOfDate = refuse }: ReadOptions = {},
+  { read = readNamedFile, onOutOfDate = throwError }: ReadOptions = {},
 ): Material {
   const checkDates = (file: NamedFile, certificate: X509Certificate): void => {
     const problem = dateProblem(certificate)
     if (problem !== undefined) onOutOfDate(fileError(file, problem))
   }
 
-  const { certificate: file, key: keyFile, authority: authorityFile } = settings
-  const cert = pemOf(read(file))
-  const chain = certificatesOf(file, cert)
+  // Read the member's own certificate and key. `cert`, `key` and `ca` are PEM texts, named as Node.js wants them.
+  const { certificate: certificateFile, key: keyFile, authority: authorityFile } = settings
+  const cert = pemOf(read(certificateFile))
+  const chain = certificatesOf(certificateFile, cert)
   const [certificate] = chain
   const key = pemOf(read(keyFile))
   if (!certificate.checkPrivateKey(keyIn(key, keyFile)))
     throw new CommandError(
-      `${keyFile.flag} ${keyFile.path} is not the key of ${file.flag} ${file.path}: use the key that was created with the certificate`,
+      `${keyFile.flag} ${keyFile.path} is not the key of ${certificateFile.flag} ${certificateFile.path}: use the key that was created with the certificate`,
     )
 
-  checkDates(file, certificate)
-  // A certificate that lists no extended key usages is valid for all of them.
-  const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
-  if (missing !== undefined)
-    throw fileError(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
+  checkDates(certificateFile, certificate)
+  checkPurposes(certificateFile, certificate, purposes)
   const problem = checkCertificate(certificate)
-  if (problem !== undefined) throw fileError(file, problem)
+  if (problem !== undefined) throw fileError(certificateFile, problem)
 
   const ca = authorityFile === undefined ? undefined : pemOf(read(authorityFile))
   const authorities =
     authorityFile === undefined || ca === undefined ? [] : readAuthorities(ca, authorityFile, checkDates)
-  // Peers trust the same CAs as this member, so a peer certificate must be signed by one of them. Clients may trust
-  // other CAs. Only a peer port needs the usage `client`, or has a separate certificate for outgoing connections.
+
+  // The other members trust the same CAs as this one, so we can tell now whether they would accept a peer certificate.
+  // We cannot tell that for clients, who may trust other CAs. The peer port is the one that also makes outgoing
+  // connections: with this certificate, which then has the purpose `client`, or with a separate one.
   const isForPeers = purposes.includes('client') || settings.outgoing !== undefined
   const isTrusted = (link: X509Certificate): boolean => authorities.some((authority) => isOf(link, authority))
   if (isForPeers && authorityFile !== undefined && !chain.some(isTrusted)) {
     const authority = `${authorityFile.flag} ${authorityFile.path}`
     throw fileError(
-      file,
+      certificateFile,
       `is not signed by a CA in ${authority}: the other members, which trust the same CAs, would refuse it`,
     )
   }
@@ -88,8 +91,15 @@ export function readMaterial(
   try {
     return { certificate, intermediates, authorities, revoked, options, context: secureContextOf(options) }
   } catch (error) {
-    throw fileError(file, `cannot be used: ${messageOf(error)}`)
+    throw fileError(certificateFile, `cannot be used: ${messageOf(error)}`)
   }
+}
+
+function checkPurposes(file: NamedFile, certificate: X509Certificate, purposes: readonly Purpose[]): void {
+  // For a certificate that lists no extended key usages, `purposesOf` gives undefined. It is valid for all of them.
+  const missing = purposes.find((purpose) => purposesOf(certificate)?.includes(purpose) === false)
+  if (missing !== undefined)
+    throw fileError(file, `is not valid for ${missing}s (extended key usage ${missing}Auth): see docs/operate/tls.md`)
 }
 
 /**
@@ -103,6 +113,7 @@ function intermediatesOf(
 ): X509Certificate[] {
   if (authorities.some((authority) => isOf(certificate, authority))) return []
 
+  // Leave out this certificate and its copies, so that it is not taken for its own issuer, and the recursion ends.
   const others = chain.filter((link) => !link.publicKey.equals(certificate.publicKey))
   const latestFirst = others.toSorted((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))
   const issuer = latestFirst.find((link) => isOf(certificate, link))
@@ -130,35 +141,37 @@ function readRevoked(file: NamedFile | undefined, read: ReadFile): Revocations {
   }
 }
 
+/** Parses the CA file, whose contents are `text`, and checks that it has a usable CA. */
 function readAuthorities(
   text: string,
   file: NamedFile,
   checkDates: (file: NamedFile, certificate: X509Certificate) => void,
 ): X509Certificate[] {
   const all = certificatesOf(file, text)
-  const valid = all.filter((authority) => new Date(authority.validTo) > new Date())
+  const unexpired = all.filter((authority) => new Date(authority.validTo) > new Date())
 
   // An expired CA is a problem only if there is no valid one: during a rotation, the old CA may stay in the file.
-  if (valid.length === 0) checkDates(file, all[0])
-  // The file needs a CA or a self-signed certificate, which can be trusted by itself. Otherwise it is likely the wrong
-  // one.
+  if (unexpired.length === 0) checkDates(file, all[0])
+
+  // The file needs a CA certificate, or a self-signed one, which can be trusted by itself. If it has neither, the
+  // operator has probably named the wrong file.
   if (!all.some((authority) => authority.ca || authority.subject === authority.issuer))
     throw fileError(file, `contains the certificate of ${subjectText(all[0].subject)}, which is not a CA certificate`)
   return all
 }
 
-function refuse(error: CommandError): never {
+function throwError(error: CommandError): never {
   throw error
 }
 
 /** Throws a `CommandError` that lists all unreadable files at once, because they often share one wrong directory. */
-export function mustBeReadable(sides: readonly (TlsSettings | undefined)[]): void {
-  const files = sides.flatMap((side) => [
-    side?.certificate,
-    side?.key,
-    side?.authority,
-    side?.outgoing?.certificate,
-    side?.outgoing?.key,
+export function mustBeReadable(ports: readonly (TlsSettings | undefined)[]): void {
+  const files = ports.flatMap((port) => [
+    port?.certificate,
+    port?.key,
+    port?.authority,
+    port?.outgoing?.certificate,
+    port?.outgoing?.key,
   ])
   const faults = files.flatMap((file) => {
     try {
@@ -203,13 +216,17 @@ function fileError({ flag, path }: NamedFile, what: string): CommandError {
   return new CommandError(`${flag} ${path} ${what}`)
 }
 
-/** Returns the reason if a certificate is refused although the CA signed it. */
-export function refusalOf(
+/**
+ * Checks the other side's certificate against the allowed common names and host names, if the operator has listed any.
+ * Returns the reason if it is refused.
+ */
+export function allowListProblem(
   certificate: X509Certificate,
   { allowedNames, allowedHosts }: TlsSettings,
 ): string | undefined {
   if (allowedNames !== undefined) {
-    // A certificate may have several common names. Accept the last, as etcd does, and the first, as Synod once did.
+    // A certificate may have several common names. etcd compares the last one, and earlier releases of Synod compared
+    // the first (`commonNameOf`). Either is accepted, so that certificates which worked with one of them keep working.
     const name = lastCommonName(certificate.toLegacyObject())
     const isAllowed = allowedNames.some((allowed) => allowed === name || allowed === commonNameOf(certificate.subject))
     if (!isAllowed && name === undefined) return 'its certificate has no common name'
@@ -222,8 +239,10 @@ export function refusalOf(
   return undefined
 }
 
-/** Checks that the certificate names the hosts of the advertised URLs. */
-export function mustName(hosts: readonly { readonly host: string; readonly flag: string }[]): CertificateCheck {
+/**
+ * Returns a check that a certificate is valid for each of the hosts. Each host comes with the flag that advertises it.
+ */
+export function hostCheck(hosts: readonly { readonly host: string; readonly flag: string }[]): CertificateCheck {
   return (certificate) => {
     const missing = hosts.find(({ host }) => !namesHost(certificate, host))
     if (missing === undefined) return undefined

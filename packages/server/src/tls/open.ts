@@ -13,21 +13,34 @@ import type { ServerConfig } from '../config/server-config.ts'
 import type { TlsProtocol } from '../config/tls-settings.ts'
 import { SideJob } from '../base/side-job.ts'
 import { Credentials } from './credentials.ts'
-import { mustBeReadable, mustName, protocolOptions, type CertificateCheck } from './material.ts'
+import { mustBeReadable, hostCheck, protocolOptions, type CertificateCheck } from './material.ts'
 
 /** The certificates of a running member. */
 export interface MemberCredentials {
-  /** Undefined if the client port does not use TLS. */
+  /** For the client port. Undefined if it does not use TLS. */
   readonly clients: ServerTls | undefined
+  /** For the peer port, and for connections to other members. Undefined if they do not use TLS. */
   readonly peers: PeerTls | undefined
   /** Reloads all files, whether or not they have changed. */
   reload(): void
-  /** The same in the background. */
+  /** Like `reload`, but in the background. */
   reloadSoon(): void
   /** When the certificates that were read from files expire, in milliseconds since the epoch. */
   expiries(): readonly { readonly flag: string; readonly time: number }[]
   /** Stops checking the files. */
   close(): void
+}
+
+/** The loaded certificates for connections between members, and the rules for accepting another member's. */
+interface PeerCredentials {
+  /** Undefined if the peer port has no certificate file. */
+  readonly peers: Credentials | undefined
+  /** The separate certificate for outgoing connections, if `--peer-client-cert-file` is given. */
+  readonly outgoing: Credentials | undefined
+  /** Whether a certificate must contain its member's name. Otherwise, the member's host is enough. */
+  readonly needsName: boolean
+  /** Whether a certificate without a name may be valid only for servers or only for clients, instead of for both. */
+  readonly acceptsOneUsage: boolean
 }
 
 /**
@@ -38,32 +51,16 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
   const { tls } = config
   mustBeReadable([tls.clients, tls.peers])
 
-  const clients = tls.clients && new Credentials(tls.clients, ['server'], mustName(clientHosts(config)), log, isRestart)
+  const clients =
+    tls.clients && new Credentials(tls.clients, ['server'], hostCheck(clientHosts(config)), log, isRestart)
+  const { peers, outgoing, needsName, acceptsOneUsage } = openPeerCredentials(config, clients, log, isRestart)
 
-  // A peer certificate identifies its member either by name or by host. Names are required in Byzantine mode, and also
-  // once this member has started with a name in its own certificate: then its peers and its renewals need one too.
-  let needsName = faultModels[config.engine].isByzantine
-  const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
-  // With --peer-client-cert-file, outgoing connections have their own certificate. It then needs only the extended key
-  // usage `client`, and the certificate for incoming connections only `server`.
-  const outgoingSettings = tls.peers?.outgoing && { ...tls.peers, ...tls.peers.outgoing }
-  const peers =
-    tls.peers &&
-    new Credentials(tls.peers, outgoingSettings ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
-  needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
-  const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
-
-  // Without member names, only having both usages tells a peer's certificate from a client's. So one usage is enough
-  // only if the peer port keeps clients out in another way.
-  const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
-  if (!needsName && !acceptsOneUsage) {
-    mustHaveBothUsages(peers)
-    mustHaveBothUsages(outgoing)
-  }
-
+  // Watch the files. A bug in that background job is logged, and must not stop the member.
   const all = [clients, peers, outgoing].filter((credentials) => credentials !== undefined)
   const job = new SideJob('the check of the certificates', log)
   const poller = new CertificatePoller(all, log, (error) => job.failed(error))
+
+  // A port has either a self-signed certificate or one from a file, or neither if it does not use TLS.
   const automatic = automaticCredentials(config)
 
   return {
@@ -74,6 +71,7 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
       automatic.peers ??
       (peers && {
         ...callbacksOf(peers),
+        // `context` is what this member presents when it connects to another.
         context: (outgoing ?? peers).context,
         firstNames: firstNames(config),
         identifiesByHost: !needsName,
@@ -84,12 +82,47 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
     },
     reloadSoon: () => poller.reloadSoon(),
     expiries: () => {
-      // Both peer certificates have the same CA, which must be listed once.
+      // The two peer certificates have the same CA file, so its flag appears twice. Keep one entry for each flag.
       const expiries = all.flatMap((credentials) => credentials.expiries())
       return [...new Map(expiries.map((expiry) => [expiry.flag, expiry])).values()]
     },
     close: () => poller.stop(),
   }
+}
+
+/** Reads the certificates for connections between members, and checks that no client could pass for a member. */
+function openPeerCredentials(
+  config: ServerConfig,
+  clients: Credentials | undefined,
+  log: Logger,
+  isRestart: boolean,
+): PeerCredentials {
+  const settings = config.tls.peers
+
+  // A peer certificate identifies its member either by name or by host. A Byzantine engine always requires names. Other
+  // engines require them if the certificate that this member starts with has one, which is known only once it is read.
+  // `checkCertificate` runs again at each reload, and then sees the final value of `needsName`.
+  let needsName = faultModels[config.engine].isByzantine
+  const checkCertificate: CertificateCheck = (certificate) => peerCertificateCheck(config, needsName)(certificate)
+
+  // A certificate lists what it may be used for: the extended key usages `server` and `client`. A member is both to its
+  // peers, so its certificate needs both, unless there is a separate one for outgoing connections.
+  const outgoingSettings = settings?.outgoing && { ...settings, ...settings.outgoing }
+  const peers =
+    settings &&
+    new Credentials(settings, outgoingSettings ? ['server'] : ['server', 'client'], checkCertificate, log, isRestart)
+  needsName ||= peers !== undefined && memberNamesIn(peers.certificate).length > 0
+  const outgoing = outgoingSettings && new Credentials(outgoingSettings, ['client'], checkCertificate, log, isRestart)
+
+  // Without member names, the only sign that a certificate belongs to a member and not to a client is that it has both
+  // usages. So even separate certificates need both, unless the peer port keeps clients out in another way.
+  const acceptsOneUsage = !needsName && outgoing !== undefined && keepsClientsOut(outgoing, clients)
+  if (!needsName && !acceptsOneUsage) {
+    mustHaveBothUsages(peers)
+    mustHaveBothUsages(outgoing)
+  }
+
+  return { peers, outgoing, needsName, acceptsOneUsage }
 }
 
 /**
@@ -98,9 +131,14 @@ export function openCredentials(config: ServerConfig, log: Logger, isRestart: bo
  */
 function keepsClientsOut(peers: Credentials, clients: Credentials | undefined): boolean {
   const clientCas = clients?.authorities ?? []
+
+  // Whether a certificate from `clientCa` might also be trusted through `peerCa`.
   const mayOverlap = (peerCa: X509Certificate, clientCa: X509Certificate): boolean => {
-    if (clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)) return true
-    // An intermediate whose issuer is unknown may descend from the peers' CA, unless the two are siblings.
+    const isSameOrIssuedByPeerCa = clientCa.publicKey.equals(peerCa.publicKey) || isOf(clientCa, peerCa)
+    if (isSameOrIssuedByPeerCa) return true
+
+    // If the issuer of the clients' CA is not in their CA file, we cannot see where its chain leads, and it may lead to
+    // the peers' CA. That is ruled out only if both CAs have the same issuer.
     return clientCa.issuer !== peerCa.issuer && !clientCas.some(({ subject }) => subject === clientCa.issuer)
   }
 
@@ -125,12 +163,15 @@ function automaticCredentials(config: ServerConfig): Pick<MemberCredentials, 'cl
   const { name, autoTls } = config
   const forClients = clientHosts(config).map(({ host }) => host)
   const forPeers = peerHosts(config).map(({ host }) => host)
+
+  // Nobody can verify these certificates, so neither port checks the other side, and no member names are needed.
   return {
     clients: autoTls.clients && { ...selfSigned(name, forClients, autoTls.clients), requiresCertificate: false },
     peers: autoTls.peers && { ...selfSigned(name, forPeers, autoTls.peers), firstNames: {}, trustsAnybody: true },
   }
 }
 
+/** The functions through which a server gets the current certificate, learns of renewals, and checks the other side. */
 function callbacksOf({
   options,
   onRenewed,
@@ -155,10 +196,13 @@ function peerHosts({ self }: ServerConfig): { host: string; flag: string }[] {
   return peerUrlsOf(self).map((url) => ({ host: parseAddress(url, flag).host, flag }))
 }
 
-/** Peers check the host to which they connect, and the member's name if the certificate has one. */
+/**
+ * Returns a check that the other members would accept this member's certificate. It must be valid for the hosts to
+ * which they connect. It must also have this member's name, although without `needsName` it may have no name at all.
+ */
 function peerCertificateCheck(config: ServerConfig, needsName: boolean): CertificateCheck {
   const { name } = config
-  const checkHosts = mustName(peerHosts(config))
+  const checkHosts = hostCheck(peerHosts(config))
   return (certificate) => {
     const named = memberNamesIn(certificate)
     if (named.includes(name) || (named.length === 0 && !needsName)) return checkHosts(certificate)
@@ -167,7 +211,10 @@ function peerCertificateCheck(config: ServerConfig, needsName: boolean): Certifi
   }
 }
 
-/** The initial members' names by ID, for use until they have published them. Empty for a member that joins later. */
+/**
+ * The initial members' names by ID. They are needed to check certificates before the members have published their names
+ * to the cluster. Empty for a member that joins an existing cluster.
+ */
 function firstNames({ state, cluster }: ServerConfig): Readonly<Record<string, string>> {
   return state === 'new' ? Object.fromEntries(cluster.members.map(({ node, name }) => [node, name])) : {}
 }
@@ -190,5 +237,11 @@ function selfSigned(
 
   const options = { cert, key, ...protocolOptions(protocol) }
   const context = createSecureContext(options)
-  return { options: () => options, context: () => context, onRenewed: () => () => undefined, refuses: () => undefined }
+  return {
+    options: () => options,
+    context: () => context,
+    // The certificate is never renewed, so the listener is ignored, and the function that removes it does nothing.
+    onRenewed: () => () => undefined,
+    refuses: () => undefined,
+  }
 }

@@ -8,7 +8,7 @@ import { subjectText } from './certificates/certificate.ts'
 //
 //     SEQUENCE { SEQUENCE { the signed fields }, signature algorithm, signature }
 
-/** The revoked serial numbers of each issuer. */
+/** The revoked serial numbers, by the normalized name of their issuer (see `issuerIn`). */
 export type Revocations = ReadonlyMap<string, ReadonlySet<bigint>>
 
 /** One item of DER (X.690 §8.1). */
@@ -18,12 +18,13 @@ interface Item {
 }
 
 const tags = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const
-/** DER does not allow this form of a length. */
+/** As the first byte of a length, this stands for an unknown length, which DER does not allow. */
 const indefiniteLength = 0x80
 
 /**
- * Returns why a verified certificate must be refused: it was revoked, or an intermediate or CA above it was, or its
- * chain cannot be followed to a trusted CA. Returns undefined if it is acceptable.
+ * Checks the other side's certificate (`leaf`), whose signature TLS has already verified. Returns why it must be
+ * refused: it was revoked, or an intermediate or CA above it was, or its chain cannot be followed to one of
+ * `authorities`. Returns undefined if it is acceptable.
  */
 export function revocationProblem(
   leaf: X509Certificate,
@@ -38,7 +39,8 @@ export function revocationProblem(
   if ([...revoked.values()].some((serials) => serials.has(serialOf(leaf.serialNumber))))
     return `its certificate was revoked (${describe(leaf)})`
 
-  // Walk up to the trusted CAs. The loop also visits the certificates that it adds.
+  // Walk up the chain, through the issuers that the other side has sent and through our own CAs. `isOf(a, b)` is true
+  // if `b` issued `a`. Iterating over a Set also visits the certificates that are added meanwhile.
   const chain = new Set([leaf])
   for (const certificate of chain) {
     if (certificate.issuerCertificate !== undefined) chain.add(certificate.issuerCertificate)
@@ -46,14 +48,14 @@ export function revocationProblem(
     if (isListed(certificate, revoked)) return `a CA of its certificate was revoked (${describe(certificate)})`
   }
 
-  return authorities.some((authority) => chain.has(authority))
-    ? undefined
-    : 'its intermediates cannot be checked for revocation'
+  const reachesAuthority = authorities.some((authority) => chain.has(authority))
+  return reachesAuthority ? undefined : 'its intermediates cannot be checked for revocation'
 }
 
 /**
- * Whether the certificate is on its own issuer's list. The issuer must match, because many CAs count from the same
- * number, and a revoked leaf must not lock out a whole CA that happens to have its serial number.
+ * Whether the certificate is on the list of its own issuer. Comparing the serial number alone would not do for a CA's
+ * certificate. Many issuers number their certificates from 1, so a revoked leaf could have the same number as an
+ * unrelated CA, and would lock out all of that CA's certificates.
  */
 function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
   const serial = serialOf(certificate.serialNumber)
@@ -62,7 +64,8 @@ function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
       ([issuer, serials]) => serials.has(serial) && issuer === issuerIn(signedFields(certificate.raw)),
     )
   } catch (error) {
-    // OpenSSL also accepts encodings other than DER. The issuer is then unknown, so the matching number alone counts.
+    // OpenSSL accepts some certificates that are not strict DER, which our reader cannot parse. We get here only if the
+    // serial number is on some list, and we cannot compare the issuers. To be safe, the certificate counts as revoked.
     if (error instanceof Malformed) return true
     throw error
   }
@@ -75,7 +78,8 @@ function isListed(certificate: X509Certificate, revoked: Revocations): boolean {
 export function readRevocations(file: Buffer): Revocations {
   const text = file.toString('latin1')
   const blocks = [...text.matchAll(/-----BEGIN X509 CRL-----([^-]*)-----END X509 CRL-----/g)]
-  if (blocks.length !== text.split('-----BEGIN X509 CRL').length - 1) throw new Malformed('a PEM block has no end')
+  const begunBlocks = text.split('-----BEGIN X509 CRL').length - 1
+  if (blocks.length !== begunBlocks) throw new Malformed('a PEM block has no end')
   const lists = blocks.length === 0 ? [file] : blocks.map(([, base64 = '']) => Buffer.from(base64, 'base64'))
 
   const revoked = new Map<string, Set<bigint>>()
@@ -90,7 +94,8 @@ export function readRevocations(file: Buffer): Revocations {
 function signedFields(der: Buffer): Item[] {
   const [whole, ...more] = itemsIn(der)
   if (more.length > 0) throw new Malformed('more bytes follow the list')
-  return childrenOf(childrenOf(whole)[0])
+  const [signed] = childrenOf(whole)
+  return childrenOf(signed)
 }
 
 /**
@@ -99,6 +104,7 @@ function signedFields(der: Buffer): Item[] {
  */
 function issuerIn(fields: readonly Item[]): string {
   const [, name] = fields.filter(({ tag }) => tag === tags.sequence)
+  // A name is a sequence of sets, and each set has pairs of a type and a value. Only the values are compared.
   const values = childrenOf(name).flatMap(({ content }) =>
     itemsIn(content).map((pair) => childrenOf(pair)[1]?.content.toString()),
   )
@@ -110,16 +116,18 @@ function issuerIn(fields: readonly Item[]): string {
 
 /** The serial numbers that a list revokes. Throws `Malformed` if the fields are those of a certificate instead. */
 function serialsIn(fields: readonly Item[]): bigint[] {
-  // The entries follow the times of this update and the next. A certificate has no time at this level.
-  const time = fields.findLastIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)
-  if (time < 0) throw new Malformed('it has no time of issue')
+  // A list has the time of its issue, perhaps the time of its next update, and then the entries if there are any. A
+  // certificate has no time among these fields, because its dates are nested in a sequence.
+  const lastTimeIndex = fields.findLastIndex(({ tag }) => tag === tags.utcTime || tag === tags.generalizedTime)
+  if (lastTimeIndex < 0) throw new Malformed('it has no time of issue')
 
-  const entries = fields[time + 1]
+  const entries = fields[lastTimeIndex + 1]
   if (entries?.tag !== tags.sequence) return []
   return childrenOf(entries).map((entry) => {
     const [serial] = childrenOf(entry)
     if (serial?.tag !== tags.integer || serial.content.length === 0)
       throw new Malformed('an entry has no serial number')
+    // A DER integer is signed, in two's complement.
     return BigInt.asIntN(8 * serial.content.length, BigInt(`0x${serial.content.toString('hex')}`))
   })
 }
@@ -134,11 +142,15 @@ function childrenOf(item: Item | undefined): Item[] {
   return itemsIn(item.content)
 }
 
-/** Splits DER into items. Each has a tag, a length and its content. A length above 127 is preceded by its own size. */
+/**
+ * Splits DER into items. Each has a tag byte, a length and its content. A length up to 127 is a single byte. For a
+ * longer one, the first byte is 0x80 plus the number of bytes that follow and hold the length.
+ */
 function itemsIn(bytes: Buffer): Item[] {
   const items: Item[] = []
   let at = 0
   while (at < bytes.length) {
+    // If the bytes end after the tag, the default makes the check below fail.
     const [tag = 0, first = indefiniteLength] = bytes.subarray(at, at + 2)
     const lengthBytes = first < 0x80 ? 0 : first - 0x80
     const start = at + 2 + lengthBytes

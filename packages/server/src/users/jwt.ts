@@ -6,7 +6,7 @@ import type { JwtSettings } from '../config/auth-settings.ts'
 /** A token's claims, with etcd's names. */
 export interface Claims {
   readonly username: string
-  /** The auth revision at which the token was issued. */
+  /** The version of the users and roles when the token was issued. That number grows with each change to them. */
   readonly revision: number
   /** The expiry time, in seconds since 1970. If undefined, the token never expires. */
   readonly exp?: number
@@ -24,13 +24,14 @@ const cachedMax = 10_000
  */
 export class Jwt {
   private readonly settings: JwtSettings
+  /** The claims of tokens whose signature has been verified. Their times are still checked at each use. */
   private readonly cache = new Map<string, Claims>()
 
   constructor(settings: JwtSettings) {
     this.settings = settings
   }
 
-  /** Returns undefined if this member has no signing key. */
+  /** Issues a token. Returns undefined if this member has no signing key. */
   make(username: string, revision: number, now: number): string | undefined {
     const { method, signKey, ttlMs } = this.settings
     if (signKey === undefined) return undefined
@@ -59,6 +60,7 @@ export class Jwt {
     const { method, verifyKey } = this.settings
     const [head = '', body = '', givenSignature = '', ...more] = token.split('.')
 
+    // `Object` turns null or undefined into an empty object, so that any JSON value can be destructured.
     const { alg } = Object(decodePart(head)) as { readonly alg?: unknown }
     // The token must not be able to choose the algorithm that verifies it.
     if (alg !== method || more.length > 0) return undefined
@@ -90,7 +92,9 @@ function decodePart(text: string): unknown {
   }
 }
 
-/** For example, `RS256` uses `sha256`. EdDSA has a built-in hash. */
+/**
+ * The hash function of a method: for example, `RS256` uses `sha256`. EdDSA has a built-in one, so it gets undefined.
+ */
 function hashOf(method: string): string | undefined {
   return method === 'EdDSA' ? undefined : `sha${method.slice(2)}`
 }
@@ -111,6 +115,7 @@ function signature(method: string, key: KeyObject, text: string): Buffer {
 }
 
 function isSigned(method: string, key: KeyObject, text: string, given: Buffer): boolean {
+  // The HS methods use a shared secret, so verifying means signing again. All others have a public key.
   if (!method.startsWith('HS')) return verify(hashOf(method), Buffer.from(text), keyOptions(method, key), given)
 
   const expected = signature(method, key, text)

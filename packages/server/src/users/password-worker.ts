@@ -4,4 +4,5 @@ import type { PasswordTask } from './passwords.ts'
 
 // Passwords are hashed in this thread, so that bcrypt does not block the member's event loop.
 
+// The empty list says that no buffers are transferred with the answer.
 parentPort?.on('message', (task: PasswordTask) => parentPort?.postMessage(runPasswordTask(task), []))

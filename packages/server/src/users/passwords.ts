@@ -10,6 +10,7 @@ export interface PasswordTask {
   readonly password: string
   /** The hash to compare with, or undefined to hash the password. */
   readonly hash: string | undefined
+  /** bcrypt's work factor for a new hash. Each step doubles the work. */
   readonly cost: number
 }
 
@@ -19,7 +20,10 @@ export type PasswordAnswer = string | boolean
 /** bcrypt ignores the bytes after this, so a longer password would be equivalent to its prefix. */
 export const passwordBytesMax = 72
 
-/** Any client that reaches the port can try to log in, so waiting calls have a memory limit: about 30,000 calls. */
+/**
+ * The most memory that waiting calls may hold, which is enough for about 30,000. There must be a limit, because any
+ * client that reaches the port can try to log in.
+ */
 const waitingBytesMax = 64 * 1024 * 1024
 /** Roughly the memory of a waiting call, without its name and password. */
 const callBytes = 2048
@@ -34,13 +38,15 @@ const costMax = 15
 /** `$2b$COST$`, followed by the salt and the digest. */
 const bcryptHash = /^\$2[abxy]?\$(\d\d)\$[./A-Za-z0-9]{53}$/
 
-/** The call that waits for the result. */
+/** The client's call that needs the result. It is cancelled if the client gives up. */
 interface Requester {
   readonly cancelled: boolean
 }
 
+/** One call that waits for a job. */
 interface Waiter {
   readonly requester: Requester
+  /** This call's share of `waitingBytes`. */
   readonly bytes: number
   readonly resolve: (answer: PasswordAnswer) => void
   readonly reject: (error: Error) => void
@@ -69,16 +75,20 @@ export class Passwords {
   private readonly jobs = new Map<string, Job>()
   /** The jobs that no thread has taken yet, oldest first. */
   private readonly queue = new Set<Job>()
+  /** The estimated memory of all waiting calls. */
   private waitingBytes = 0
   /** Counts the hashing jobs, to give each its own key. */
-  private hashes = 0
+  private hashJobCount = 0
   private isClosed = false
 
   constructor(cost: number) {
     this.cost = cost
   }
 
-  /** Whether too many calls wait already. Cancelled calls do not count. */
+  /**
+   * Whether too many calls wait already, so that a new one should be refused. At the limit, this first rejects and
+   * removes the calls that were cancelled, which may make room.
+   */
   get isBusy(): boolean {
     if (this.waitingBytes < waitingBytesMax) return false
 
@@ -86,10 +96,11 @@ export class Passwords {
     return this.waitingBytes >= waitingBytesMax
   }
 
+  /** Hashes a new password. Each call has its own job, so that each hash gets its own salt. */
   async hash(password: string, requester: Requester): Promise<Uint8Array> {
     const task = { password, hash: undefined, cost: this.cost }
-    const key = `hash ${this.hashes}`
-    this.hashes++
+    const key = `hash ${this.hashJobCount}`
+    this.hashJobCount++
 
     const hash = await this.run(key, task, requester, password.length)
     return Buffer.from(String(hash))
@@ -98,8 +109,9 @@ export class Passwords {
   /**
    * Whether the password matches `stored`, the user's hash, which is undefined for an unknown user.
    *
-   * Takes as long for an unknown user as for a wrong password, so that timing does not reveal which users exist. For
-   * the same reason, logins with different names never share a check.
+   * The time that this takes must not reveal which users exist. So for an unknown user, the password is checked against
+   * a dummy hash. And the name is part of the job's key: otherwise all unknown users with one password would share a
+   * check, and finish together.
    */
   async isRight(
     name: string,
@@ -107,17 +119,20 @@ export class Passwords {
     stored: Uint8Array | undefined,
     requester: Requester,
   ): Promise<boolean> {
-    const known = stored !== undefined && isPasswordHash(stored)
-    const hash = known ? Buffer.from(stored).toString('latin1') : dummyHash(this.cost)
+    const isKnownUser = stored !== undefined && isPasswordHash(stored)
+    const hash = isKnownUser ? Buffer.from(stored).toString('latin1') : dummyHash(this.cost)
 
     const key = createHash('sha256')
       .update(JSON.stringify([name, password, hash]))
       .digest('base64')
     const answer = await this.run(key, { password, hash, cost: this.cost }, requester, name.length + password.length)
-    return answer === true && known
+    return answer === true && isKnownUser
   }
 
-  /** Waits for the job with this key, and queues it if it is new. `characters` is the length of the call's strings. */
+  /**
+   * Waits for the job with this key, and queues it if it is new. `characters` is the total length of the call's name
+   * and password, from which its memory is estimated.
+   */
   private async run(
     key: string,
     task: PasswordTask,
@@ -142,6 +157,7 @@ export class Passwords {
     })
   }
 
+  /** Rejects the job's cancelled calls. If none is left and no thread has taken the job yet, the job is dropped too. */
   private dropCancelled(job: Job): void {
     for (const waiter of job.waiters) {
       if (!waiter.requester.cancelled) continue
@@ -160,8 +176,9 @@ export class Passwords {
       if (idle === undefined && this.threads.size >= threadsMax) return
 
       this.dropCancelled(job)
-      // If all its calls were cancelled, the job has just left the queue.
-      if (!this.queue.delete(job)) continue
+      const wasStillQueued = this.queue.delete(job)
+      // If all of the job's calls were cancelled, `dropCancelled` has already removed it.
+      if (!wasStillQueued) continue
 
       try {
         const thread = idle ?? this.startThread()
@@ -173,6 +190,7 @@ export class Passwords {
     }
   }
 
+  /** Gives the result to every call that waits for the job. `job` is undefined if an idle thread has failed. */
   private finish(job: Job | undefined, result: PasswordAnswer | Error): void {
     if (job === undefined) return
     this.jobs.delete(job.key)
@@ -186,7 +204,9 @@ export class Passwords {
   private startThread(): Worker {
     const thread = new Worker(threadProgram(passwordProgram()))
     const onResult = (result: PasswordAnswer | Error): void => {
+      // Ignore a thread that was already removed, by `close` or because it failed: `exit` follows `error`.
       if (!this.threads.has(thread)) return
+
       this.finish(this.threads.get(thread), result)
       if (isError(result)) this.threads.delete(thread)
       else this.threads.set(thread, undefined)
@@ -196,7 +216,7 @@ export class Passwords {
     thread.on('message', onResult)
     thread.on('error', (error) => onResult(asError(error)))
     thread.on('exit', () => onResult(new Error('the password hashing thread has exited')))
-    // This must come last: adding a message listener makes the thread keep the process alive again.
+    // The thread must not keep the process alive. This comes last, because adding a message listener would undo it.
     thread.unref()
     return thread
   }
@@ -212,6 +232,7 @@ export class Passwords {
   }
 }
 
+/** The worker's file. It has the same extension as this module, which differs between the source and the builds. */
 export function passwordProgram(): URL {
   return new URL(`./password-worker${extname(import.meta.filename)}`, import.meta.url)
 }

@@ -3,8 +3,8 @@ import { Output } from './output.ts'
 import { appendFlags, PathSink, standardFileSink, standardStreamSink, statIfExists } from './sinks.ts'
 import type { Sink, Texts } from './sinks.ts'
 
-// Finds out what the path of a log leads to: standard output, standard error, a FIFO, a device or a file. Each is
-// written in its own way (see sinks.ts), so that a stalled destination never blocks the member.
+// Finds out what the path of a log leads to: standard output, standard error, a FIFO, a device or a file. Each kind has
+// its own `Sink`, which writes to it without ever blocking the member. An `Output` is a queue in front of a sink.
 
 /** The file descriptor of standard output (1) or standard error (2). */
 type StandardDescriptor = 1 | 2
@@ -25,7 +25,10 @@ function standardStats(descriptor: StandardDescriptor): Stats {
   return knownStats[descriptor]
 }
 
-/** Whether `stats` describes the same pipe, socket or terminal as the descriptor. */
+/**
+ * Whether `stats` describes the same pipe, socket or terminal as the descriptor. A regular file never counts. Neither
+ * does anything with the inode number 0, which identifies nothing.
+ */
 function isSameStream(stats: Stats, descriptor: StandardDescriptor): boolean {
   if (stats.isFile() || stats.ino === 0) return false
 
@@ -33,7 +36,7 @@ function isSameStream(stats: Stats, descriptor: StandardDescriptor): boolean {
   return stats.dev === standard.dev && stats.ino === standard.ino
 }
 
-/** Returns 1 or 2 if this is standard output or standard error, to which a path may lead through a link. */
+/** Returns 1 or 2 if `found` describes standard output or standard error. A path can lead there through a link. */
 function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | undefined {
   return found && ([1, 2] as const).find((descriptor) => isSameStream(found, descriptor))
 }
@@ -43,15 +46,16 @@ function standardDescriptorOf(found: Stats | undefined): StandardDescriptor | un
  * writes into the middle of another's line. If both descriptors lead to the same stream, they share standard error's.
  */
 export function standardOutput(descriptor: StandardDescriptor): Output {
-  const shared = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
-  const createSink = standardStats(shared).isFile() ? standardFileSink : standardStreamSink
-  standardOutputs[shared] ??= new Output(createSink(shared))
-  return standardOutputs[shared]
+  const target = isSameStream(standardStats(descriptor), 2) ? 2 : descriptor
+  const createSink = standardStats(target).isFile() ? standardFileSink : standardStreamSink
+  standardOutputs[target] ??= new Output(createSink(target))
+  return standardOutputs[target]
 }
 
 /**
- * Node.js writes to `process.stderr` synchronously if it is a regular file. This sends its warnings and the command's
- * last error through the log's queue instead, where they keep their order and cannot freeze the process.
+ * If standard error is a regular file, Node.js writes to `process.stderr` synchronously, so a file system that hangs
+ * would freeze the process. This redirects those writes, such as Node.js's warnings and the command's final error, into
+ * the queue that the log uses. They then also stay in order with the log's lines.
  */
 export function queueStandardError(): void {
   if (!standardStats(2).isFile()) return
@@ -77,8 +81,8 @@ export async function openStream(path: string): Promise<Output | undefined> {
 }
 
 /**
- * A sink for a path of any kind. It examines the path only at the first write, because the path may hang or be missing
- * until later.
+ * A sink for a path of any kind. It finds out the kind only at the first write, because until then the path may be
+ * missing, or be on a file system that hangs.
  */
 export class LazySink implements Sink {
   private readonly path: string
@@ -89,7 +93,7 @@ export class LazySink implements Sink {
   }
 
   async write(texts: Texts): Promise<number> {
-    this.sink ??= await this.find()
+    this.sink ??= await this.sinkForPath()
     return this.sink.write(texts)
   }
 
@@ -97,12 +101,13 @@ export class LazySink implements Sink {
     await this.sink?.reopen?.()
   }
 
-  private async find(): Promise<Sink> {
+  private async sinkForPath(): Promise<Sink> {
     const found = await statIfExists(this.path)
     const descriptor = standardDescriptorOf(found)
     if (descriptor === undefined) return new PathSink(this.path, found?.isFIFO() === true)
 
-    // The path leads to a standard stream, so write through that stream's shared queue, one text at a time.
+    // The path leads to a standard stream, so write through that stream's shared queue. A sink may write less than it
+    // is given, and this one takes only the first text of each batch.
     const output = standardOutput(descriptor)
     return { write: async ([bytes]) => new Promise((resolve) => output.write(bytes, () => resolve(bytes.length))) }
   }

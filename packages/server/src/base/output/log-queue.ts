@@ -2,13 +2,16 @@ import type { Output } from './output.ts'
 
 const waitingBytesMax = 1024 * 1024
 
-/** Limits the log lines that wait for one destination. At the limit, lines are dropped until the reader catches up. */
+/**
+ * Limits the log lines that wait for a slow destination. Once the limit is reached, every new line is dropped until all
+ * waiting lines have been written. The log then has one gap, whose size is reported, instead of many small ones.
+ */
 export class LogQueue {
   /** The lines that all queues of this process have dropped. */
   static dropped = 0
   readonly output: Output
   private waitingBytes = 0
-  /** The number of lines that were dropped since the last queued one. Above 0, all further lines are dropped too. */
+  /** The number of lines in the current gap, or 0 if no lines are being dropped. */
   private gap = 0
   /** Receives the number of dropped lines, once the queue is empty again. */
   private readonly reportGap: (lines: number) => void
@@ -32,7 +35,7 @@ export class LogQueue {
 
   /** Resolves when the lines that are waiting now have been written, which may be never. */
   async flush(): Promise<void> {
-    // Texts are written in order, so this empty one completes after all that are before it.
+    // The output completes writes in order, so this empty write completes after all the lines before it.
     return new Promise((resolve) => this.output.write(new Uint8Array(0), resolve))
   }
 

@@ -2,51 +2,56 @@ import { messageOf } from '../exit.ts'
 import type { Sink, Texts } from './sinks.ts'
 
 const longestRetryMs = 200
-/** A write to a file that takes this long counts as a failure, until it ends. */
+/** A background write that takes this long counts as a failure, until it ends. */
 const stalledMs = 5000
 /** The most buffers that one system call takes. */
 const batchMax = 1024
 
+/** The bytes of one call of `Output.write`, usually a log line. */
 interface QueuedText {
   /** The part that is not written yet. */
   bytes: Uint8Array
   /** Called when all of it has been written. */
-  readonly written: () => void
-  /** True if `beganToFail` must not receive this text: it already has, or the text was queued during a failure. */
+  readonly onWritten: () => void
+  /**
+   * Whether the text's writer already knows that the text is delayed: either it was passed to `onFailure`, or `error`
+   * was set when it was queued. Such a text is not passed to `onFailure` (again).
+   */
   isReported: boolean
 }
 
 /**
- * Writes texts in order, without waiting for the destination. A write begins at once if possible, so that the last
- * lines before a crash are not lost. Otherwise the text is queued and retried. Callers limit how much they queue.
- * A "text" is the bytes of one call of `write`, usually a log line.
+ * Writes texts to a sink, such as a file or a pipe, in order and without waiting for it. A write begins at once if
+ * possible, so that the last lines before a crash are not lost. If the sink is busy or fails, the text stays queued and
+ * is retried at growing intervals. The queue has no limit, so callers must limit how much they write.
  */
 export class Output {
   /**
-   * Why the last write failed. Undefined if it succeeded, or was only refused because the reader is behind (EAGAIN).
+   * Why the last write failed, or undefined while the output works. A reader that is merely behind (EAGAIN) does not
+   * count as a failure.
    */
   error: string | undefined
   readonly sink: Sink
-  private readonly beganToFail: ((waiting: readonly Uint8Array[]) => void) | undefined
+  private readonly onFailure: ((waiting: readonly Uint8Array[]) => void) | undefined
   private readonly queue: QueuedText[] = []
-  /** Whether a write or a retry is pending. When that ends, it goes on to write the rest of the queue. */
+  /** Whether a write or a retry is pending. Whichever it is goes on to write the rest of the queue when it ends. */
   private isBusy = false
   private isClosed = false
-  private timer: NodeJS.Timeout | undefined
+  private retryTimer: NodeJS.Timeout | undefined
   private retryMs = 1
 
   /**
-   * `beganToFail` is called when a working output begins to fail, and not again until it has recovered. It receives the
-   * unwritten texts that were queued while the output worked, so that the caller can write them elsewhere.
+   * `onFailure` is called when a working output begins to fail, and not again until it has recovered. It receives the
+   * unwritten texts that were queued while the output worked, so that the caller can also write them elsewhere.
    */
-  constructor(sink: Sink, beganToFail?: (waiting: readonly Uint8Array[]) => void) {
+  constructor(sink: Sink, onFailure?: (waiting: readonly Uint8Array[]) => void) {
     this.sink = sink
-    this.beganToFail = beganToFail
+    this.onFailure = onFailure
   }
 
-  /** Queues a text, and calls `written` once all of it has been written. */
-  write(bytes: Uint8Array, written: () => void): void {
-    this.queue.push({ bytes, written, isReported: this.error !== undefined })
+  /** Queues a text, and calls `onWritten` once all of it has been written. */
+  write(bytes: Uint8Array, onWritten: () => void): void {
+    this.queue.push({ bytes, onWritten, isReported: this.error !== undefined })
     if (!this.isBusy) this.drain()
   }
 
@@ -57,7 +62,7 @@ export class Output {
     if (this.sink.close === undefined) return
 
     this.isClosed = true
-    clearTimeout(this.timer)
+    clearTimeout(this.retryTimer)
     await this.sink.close()
   }
 
@@ -65,15 +70,15 @@ export class Output {
   private drain(): void {
     this.isBusy = true
 
-    for (let texts = this.nextBatch(); texts !== undefined; texts = this.nextBatch()) {
+    for (let texts = this.advanceToNextBatch(); texts !== undefined; texts = this.advanceToNextBatch()) {
       try {
-        const written = this.sink.write(texts)
+        const result = this.sink.write(texts)
         // A sink that writes in the background returns a promise instead of the number of bytes.
-        if (typeof written !== 'number') {
-          void this.continueAfter(written)
+        if (typeof result !== 'number') {
+          void this.continueAfter(result)
           return
         }
-        this.advance(written)
+        this.recordWritten(result)
       } catch (error) {
         this.retryLater(error)
         return
@@ -84,10 +89,11 @@ export class Output {
   }
 
   /**
-   * Removes the fully written texts and calls their callbacks. Returns the next ones, or undefined if there is no work.
+   * Removes the fully written texts from the queue, and calls their callbacks. Returns the texts to write next, or
+   * undefined if none is left or the output is closed.
    */
-  private nextBatch(): Texts | undefined {
-    while (this.queue[0]?.bytes.length === 0) this.queue.shift()?.written()
+  private advanceToNextBatch(): Texts | undefined {
+    while (this.queue[0]?.bytes.length === 0) this.queue.shift()?.onWritten()
 
     const [first, ...others] = this.queue.slice(0, batchMax).map(({ bytes }) => bytes)
     return first === undefined || this.isClosed ? undefined : [first, ...others]
@@ -99,7 +105,7 @@ export class Output {
     const watchdog = setTimeout(stalled, stalledMs).unref()
 
     try {
-      this.advance(await writing)
+      this.recordWritten(await writing)
     } catch (error) {
       this.retryLater(error)
       return
@@ -110,12 +116,14 @@ export class Output {
     this.drain()
   }
 
-  /** Removes the bytes that were written from the front of the queue. */
-  private advance(written: number): void {
+  /**
+   * Handles a successful write: ends any failure, and cuts the written bytes off the texts at the front of the queue.
+   */
+  private recordWritten(byteCount: number): void {
     this.error = undefined
     this.retryMs = 1
 
-    let remaining = written
+    let remaining = byteCount
     for (const text of this.queue) {
       if (remaining === 0) break
       const taken = Math.min(remaining, text.bytes.length)
@@ -130,10 +138,11 @@ export class Output {
     if ((error as NodeJS.ErrnoException).code === 'EAGAIN') this.error = undefined
     else this.fail(messageOf(error))
 
-    this.timer = setTimeout(() => this.drain(), this.retryMs).unref()
+    this.retryTimer = setTimeout(() => this.drain(), this.retryMs).unref()
     this.retryMs = Math.min(2 * this.retryMs, longestRetryMs)
   }
 
+  /** Records the failure, and calls `onFailure` if the output has worked until now. */
   private fail(why: string): void {
     const wasFailing = this.error !== undefined
     this.error = why
@@ -141,6 +150,6 @@ export class Output {
 
     const unreported = this.queue.filter(({ isReported }) => !isReported)
     for (const text of unreported) text.isReported = true
-    this.beganToFail?.(unreported.map(({ bytes }) => bytes))
+    this.onFailure?.(unreported.map(({ bytes }) => bytes))
   }
 }

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { OneAtATime } from 'synod/internal/runtime'
 
-/** Texts to be written in order. There is at least one. */
+/** Pieces of output, usually log lines, to be written in order. There is at least one. */
 export type Texts = readonly [Uint8Array, ...Uint8Array[]]
 
 /** A destination for bytes that never makes the main thread wait, neither for a reader nor for a file system. */
@@ -18,17 +18,19 @@ export interface Sink {
   close?(): Promise<void>
 }
 
+/** The parts of `process.stdout` and `process.stderr` that are used here. */
 interface StandardStream {
   readonly isTTY: boolean
-  /** A file has no handle. */
+  /** An internal field of Node.js. It is missing if the stream is a file. */
   readonly _handle?: { setBlocking?(isBlocking: boolean): void }
 }
 
 /**
- * A sink for standard output (1) or standard error (2), if that is a pipe, socket or terminal. A socket cannot be
- * opened again by its path, so the descriptor itself is made non-blocking, for which Node.js has no documented
- * function. Other processes that share the descriptor may change its mode at any time, so the mode is set before each
- * write.
+ * A sink for standard output (1) or standard error (2), if that is a pipe, socket or terminal.
+ *
+ * Writes must not block. Opening the stream again in non-blocking mode would not work for a socket, so this changes the
+ * mode of the descriptor itself, which Node.js allows only through `_handle`. It does so before each write, because
+ * other processes that share the descriptor may change the mode back at any time.
  */
 export function standardStreamSink(descriptor: 1 | 2): Sink {
   const { isTTY, _handle: handle }: StandardStream = descriptor === 1 ? process.stdout : process.stderr
@@ -39,7 +41,8 @@ export function standardStreamSink(descriptor: 1 | 2): Sink {
     write: ([bytes]) => {
       setBlocking(false)
       const written = writeSync(descriptor, bytes)
-      // Other programs expect a terminal to block, so it stays non-blocking only while it is stalled.
+      // Other programs expect a terminal to block, so restore that mode, unless the terminal is stalled and a retry
+      // follows.
       if (isTTY && written === bytes.length) setBlocking(true)
       return written
     },
@@ -74,12 +77,13 @@ const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK, O_NOCTTY } = constants
 export const appendFlags: number = O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY
 
 /**
- * A file, FIFO or device, which is opened at the first write. A FIFO's reader may start later, and may restart. A path
- * that hangs occupies one thread of the pool, however often it is written or reopened.
+ * A sink for a file, FIFO or device, which is opened at the first write. A FIFO's reader may start later, and may
+ * restart.
  */
 export class PathSink implements Sink {
   private readonly path: string
   private readonly isFifo: boolean
+  /** Runs one operation at a time, so that a path that hangs occupies only one thread of Node.js's pool. */
   private readonly operations = new OneAtATime()
   private descriptor: number | undefined
 
@@ -89,7 +93,8 @@ export class PathSink implements Sink {
   }
 
   async write(texts: Texts): Promise<number> {
-    // Only a short write to a FIFO is atomic. One text at a time keeps other processes' output out of its middle.
+    // Other processes may write to the same FIFO. The system keeps a write in one piece only if it is short, so write
+    // one text at a time. Otherwise their output could end up in the middle of a line.
     const batch = this.isFifo ? [texts[0]] : texts
 
     return this.operations.run(async () => {
@@ -115,6 +120,7 @@ export class PathSink implements Sink {
   }
 
   private async open(): Promise<number> {
+    // A FIFO that has disappeared must not be replaced by a regular file.
     const flags = this.isFifo ? appendFlags : appendFlags | O_CREAT
     const opened = await promisify(open)(this.path, flags, 0o600)
     await this.replaceDescriptor(opened)

@@ -14,7 +14,9 @@ export type Purpose = keyof typeof purposeIds
 export interface CertificateRequest {
   /** The owner's name. */
   readonly commonName: string
+  /** When it becomes valid. */
   readonly from: Date
+  /** When it expires. */
   readonly to: Date
   /** The extended key usages. */
   readonly purposes: readonly Purpose[]
@@ -83,11 +85,13 @@ export function issue(request: CertificateRequest, authority: Authority): Issued
     extension(oid.keyUsage, bits(Uint8Array.of(0b1000_0000), 7), 'critical'),
     extension(oid.extendedKeyUsage, sequence(...request.purposes.map((purpose) => objectId(purposeIds[purpose])))),
     extension(oid.subjectKeyId, octets(keyId(spki))),
+    // The tag 0 marks the field that identifies the authority by its key.
     extension(oid.authorityKeyId, sequence(implicit(0, keyId(spkiOf(authority.certificate))))),
   ]
   if (names.length > 0) extensions.push(extension(oid.alternativeNames, sequence(...names)))
 
   const { from, to, commonName } = request
+  // The authority comes from `createAuthority`, so its full name can be rebuilt from its common name.
   const issuer = distinguishedName(subjectText(authority.certificate.subject))
   const subject = distinguishedName(commonName)
   return toPem(privateKey, signCertificate({ issuer, subject, from, to, spki, extensions }, authority.key))
@@ -118,9 +122,12 @@ interface ToBeSigned {
   readonly extensions: readonly Uint8Array[]
 }
 
+/**
+ * Encodes a certificate's fields in the order of RFC 5280 §4.1, signs them with `key`, and returns the whole in DER.
+ */
 function signCertificate({ issuer, subject, from, to, spki, extensions }: ToBeSigned, key: KeyObject): Uint8Array {
   const body = sequence(
-    tagged(0, integer(2n)), // version 3
+    tagged(0, integer(2n)), // The version. 2 stands for X.509 version 3.
     integer(serialNumber()),
     signatureAlgorithm,
     issuer,
@@ -152,16 +159,19 @@ function toPem(key: KeyObject, certificate: Uint8Array): Issued {
   }
 }
 
+/** Encodes the name "O=Synod, CN=commonName". */
 function distinguishedName(commonName: string): Uint8Array {
   const part = (id: string, text: string): Uint8Array => set(sequence(objectId(id), utf8(text)))
   return sequence(part(oid.organization, 'Synod'), part(oid.commonName, commonName))
 }
 
+/** Software that does not understand a critical extension must reject the certificate. It may ignore the others. */
 function extension(id: string, content: Uint8Array, critical?: 'critical'): Uint8Array {
   const criticality = critical === undefined ? [] : [boolean(true)]
   return sequence(objectId(id), ...criticality, octets(content))
 }
 
+/** Encodes a host as a subject alternative name: an IP address as its bytes, and a DNS name as text. */
 function hostName(host: string): Uint8Array {
   if (isIPv4(host)) return implicit(nameTags.ipAddress, Uint8Array.from(host.split('.').map(Number)))
   if (isIPv6(host)) return implicit(nameTags.ipAddress, ipv6Bytes(host))
@@ -170,19 +180,21 @@ function hostName(host: string): Uint8Array {
 
 /** Converts an IPv6 address to its 16 bytes. */
 function ipv6Bytes(text: string): Uint8Array {
-  // Expand an embedded IPv4 address, and then `::`.
   const { address } = new SocketAddress({ address: text, family: 'ipv6' })
-  const plain = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, ...parts: string[]) => {
+
+  // An address may end with an IPv4 address. Write that as two groups: ::ffff:1.2.3.4 becomes ::ffff:102:304.
+  const hexadecimal = address.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, ...parts: string[]) => {
     const [a = 0, b = 0, c = 0, d = 0] = parts.slice(0, 4).map(Number)
     return `${(a * 256 + b).toString(16)}:${(c * 256 + d).toString(16)}`
   })
 
-  const [head = '', tail] = plain.split('::')
-  const groups = (part: string): string[] => (part === '' ? [] : part.split(':'))
-  const first = groups(head)
-  const last = tail === undefined ? [] : groups(tail)
-  const missing = Array.from({ length: 8 - first.length - last.length }, () => '0')
-  return Buffer.from([...first, ...missing, ...last].map((group) => group.padStart(4, '0')).join(''), 'hex')
+  // `::` stands for as many groups of zeros as it takes to make eight groups.
+  const [head = '', tail = ''] = hexadecimal.split('::')
+  const groupsIn = (part: string): string[] => (part === '' ? [] : part.split(':'))
+  const leading = groupsIn(head)
+  const trailing = groupsIn(tail)
+  const zeros = Array.from({ length: 8 - leading.length - trailing.length }, () => '0')
+  return Buffer.from([...leading, ...zeros, ...trailing].map((group) => group.padStart(4, '0')).join(''), 'hex')
 }
 
 /** The usual SHA-1 of the public key's bits (RFC 5280 §4.2.1.2). It is only an identifier, so SHA-1 is safe here. */

@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { memberUri } from 'synod/internal/runtime'
 import { checkName } from '../../config/initial-members.ts'
-import { CommandError, UsageError } from '../../base/exit.ts'
+import { CommandError, exitCodes, UsageError } from '../../base/exit.ts'
 import { createAuthority, issue, type Authority } from './certificate.ts'
 import { CertificateFolder } from './folder.ts'
 import { hostsIn } from './names.ts'
@@ -15,9 +15,11 @@ export interface CertificateOrder {
   readonly directory: string
   /** Each member's host names and addresses. The first is the advertised one. */
   readonly members: ReadonlyMap<string, readonly string[]>
+  /** The names of the clients. */
   readonly clients: readonly string[]
-  /** For how many days new certificates are valid, and for how many a new CA is. */
+  /** For how many days the new certificates are valid. */
   readonly days: number
+  /** For how many days the CA is valid, if one has to be created. */
   readonly authorityDays: number
   /** Replaces existing certificates; if none are named, all of them. */
   readonly renew: boolean
@@ -49,11 +51,13 @@ export function createCertificates(order: CertificateOrder): CreatedCertificates
   const folder = new CertificateFolder(order.directory)
   const existingAuthority = folder.readAuthority()
   const { members, clients } = resolveOrder(order, folder, existingAuthority !== undefined)
-  refuseOverwriting(folder, members, clients, order.renew)
+  if (!order.renew) refuseOverwriting(folder, members, clients)
 
   const now = Date.now()
   const from = new Date(now - toleranceMs)
   const authority = existingAuthority ?? createAuthorityIn(folder, from, new Date(now + order.authorityDays * dayMs))
+
+  // A certificate is of no use after its CA has expired, so it ends no later than that.
   const requestedEnd = new Date(now + order.days * dayMs)
   const authorityEnd = new Date(authority.certificate.validTo)
   const to = authorityEnd < requestedEnd ? authorityEnd : requestedEnd
@@ -63,7 +67,7 @@ export function createCertificates(order: CertificateOrder): CreatedCertificates
     const serverHosts = [...new Set([...hosts, ...localHosts])]
     folder.writeFor('members', name, {
       server: issue({ ...common, hosts: serverHosts, purposes: ['server'], uris: [] }, authority),
-      // A member is both client and server in peer connections.
+      // A member is both client and server in peer connections. The URI carries the member's name.
       peer: issue({ ...common, purposes: ['server', 'client'], uris: [memberUri(name)] }, authority),
     })
   }
@@ -84,28 +88,37 @@ export function createCertificates(order: CertificateOrder): CreatedCertificates
   }
 }
 
-/** A new CA gets a default client named `client`. With `renew` and no names, all existing certificates are replaced. */
-function resolveOrder(
-  order: CertificateOrder,
-  folder: CertificateFolder,
-  hasAuthority: boolean,
-): Pick<CreatedCertificates, 'members' | 'clients'> {
+/** Decides which members and clients get certificates. Throws if the order does not fit the state of the directory. */
+function resolveOrder(order: CertificateOrder, folder: CertificateFolder, hasAuthority: boolean): Recipients {
   const { members, clients, renew, directory } = order
-  if (renew && !hasAuthority) throw new CommandError(`${directory} has no CA (ca.crt): there is nothing to renew`)
+  const namesNobody = members.size + clients.length === 0
 
-  if (!renew) {
-    if (!hasAuthority && members.size === 0)
-      throw new UsageError('--members is missing: list the members and their hosts, as in a=10.0.0.1,b=10.0.0.2')
-    if (hasAuthority && members.size + clients.length === 0)
+  // Renewal: replace the named certificates, or else all of them.
+  if (renew) {
+    if (!hasAuthority) throw new CommandError(`${directory} has no CA (ca.crt): there is nothing to renew`)
+    return namesNobody ? existingRecipients(folder) : { members, clients }
+  }
+
+  // A directory that is in use: add the named certificates.
+  if (hasAuthority) {
+    if (namesNobody)
       throw new UsageError(
         `${directory} already has a CA: add certificates with --members or --client, or replace them with --renew`,
       )
-    return { members, clients: hasAuthority || clients.length > 0 ? clients : ['client'] }
+    return { members, clients }
   }
 
-  if (members.size + clients.length > 0) return { members, clients }
-  const all = new Map(folder.existing('members').map((name) => [name, hostsOf(folder, name)]))
-  return { members: all, clients: folder.existing('clients') }
+  // A new directory: it needs members, and gets one client by default.
+  if (members.size === 0)
+    throw new UsageError('--members is missing: list the members and their hosts, as in a=10.0.0.1,b=10.0.0.2')
+  return { members, clients: clients.length > 0 ? clients : ['client'] }
+}
+
+type Recipients = Pick<CreatedCertificates, 'members' | 'clients'>
+
+function existingRecipients(folder: CertificateFolder): Recipients {
+  const members = new Map(folder.existing('members').map((name) => [name, hostsOf(folder, name)]))
+  return { members, clients: folder.existing('clients') }
 }
 
 /** The hosts in a member's existing peer certificate. */
@@ -114,9 +127,8 @@ function hostsOf(folder: CertificateFolder, name: string): readonly string[] {
   try {
     return hostsIn(new X509Certificate(readFileSync(file)))
   } catch (error) {
-    throw new CommandError(`${file} cannot be read, so its hosts are unknown: specify them with --members`, undefined, {
-      cause: error,
-    })
+    const message = `${file} cannot be read, so its hosts are unknown: specify them with --members`
+    throw new CommandError(message, exitCodes.failed, { cause: error })
   }
 }
 
@@ -124,15 +136,12 @@ function refuseOverwriting(
   folder: CertificateFolder,
   members: ReadonlyMap<string, unknown>,
   clients: readonly string[],
-  renew: boolean,
 ): void {
-  if (renew) return
-
-  const places = [
+  const directories = [
     ...Array.from(members.keys(), (name) => folder.place('members', name)),
     ...clients.map((name) => folder.place('clients', name)),
   ]
-  const taken = places.filter((place) => existsSync(place))
+  const taken = directories.filter((directory) => existsSync(directory))
   if (taken.length === 0) return
   throw new CommandError(
     `${taken.join(', ')}: certificates already exist: omit these names, or replace the certificates with --renew`,
@@ -140,10 +149,12 @@ function refuseOverwriting(
 }
 
 function createAuthorityIn(folder: CertificateFolder, from: Date, to: Date): Authority {
-  // Two CAs with the same name could be confused while both are trusted during a rotation.
+  // The name is made unique, because two CAs with the same name could be confused while both are trusted during a
+  // rotation.
   const dateAndRandom = `${from.toISOString().slice(0, 10)} ${randomBytes(4).toString('hex')}`
   folder.writeAuthority(createAuthority(`Synod authority ${dateAndRandom}`, from, to))
 
+  // Reading the files back gives the parsed certificate and key, which signing needs.
   const made = folder.readAuthority()
   if (made === undefined) throw new CommandError(`${folder.authorityFile} disappeared after it was created`)
   return made
@@ -153,11 +164,11 @@ function createAuthorityIn(folder: CertificateFolder, from: Date, to: Date): Aut
 export function parseMembers(text: string): ReadonlyMap<string, readonly string[]> {
   const members = new Map<string, string[]>()
   for (const part of text.split(',')) {
-    const at = part.indexOf('=')
-    if (at <= 0) throw new UsageError(`--members: ${JSON.stringify(part)}: expected name=host, separated by commas`)
+    const equals = part.indexOf('=')
+    if (equals <= 0) throw new UsageError(`--members: ${JSON.stringify(part)}: expected name=host, separated by commas`)
 
-    const name = part.slice(0, at).trim()
-    const hostText = part.slice(at + 1)
+    const name = part.slice(0, equals).trim()
+    const hostText = part.slice(equals + 1)
     const host = hostText.trim().toLowerCase()
     checkName(name, '--members')
     checkHost(host)

@@ -1,4 +1,5 @@
-/** An ASN.1 DER (X.690) encoder for the types that certificates need. Decoding is left to OpenSSL, through Node.js. */
+// Encodes the ASN.1 types that certificates need, in DER (X.690). Each exported function returns the bytes of one
+// value. Its hexadecimal constant is the tag that the standard assigns to the type.
 
 /** One value: its tag, the length of its content, and the content. */
 function value(tag: number, ...content: readonly Uint8Array[]): Uint8Array {
@@ -70,12 +71,12 @@ export function time(date: Date): Uint8Array {
   return date.getUTCFullYear() < 2050 ? value(0x17, Buffer.from(text.slice(2))) : value(0x18, Buffer.from(text))
 }
 
-/** A constructed value with the context-specific tag `[number]`. */
+/** Wraps encoded values in the tag `[number]`, by which a structure tells its optional fields apart. */
 export function tagged(number: number, ...items: readonly Uint8Array[]): Uint8Array {
   return value(0xa0 | number, ...items)
 }
 
-/** A primitive value with the implicit tag `[number]`. */
+/** Like `tagged`, but `[number]` replaces the value's own tag, so `content` is bare bytes and not an encoded value. */
 export function implicit(number: number, content: Uint8Array): Uint8Array {
   return value(0x80 | number, content)
 }

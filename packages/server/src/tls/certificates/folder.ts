@@ -66,6 +66,8 @@ export class CertificateFolder {
     const key = withFileErrors(keyFile, () => createPrivateKey(readFileSync(keyFile)))
     if (!certificate.ca) throw new CommandError(`${file} is not a CA certificate`)
     if (!certificate.checkPrivateKey(key)) throw new CommandError(`${keyFile} is not the key of ${file}`)
+
+    // New certificates name their issuer as "O=Synod, CN=…" and are signed with ECDSA, so the CA must be of that form.
     const isFromSynod =
       certificate.subject === `O=Synod\nCN=${commonNameOf(certificate.subject)}` && key.asymmetricKeyType === 'ec'
     if (!isFromSynod) {
@@ -85,27 +87,34 @@ export class CertificateFolder {
   }
 
   writeAuthority(issued: Issued): void {
-    this.write(this.path, 'ca', issued)
+    this.writePair(this.path, 'ca', issued)
   }
 
-  /** Writes certificates and their keys, given by file name without extension, and a copy of the CA certificate. */
+  /**
+   * Writes the certificates of one member or client, their keys, and a copy of the CA certificate. The property
+   * names in `certificates` are file names without the extension: `peer` is written to peer.crt and peer.key.
+   */
   writeFor(kind: Kind, name: string, certificates: Readonly<Record<string, Issued>>): void {
     const place = this.place(kind, name)
-    for (const [file, issued] of Object.entries(certificates)) this.write(place, file, issued)
+    for (const [file, issued] of Object.entries(certificates)) this.writePair(place, file, issued)
 
     const authority = withFileErrors(this.authorityFile, () => readFileSync(this.authorityFile, 'utf8'))
-    replace(join(place, 'ca.crt'), authority, 0o644)
+    replaceFile(join(place, 'ca.crt'), authority, 0o644)
   }
 
+  /** Writes any other file into the directory of a member or client. */
   writeFile(kind: Kind, name: string, file: string, text: string, mode: number): void {
-    replace(join(this.place(kind, name), file), text, mode)
+    replaceFile(join(this.place(kind, name), file), text, mode)
   }
 
-  /** Writes the key first, because a member reloads both files when the certificate changes. */
-  private write(place: string, file: string, { certificate, key }: Issued): void {
+  /**
+   * Writes a certificate and its key. The key goes first: a running member reloads both files when it sees the
+   * certificate change, and must then find the matching key.
+   */
+  private writePair(place: string, file: string, { certificate, key }: Issued): void {
     withFileErrors(place, () => mkdirSync(place, { recursive: true, mode: 0o700 }))
-    replace(join(place, `${file}.key`), key, 0o600)
-    replace(join(place, `${file}.crt`), certificate, 0o644)
+    replaceFile(join(place, `${file}.key`), key, 0o600)
+    replaceFile(join(place, `${file}.crt`), certificate, 0o644)
   }
 
   /** Whether other users can list the directory. Even then, the keys are protected by their own file modes. */
@@ -115,7 +124,7 @@ export class CertificateFolder {
 }
 
 /** Replaces a file atomically. */
-function replace(file: string, text: string, mode: number): void {
+function replaceFile(file: string, text: string, mode: number): void {
   withFileErrors(file, () => {
     const temporary = `${file}.new`
     writeFileSync(temporary, text, { mode })

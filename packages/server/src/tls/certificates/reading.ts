@@ -7,8 +7,9 @@ const dayMs = 86_400_000
 export const tlsFileLimit: InputLimit = { bytes: 100_000_000 }
 
 /**
- * Whether a certificate is close enough to its expiry for a warning. That period is half of its lifetime, but at least
- * 14 days and at most 30. It is shorter for a short-lived certificate, which is presumably renewed automatically.
+ * Whether a certificate is close enough to its expiry for a warning. Warnings normally begin 30 days before. A
+ * short-lived certificate is presumably renewed automatically, so they begin only when half of its lifetime is left,
+ * but at the latest 14 days before.
  */
 export function expiresSoon(certificate: X509Certificate, now: number): boolean {
   const lifetime = daysLeft(certificate, Date.parse(certificate.validFrom))
@@ -32,7 +33,7 @@ export function pemOf(bytes: Uint8Array): string {
 
   // Without its zero bytes, ASCII in UTF-16 is plain ASCII.
   const text = Buffer.from(bytes.filter((byte) => byte !== 0)).toString('utf8')
-  // Removes what is left of a byte-order mark that is not valid UTF-8.
+  // Remove a byte-order mark. That of UTF-8 was decoded as U+FEFF, and the two bytes of UTF-16's as U+FFFD.
   return text.replace(/^[\uFEFF\uFFFD]+/, '')
 }
 
@@ -61,7 +62,8 @@ export function daysLeft(certificate: X509Certificate, now: number): number {
 
 /** The certificate's extended key usages. Returns undefined if it names none, and so is valid for all purposes. */
 export function purposesOf(certificate: X509Certificate): readonly Purpose[] | undefined {
-  // undefined for a certificate without the extension, although the types of Node.js say otherwise.
+  // Despite its name, `keyUsage` has the extended key usages. It is undefined if there are none, although the types of
+  // Node.js say otherwise.
   const ids: readonly string[] | undefined = certificate.keyUsage
   if (ids === undefined) return undefined
   return (['server', 'client'] as const).filter((purpose) => ids.includes(purposeIds[purpose]))

@@ -10,9 +10,12 @@ import { signerText, type SigningSettings } from '../../config/signers.ts'
 import type { CertificateFolder } from './folder.ts'
 import { pemOf } from './reading.ts'
 
+// With `--engine pbft`, each member signs its messages with its own Ed25519 key, and has a "signers" file with the
+// public keys of all members.
+
 /**
- * Creates the missing signing keys, and writes the list of all public keys to each member's folder. A key is never
- * replaced, because it is part of the cluster's identity.
+ * Creates the missing signing keys, and writes the signers file to each member's folder. An existing key is never
+ * replaced, because the cluster ID is derived from the keys.
  */
 export function createSigningKeys(folder: CertificateFolder): void {
   const names = folder.existing('members')
@@ -34,7 +37,9 @@ export function createSigningKeys(folder: CertificateFolder): void {
 export function readSigningKey({ keyFile, signersFile, publicKeys }: SigningSettings, self: NodeId): KeyObject {
   const key = privateKeyIn(keyFile)
   const publicKey = createPublicKey(key)
-  // An initial member's ID comes from the settings. An added member's ID is derived from its key.
+
+  // An initial member's public key is listed under its ID. A member that was added later has an ID that is derived from
+  // its public key, so for such a member the ID itself proves that the key is right.
   if (publicKeys[self]?.equals(publicKey) === true || memberWithKey(signerText(publicKey)) === self) return key
   throw new CommandError(
     `--signing-key-file ${keyFile} is not the key that --signers-file ${signersFile} names for this member`,
