@@ -1,5 +1,12 @@
 import { present, Subprotocol } from '../core/index.ts'
 
+// Two producers can extend the same block, so the blocks that a node knows form a tree, whose root is the genesis
+// block. Blocks also arrive in any order. Each block that the node has received is in one of three places:
+//
+// - It is an orphan while its parent is missing.
+// - It has an entry once it is connected, which means that it was found valid on top of a parent that has an entry.
+// - It is marked invalid if it or one of its ancestors breaks a rule.
+
 /** A block's hash, in hexadecimal. */
 export type BlockId = string
 
@@ -17,15 +24,16 @@ export type TreeEntry<Block, Derived = unknown> = Derived & {
   readonly block: Block
   /** The distance from the genesis block. */
   readonly height: number
-  /** The number of blocks that were added to the tree before this one. */
+  /** The block's position in the order of connection: 0 for the genesis block, 1 for the next one, and so on. */
   readonly arrival: number
 }
 
 export interface BlockTreeState<Block, Derived> {
+  /** The connected blocks. */
   entries: Record<BlockId, TreeEntry<Block, Derived>>
-  /** The total number of blocks ever added to the tree. */
+  /** The total number of blocks ever connected. The next one gets this number as its `arrival`. */
   arrivals: number
-  /** The ID of each block after the root, by its `arrival`. */
+  /** Maps an `arrival` to the ID of that block. It omits the genesis block, and is created with the first other one. */
   order?: Record<number, BlockId>
   /** Blocks whose parent has not arrived yet, oldest first. */
   orphans: readonly Block[]
@@ -82,13 +90,14 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
 
     if (!this.has(block.parent)) {
       // Keep the block as an orphan. If there are too many, the oldest ones are dropped.
-      const tooMany = state.orphans.length + 1 - this.rules.orphansMax
-      state.orphans = [...state.orphans, block].slice(Math.max(0, tooMany))
+      const excess = state.orphans.length + 1 - this.rules.orphansMax
+      state.orphans = [...state.orphans, block].slice(Math.max(0, excess))
       return []
     }
 
-    const first = this.connect(block)
-    const connected = first === undefined ? [] : [first]
+    const entry = this.connect(block)
+    const connected = entry === undefined ? [] : [entry]
+    // This is needed for an invalid block too, so that the orphans that wait for it are marked invalid in turn.
     if (state.orphans.length > 0) this.connectOrphans(block.id, connected)
     return connected
   }
@@ -101,6 +110,7 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     for (let block = waiting.pop(); block !== undefined; block = waiting.pop()) {
       const entry = this.connect(block)
       if (entry !== undefined) connected.push(entry)
+
       for (const child of this.takeOrphans(block.id).toReversed()) waiting.push(child)
     }
   }
@@ -116,10 +126,11 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   /** Validates a block whose parent has arrived. Returns its entry, or marks it as invalid and returns undefined. */
   private connect(block: Block): TreeEntry<Block, Derived> | undefined {
     const { state, rules } = this
+
     // A parent that has arrived but has no entry is invalid, and so is this block.
     const parent = state.entries[block.parent]
     const derived = parent && rules.derive(block, parent)
-    if (parent !== undefined && derived !== undefined) return this.put(block, parent.height + 1, derived)
+    if (parent !== undefined && derived !== undefined) return this.addEntry(block, parent.height + 1, derived)
 
     state.invalid[block.id] = true
     return undefined
@@ -128,10 +139,10 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
   /** Restores a block that was in the tree before a restart, without validating it again. */
   restore(block: Block, derive: (parent: TreeEntry<Block, Derived>) => Derived): TreeEntry<Block, Derived> {
     const parent = present(this.get(block.parent), 'a block is restored after its parent')
-    return this.put(block, parent.height + 1, derive(parent))
+    return this.addEntry(block, parent.height + 1, derive(parent))
   }
 
-  private put(block: Block, height: number, derived: Derived): TreeEntry<Block, Derived> {
+  private addEntry(block: Block, height: number, derived: Derived): TreeEntry<Block, Derived> {
     const entry = { ...derived, block, height, arrival: this.state.arrivals }
     this.state.arrivals++
     this.state.entries[block.id] = entry
@@ -146,21 +157,25 @@ export class BlockTree<Block extends TreeBlock, Derived> extends Subprotocol<Blo
     const { entries, invalid } = this.state
     invalid[id] = true
 
-    // A descendant is connected after its ancestors, so older blocks need no visit.
+    // Visit the block and all that were connected after it, which include its descendants. Parents come first, so the
+    // mark spreads down each branch. If the block has no entry, the start at infinity makes the loop visit nothing.
     for (const { block } of this.arrivedSince(entries[id]?.arrival ?? Infinity)) {
       if (block.parent in invalid) invalid[block.id] = true
       if (block.id in invalid) delete entries[block.id]
     }
   }
 
-  /** @internal Yields the entries after the root whose `arrival` is at least `first`, parents before their children. */
+  /**
+   * @internal Yields the entries whose `arrival` is at least `first`, parents before their children. The genesis block
+   * is never included.
+   */
   *arrivedSince(first: number): Generator<TreeEntry<Block, Derived>> {
     const { order = {}, arrivals } = this.state
 
     for (let arrival = first; arrival < arrivals; arrival++) {
       const id = order[arrival]
       const entry = id === undefined ? undefined : this.get(id)
-      // A block that was invalidated and added again is listed under a later arrival too.
+      // A block that was removed and connected again is listed in `order` twice. Yield it only at its current arrival.
       if (entry?.arrival === arrival) yield entry
     }
   }

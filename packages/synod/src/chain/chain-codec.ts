@@ -1,5 +1,6 @@
 // The wire and journal encodings that all blockchains share. A message or record is a one-byte type code, followed by
-// the fields that its `Form` writes. A protocol adds its own forms to these, and passes them to `chainCodec`.
+// its fields. A "form" describes one such type: its code, and how to write and read its fields. A protocol combines the
+// shared forms in this file with its own, and passes them all to `chainCodec`.
 
 import { Malformed, present, readList, writeList, type Codec, type Reader, type Writer } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
@@ -8,13 +9,14 @@ import type { BlockRecord } from './chain-node.ts'
 import type { ExchangeMessage } from './exchange-messages.ts'
 import { readPayment, writePayment } from './payment.ts'
 
+/** A block's ID is a SHA-256 hash. */
 const idBytes = 32
 
 /** A protocol's block encoding. */
 export interface BlockCodec<Block> {
   readonly write: (block: Block, out: Writer) => void
   readonly read: (input: Reader) => Block
-  /** The minimum size of an encoded block. */
+  /** The minimum size of an encoded block. With it, a reader can reject a list that claims more blocks than can fit. */
   readonly leastBytes: number
 }
 
@@ -39,17 +41,18 @@ export function chainCodec<Message extends Typed, Durable extends Typed>(
   messages: Forms<Message>,
   records: Forms<Durable>,
 ): Codec<Message, Durable> {
-  const message = unionCodec(messages, 'message')
-  const record = unionCodec(records, 'record')
+  const messageCodec = unionCodec(messages, 'message')
+  const recordCodec = unionCodec(records, 'record')
 
   return {
     protocol,
-    message: message.write,
-    readMessage: message.read,
-    record: record.write,
-    readRecord: record.read,
+    message: messageCodec.write,
+    readMessage: messageCodec.read,
+    record: recordCodec.write,
+    readRecord: recordCodec.read,
     // Blocks are large, and must not delay other messages.
     urgency: ({ type }) => (type === 'blocks' ? 'bulk' : 'urgent'),
+    // An attachment is a snapshot that must reach the receiver before the message does. Blockchains send none.
     attachment: () => undefined,
   }
 }
@@ -57,7 +60,7 @@ export function chainCodec<Message extends Typed, Durable extends Typed>(
 /** Combines the forms of several types into one encoding, which begins with the type code. */
 function unionCodec<T extends Typed>(
   forms: Forms<T>,
-  kind: string,
+  kind: 'message' | 'record',
 ): { write: (value: T, out: Writer) => void; read: (input: Reader) => T } {
   const byType: Readonly<Record<string, Form<T>>> = forms
   const byNumber = new Map(Object.values(byType).map((form) => [form.number, form]))

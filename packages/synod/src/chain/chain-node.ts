@@ -1,6 +1,8 @@
-// The state that every blockchain node has, and how it reports to its host. The head may change at any time, which is
-// reported with `env.adopt`. A block is "decided" once the protocol treats it as final, and is reported with
-// `env.decide`.
+// The state that every blockchain node has, and how it reports to its host, the program that runs it.
+//
+// The node follows one branch of blocks, whose last block is its "head". It may switch to another branch at any time,
+// which is called a reorganization. It reports each change of the head with `env.adopt`. Once the protocol treats a
+// block as final, the node "decides" that block, and reports it with `env.decide`.
 
 import {
   crc32,
@@ -27,19 +29,22 @@ export interface ChainNodeState<Block, Derived> extends ChainState<Block, Derive
   resending?: Resending
 }
 
-/** The progress of fetching a branch from one peer. */
+/** The progress of fetching a branch from one peer. A long branch takes several requests and responses. */
 export interface Download {
-  /** The last connected block of the peer's latest response, if that response left blocks missing. */
+  /**
+   * The last block of the peer's latest response that could be added to our tree. The next response can start after it.
+   * It is recorded only for a response that did not complete the download.
+   */
   readonly reached: BlockId | undefined
-  /** The tree's `arrivals` when the latest request was sent. */
+  /** How many blocks had ever been added to our tree when we sent the latest request. */
   readonly arrivals: number
 }
 
-/** What a node remembers between two calls of `resendPayments`. */
+/** A node checks periodically whether its pending payments are stuck, and resends them if so (`resendPayments`). */
 export interface Resending {
-  /** The payment that was first in the pool. */
+  /** The oldest pending payment at the last check. If it is still the oldest at the next one, it is stuck. */
   readonly oldest: Payment | undefined
-  /** How many times payments were resent. It selects the next peer. */
+  /** How many times payments were resent. Each time goes to the next peer, so this count selects the peer. */
   readonly rounds: number
 }
 
@@ -51,6 +56,7 @@ export interface PlacedBlock<Block> {
   readonly type: 'block'
   readonly block: Block
 }
+
 /** Records the block that was decided at the next height. */
 export interface DecidedBlock {
   readonly type: 'decided'
@@ -66,9 +72,11 @@ export interface ChainNode<Block extends ChainBlock, Derived> {
   readonly nodes: readonly NodeId[]
 }
 
-/** Tells the host that the blocks above height `kept` have changed. */
+/** Tells the host that the blocks above height `kept` have changed, and gives it those that are there now. */
 export function reportAdopted<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>, kept: number): void {
-  const commands = node.state.applied.slice(kept).map(({ id }, i) => commandOf(node, id, kept + 1 + i))
+  // `applied` lists the blocks of the current branch, starting at height 1.
+  const newBlocks = node.state.applied.slice(kept)
+  const commands = newBlocks.map(({ id }, i) => commandOf(node, id, kept + 1 + i))
   node.env.adopt(kept, commands)
 }
 
@@ -80,7 +88,8 @@ export function decideUpTo<Block extends ChainBlock, Derived>(node: ChainNode<Bl
     const id = present(chain.at(next), 'the chain has a block at each height')
     state.decided.push(id)
     env.persist({ type: 'decided', id })
-    // This message arrives once the record is durable, and leads to `reportDecided`.
+    // The host must not hear of a decision that a crash could still erase. `send` holds a message back until earlier
+    // records are durable, so the node sends one to itself, and calls `reportDecided` when that message arrives.
     env.send(env.self, { type: 'recorded', height: next })
   }
 }
@@ -91,7 +100,7 @@ export function reportDecided<Block extends ChainBlock, Derived>(
   height: number,
 ): void {
   const id = present(node.state.decided[height - 1], 'a block is decided before it is reported')
-  // A blockchain has no terms, so the second argument is always 0.
+  // The second argument is the term of the decision, in protocols that have terms. A blockchain passes 0.
   node.env.decide(height, 0, commandOf(node, id, height))
 }
 
@@ -113,6 +122,7 @@ function commandOf<Block extends ChainBlock, Derived>(
 
   const out = new Writer()
   for (const payment of payments) writePayment(payment, out)
+  // `control` is the writer's buffer, of which `length` bytes are used.
   const bytes = out.control.slice(0, out.length)
 
   // A block without a producer gets the empty string as its origin.

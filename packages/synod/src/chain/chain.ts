@@ -11,6 +11,12 @@ import { initialLedger, Ledger, type LedgerBlock, type LedgerRules, type LedgerS
 import type { Payment } from './payment.ts'
 import { emptyPool, Pool, type PoolState } from './pool.ts'
 
+// A node knows a tree of blocks, and follows one branch of it: the main chain, whose last block is the head. The ledger
+// holds the account balances that result from applying the main chain's blocks in order. The pool holds the payments
+// that wait for a block. This file keeps the three consistent when the head moves.
+//
+// `Derived` is the data that a protocol computes for each block from its branch, such as the cumulative work.
+
 /** The fields common to all blocks. Each protocol adds proof that the producer was entitled to create the block. */
 export interface ChainBlock extends TreeBlock, LedgerBlock {
   readonly payments: readonly Payment[]
@@ -49,12 +55,13 @@ export interface Reorganization<Block> {
   readonly kept: number
   /** The blocks that were undone, newest first. */
   readonly undone: readonly Block[]
-  /** The blocks that were applied, oldest first. */
+  /** The blocks of the new branch that were applied in their place, oldest first. */
   readonly redone: readonly Block[]
   /** Reverted or pending payments that the pool no longer accepts. */
   readonly refused: readonly Payment[]
 }
 
+/** The state with only the genesis block. `derived` is the protocol's data for that block. */
 export function initialChain<Block extends TreeBlock, Derived>(
   genesis: Block,
   derived: Derived,
@@ -82,14 +89,19 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     this.responseLimits = { responseBlocksMax, responsePaymentsMax }
   }
 
-  /** The ID of the newest block in the ledger. `ledger.chain` is the ID of the genesis block, which names the chain. */
+  /** The ID of the main chain's last block. */
   get head(): BlockId {
-    return this.state.applied.at(-1)?.id ?? this.state.ledger.chain
+    return this.state.applied.at(-1)?.id ?? this.genesisId
+  }
+
+  /** A chain is named after its genesis block, so the ledger stores that block's ID as `chain`. */
+  private get genesisId(): BlockId {
+    return this.state.ledger.chain
   }
 
   /** The ID of the main chain's block at this height, or undefined if the chain is not that long. */
   at(height: number): BlockId | undefined {
-    return height === 0 ? this.state.ledger.chain : this.state.applied[height - 1]?.id
+    return height === 0 ? this.genesisId : this.state.applied[height - 1]?.id
   }
 
   /**
@@ -106,6 +118,8 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     const rejected = this.applyUntilRejected(branch)
     if (rejected !== undefined) {
       this.tree.invalidate(rejected.id)
+
+      // Go back to the old head: undo the part of the new branch that was applied, and apply the old branch again.
       while (applied.length > kept) this.undoTip()
       for (const block of undone.toReversed()) assert(this.apply(block), 'a previously applied block can be reapplied')
       return undefined
@@ -116,12 +130,16 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     if (tip !== undefined && undone.length === 0 && branch.length === 1)
       return { kept, undone, redone: branch, refused: this.pool.advance(tip.undo) }
 
-    // Rebuild the pool last, so that payments in the new branch do not return to it.
+    // Otherwise rebuild the pool, and offer it the payments of the undone blocks. The new branch is in the ledger by
+    // now, so the pool refuses the payments that are in both branches.
     const reverted = undone.toReversed().flatMap(({ payments }) => payments)
     return { kept, undone, redone: branch, refused: this.pool.renew(reverted) }
   }
 
-  /** The blocks from the main chain to `head`, oldest first, and the height of the main chain's block below them. */
+  /**
+   * Walks back from `head` until it meets the main chain. `kept` is the height at which the two meet, and `branch` has
+   * the blocks above that height, oldest first.
+   */
   private branchTo(head: BlockId): { readonly kept: number; readonly branch: Block[] } {
     const branch: Block[] = []
     let kept = 0
@@ -153,6 +171,7 @@ export class Chain<Block extends ChainBlock, Derived> extends Subprotocol<ChainS
     return true
   }
 
+  /** Takes the main chain's last block out of the ledger, and returns it. The block stays in the tree. */
   private undoTip(): Block {
     const { id, undo } = present(this.state.applied.pop(), 'the chain has a block to undo')
     this.ledger.undo(undo)

@@ -1,5 +1,9 @@
 import { readWords, sha256Compress, sha256Start, sha256Words } from '../core/index.ts'
 
+// SHA-256 reads its message in blocks of 64 bytes, which are 16 words of 32 bits. It has a state of eight words, which
+// begins as `sha256Start`. `sha256Compress(result, state, block)` mixes one block into a state. The message is padded
+// to fill its last block, and the state after that block is the hash.
+
 /** The size of a block header in Bitcoin's layout. */
 export const headerBytes = 80
 
@@ -10,23 +14,28 @@ export const headerBytes = 80
 export class DoubleSha256 {
   /** The latest hash, as SHA-256's eight output words. `hashText` formats it as Bitcoin does. */
   readonly hash: Int32Array = new Int32Array(8)
-  /** The input of one SHA-256 compression: 16 words, followed by space for the message schedule. */
+  /** The block to compress next, in the first 16 words. The compression uses the other 48 as scratch space. */
   private readonly block: Int32Array = new Int32Array(64)
-  /** The SHA-256 state after the first 64 bytes of the latest header. `rest` holds the remaining 16 bytes. */
+  /** The SHA-256 state after the first block of the latest message. */
   private readonly midstate: Int32Array = new Int32Array(8)
-  private readonly rest: Int32Array = new Int32Array(4)
+  /** The last 16 bytes of the latest header, which do not fit in its first block. The last word is the nonce. */
+  private readonly headerTail: Int32Array = new Int32Array(4)
 
   /** Hashes the 80-byte header at offset `from`. */
   header(bytes: Uint8Array, from = 0): void {
     readWords(this.block, bytes, from, 16)
     sha256Compress(this.midstate, sha256Start, this.block)
-    readWords(this.rest, bytes, from + 64, 4)
+    readWords(this.headerTail, bytes, from + 64, 4)
     this.finishHeader()
   }
 
-  /** Rehashes the latest header with a new nonce. Reusing the midstate saves a third of the work. */
+  /**
+   * Rehashes the latest header with a new nonce. The nonce is not in the first block, so the midstate can be reused,
+   * which saves one of the three compressions.
+   */
   nonce(nonce: number): void {
-    this.rest[3] = reversedBytes(nonce)
+    // A header stores the nonce little-endian, but SHA-256 reads its words big-endian.
+    this.headerTail[3] = reversedBytes(nonce)
     this.finishHeader()
   }
 
@@ -37,7 +46,7 @@ export class DoubleSha256 {
     block.set(right, 8)
     sha256Compress(midstate, sha256Start, block)
 
-    // The two hashes fill a whole block, so the padding needs another.
+    // The two hashes fill a whole block of 512 bits, so the padding takes a second block, from its word 0 on.
     this.pad(0, 512)
     sha256Compress(this.hash, midstate, block)
     this.secondPass()
@@ -49,14 +58,15 @@ export class DoubleSha256 {
     this.secondPass()
   }
 
+  /** Continues from the midstate with the header's second block: its last four words, and the padding. */
   private finishHeader(): void {
-    copyWords(this.block, this.rest, 4)
+    copyWords(this.block, this.headerTail, 4)
     this.pad(4, 8 * headerBytes)
     sha256Compress(this.hash, this.midstate, this.block)
     this.secondPass()
   }
 
-  /** Hashes the 256 bits of the first pass's result. */
+  /** Replaces `hash` with its own SHA-256. That message has eight words, or 256 bits, and so fits in one block. */
   private secondPass(): void {
     copyWords(this.block, this.hash, 8)
     this.pad(8, 256)
@@ -72,21 +82,21 @@ export class DoubleSha256 {
   }
 }
 
+/** The hexadecimal digits of each byte. A lookup is several times faster than calling `toString` on each word. */
+const hexByByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
 /** A hash as Bitcoin's tools print it: 64 hexadecimal digits, the last byte first. */
 export function hashText(hash: Int32Array): string {
   let text = ''
   for (let i = 7; i >= 0; i--) {
     const word = hash[i] ?? 0
-    text += `${digitsOf(word)}${digitsOf(word >>> 8)}${digitsOf(word >>> 16)}${digitsOf(word >>> 24)}`
+    text += `${lowByteHex(word)}${lowByteHex(word >>> 8)}${lowByteHex(word >>> 16)}${lowByteHex(word >>> 24)}`
   }
   return text
 }
 
-/** The hexadecimal digits of each byte. A lookup is several times faster than calling `toString` on each word. */
-const digits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
-
-function digitsOf(word: number): string {
-  return digits[word & 0xff] ?? ''
+function lowByteHex(word: number): string {
+  return hexByByte[word & 0xff] ?? ''
 }
 
 /** The inverse of `hashText`. */
@@ -100,6 +110,8 @@ export function hashOfText(text: string): Int32Array {
 
 /** Compares two hashes as numbers. If `limit` is a target, this is the proof-of-work check. */
 export function isAtMost(hash: Int32Array, limit: Int32Array): boolean {
+  // Bitcoin reads a hash as a little-endian number, so start at the last word and reverse the bytes of each one.
+  // `>>> 0` makes the word unsigned.
   for (let i = 7; i >= 0; i--) {
     const hashWord = reversedBytes(hash[i] ?? 0) >>> 0
     const limitWord = reversedBytes(limit[i] ?? 0) >>> 0
@@ -108,7 +120,7 @@ export function isAtMost(hash: Int32Array, limit: Int32Array): boolean {
   return true
 }
 
-/** For a few words a loop is faster than `set`. */
+/** Copies the first `count` words of `from` into `to`, at offset `at`. For a few words a loop is faster than `set`. */
 export function copyWords(to: Int32Array, from: Int32Array, count: number, at = 0): void {
   for (let i = 0; i < count; i++) to[at + i] = from[i] ?? 0
 }

@@ -1,7 +1,9 @@
-// Fetches missing blocks from a peer. A request names the wanted block and a locator, which is a list of blocks that
-// the node already has. The peer responds with the next few blocks, and the node asks again until it has the wanted
-// one. The tree's `arrivals` counts its blocks, so a block's `arrival` tells whether it was added before or after a
-// request.
+// Fetches missing blocks from a peer. A request names the wanted block and a "locator", which is a sample of the blocks
+// that the node already has. The peer finds the latest of them that it has too, and responds with the next few blocks.
+// The node asks again until it has the wanted one.
+//
+// The tree numbers its blocks in the order in which it adds them. A block's number is its `arrival`, and the tree's
+// `arrivals` is the next number. So a saved value of `arrivals` tells later which blocks were added before that moment.
 
 import { present, type NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
@@ -21,7 +23,8 @@ export function request<Block extends ChainBlock, Derived>(
   state.downloads ??= {}
   const { downloads } = state
 
-  // Forget the downloads from nodes that are not peers. Such nodes come and go, and each would lengthen the locator.
+  // A node that is not in our list of peers can announce blocks too. Forget the earlier downloads from such nodes: they
+  // come and go, and each download would add a block to the locator.
   for (const id of Object.keys(downloads)) {
     if (id !== peer && !node.nodes.includes(id)) delete downloads[id]
   }
@@ -31,8 +34,11 @@ export function request<Block extends ChainBlock, Derived>(
 }
 
 /**
- * The blocks after which a response may start. A branch does not move the head until enough of it has arrived, so the
- * blocks that downloads have reached are listed too. A download therefore resumes after a lost message, with any peer.
+ * Lists blocks that this node has, after which a response may start.
+ *
+ * The main chain alone is not enough, because a branch that is being downloaded becomes the main chain only once enough
+ * of it has arrived. So the list also has the block that each download has reached. That lets a download resume after a
+ * lost message, even with another peer.
  */
 function locator<Block extends ChainBlock, Derived>({ state, chain }: ChainNode<Block, Derived>): BlockId[] {
   const known = new Set<BlockId>()
@@ -63,19 +69,24 @@ export function continueDownload<Block extends ChainBlock, Derived>(
   if (state.downloads === undefined || download === undefined || chain.tree.has(wanted)) return
 
   // Find the response's last block that is now in the tree. If there is none, the response has brought us no further.
-  const connected = blocks.findLast(({ id }) => chain.tree.get(id) !== undefined)
-  const last = connected && chain.tree.get(connected.id)
+  const lastKnownBlock = blocks.findLast(({ id }) => chain.tree.get(id) !== undefined)
+  const last = lastKnownBlock && chain.tree.get(lastKnownBlock.id)
   if (last === undefined) return
   state.downloads[peer] = { ...download, reached: last.block.id }
 
   // If later blocks of the response are not in the tree, they are invalid or ahead of our clock. Asking for them again
   // would only have them rejected again.
-  if (connected !== blocks.at(-1)) return
+  if (lastKnownBlock !== blocks.at(-1)) return
 
-  // Of several responses with the same blocks, only the first one continues, so parallel downloads merge into one.
+  // Ask for more only if the response was a step forward. Usually that means that it has added its last block to the
+  // tree. If several peers send the same blocks, only the first response does so, and the downloads merge into one.
   const isNew = last.arrival >= arrivalsBefore
-  // The locator has gaps, so a download may first have to pass blocks that the node had before it sent the request.
+
+  // A response without new blocks can be a step forward too. The locator is only a sample, so the peer may start well
+  // below the first block that we lack. It then sends blocks that we had before we asked, and we go on as long as each
+  // response ends higher than the previous one.
   const previous = download.reached === undefined ? undefined : chain.tree.get(download.reached)
   const passesOldBlocks = last.arrival < download.arrivals && last.height > (previous?.height ?? 0)
+
   if (isNew || passesOldBlocks) request(node, wanted, peer)
 }

@@ -10,6 +10,7 @@ import { isMadeByProducer, type Seal } from './signed-block.ts'
 export interface Equivocation {
   readonly producer: NodeId
   readonly slot: number
+  /** The ID and signature of each of the two blocks. */
   readonly blocks: readonly [Seal, Seal]
 }
 
@@ -19,7 +20,10 @@ export interface Caught {
   readonly equivocation: Equivocation
 }
 
-/** Verifies the evidence: the blocks differ, and the producer has signed both. A seal is a block's ID and signature. */
+/**
+ * Verifies the evidence: the two block IDs differ, and the producer has signed both for the slot. `chain` is the ID of
+ * the genesis block, which every signature covers.
+ */
 export function isEquivocation(
   chain: BlockId,
   { producer, slot, blocks }: Equivocation,
@@ -29,7 +33,10 @@ export function isEquivocation(
   return one.id !== other.id && blocks.every((seal) => isMadeByProducer(chain, { ...seal, producer, slot }, verifier))
 }
 
-/** The minimum encoded size: the producer's length prefix, the slot, two IDs and two signature length prefixes. */
+/**
+ * The minimum encoded size: the length of the producer's name (4 bytes), the slot (8), and for each of the two blocks
+ * its ID (32) and the length of its signature (4).
+ */
 export const leastEquivocationBytes = 84
 
 export function writeEquivocation({ producer, slot, blocks }: Equivocation, out: Writer): void {

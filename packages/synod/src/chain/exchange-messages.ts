@@ -2,7 +2,8 @@ import type { BlockId } from './block-tree.ts'
 import type { Payment } from './payment.ts'
 
 /**
- * The messages that carry blocks and payments. Blocks are self-validating, so peers rely on no promise by the sender.
+ * The messages that carry blocks and payments. A receiver can verify each block by itself, so it need not trust the
+ * sender.
  */
 export type ExchangeMessage<Block> = Blocks<Block> | Ask | Head | Pay | Recorded
 
@@ -19,8 +20,9 @@ export interface Ask {
   readonly type: 'ask'
   readonly wanted: BlockId
   /**
-   * A block locator: the blocks that the sender's downloads have reached, and IDs from its chain, newest first, at
-   * exponentially growing distances.
+   * Blocks that the sender already has, so that the response can start after them (a "block locator"). The list begins
+   * with the last block of each unfinished download. A sample of the sender's chain follows: its head, and then blocks
+   * at distances that double.
    */
   readonly known: readonly BlockId[]
 }

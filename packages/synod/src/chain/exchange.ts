@@ -6,6 +6,10 @@ import type { Blocks, ExchangeMessage } from './exchange-messages.ts'
 import { isSound, type Payment } from './payment.ts'
 import { respond } from './response.ts'
 
+// The gossip that all blockchains share. A node follows one branch of its block tree, whose last block is its "head".
+// It passes on each new head and each new payment, and downloads the blocks that it lacks. Messages to peers use
+// `env.sendAhead`, which does not wait for the disk.
+
 /** The callbacks that a protocol provides for block exchange. */
 export interface Exchanges<Block extends ChainBlock, Derived> extends ChainNode<Block, Derived> {
   /** Adds a block to the tree and applies the fork choice rule. Returns true if any block was connected. */
@@ -14,7 +18,7 @@ export interface Exchanges<Block extends ChainBlock, Derived> extends ChainNode<
   headChanged?(): void
 }
 
-/** Handles a message of the gossip that all blockchains share: announcements and downloads of blocks, and payments. */
+/** Handles one of the messages that all blockchains share. */
 export function onExchange<Block extends ChainBlock, Derived>(
   node: Exchanges<Block, Derived>,
   message: ExchangeMessage<Block>,
@@ -33,6 +37,7 @@ export function onExchange<Block extends ChainBlock, Derived>(
     case 'pay':
       onPayment(node, message.payment, from)
       break
+    // The node sends this message to itself, to learn that the record of a decision has become durable.
     case 'recorded':
       if (from === node.env.self) reportDecided(node, message.height)
       break
@@ -61,25 +66,28 @@ export function onBlocks<Block extends ChainBlock, Derived>(
   from?: NodeId,
 ): void {
   const { chain, state } = node
-  const { head } = chain
-  const { arrivals } = state.tree
+  const headBefore = chain.head
+  const arrivalsBefore = state.tree.arrivals
+  // `wanted` is the newest block of the branch that the sender offers. An orphan is a block whose parent is missing.
   const wasOrphan = chain.tree.isOrphan(message.wanted)
 
   for (const block of message.blocks) node.take(block)
 
-  if (chain.head !== head) {
+  if (chain.head !== headBefore) {
     const { block } = present(chain.tree.get(chain.head), 'the head is in the tree')
     tellOthers(node, { type: 'blocks', blocks: [block], wanted: block.id }, from)
     node.headChanged?.()
   }
 
+  // Our own blocks have no missing ancestors, so there is nothing to download.
   if (from === undefined || from === node.env.self) return
 
-  // A new orphan is a block whose ancestors we lack, so start to download them. A block that `take` has dropped, for
-  // example because its slot has not begun, is not requested here: it would be dropped again.
+  // If the wanted block has just become an orphan, start to download its ancestors. Otherwise the message may be the
+  // response to a download in progress. A block that `take` has dropped, for example because its time has not come,
+  // starts no download: it would only be dropped again.
   const isNewOrphan = !wasOrphan && chain.tree.isOrphan(message.wanted)
   if (isNewOrphan) request(node, message.wanted, from)
-  else continueDownload(node, message, from, arrivals)
+  else continueDownload(node, message, from, arrivalsBefore)
 }
 
 /** Adds a payment to the pool and relays it. Returns false if it is a duplicate, invalid, or rejected by the pool. */
@@ -89,7 +97,8 @@ export function onPayment<Block extends ChainBlock, Derived>(
   from?: NodeId,
 ): boolean {
   const { chain, env } = node
-  // Most payments arrive from several peers, so drop duplicates before the expensive signature check.
+  // Most payments arrive from several peers, so drop duplicates before the expensive signature check in `isSound`. Each
+  // account numbers its payments, and the pool knows the last number that the account has used.
   if (payment.sequence <= chain.pool.account(payment.from).sequence) return false
   if (!isSound(payment, env)) return false
 
@@ -113,15 +122,17 @@ const resentMax = 100
 export function resendPayments<Block extends ChainBlock, Derived>(node: ChainNode<Block, Derived>): void {
   const { state, env, nodes } = node
   const [oldest] = state.pool.payments
-  const previous = state.resending?.oldest
-  const rounds = state.resending?.rounds ?? 0
+  const previousOldest = state.resending?.oldest
+  const timesResent = state.resending?.rounds ?? 0
 
-  const isStuck = oldest !== undefined && oldest.from === previous?.from && oldest.sequence === previous.sequence
-  state.resending = { oldest, rounds: isStuck ? rounds + 1 : rounds }
+  // A payment is identified by its payer and its sequence number.
+  const isStuck =
+    oldest !== undefined && oldest.from === previousOldest?.from && oldest.sequence === previousOldest.sequence
+  state.resending = { oldest, rounds: isStuck ? timesResent + 1 : timesResent }
   if (!isStuck) return
 
   const peers = nodes.filter((id) => id !== env.self)
-  const peer = peers[rounds % peers.length]
+  const peer = peers[timesResent % peers.length]
   if (peer === undefined) return
   for (const payment of state.pool.payments.slice(0, resentMax)) env.sendAhead(peer, { type: 'pay', payment })
 }

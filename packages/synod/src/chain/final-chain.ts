@@ -2,6 +2,9 @@ import { decideUpTo, reportAdopted, type ChainNode, type ChainNodeState } from '
 import type { BlockId, TreeEntry } from './block-tree.ts'
 import type { ChainBlock } from './chain.ts'
 
+// In a chain with finality, some blocks become final: the node will never follow a branch that lacks them. It can then
+// discard all branches that fork off below the last final block. The "main chain" is the branch that the node follows.
+
 /** The state of a node in a chain with finality, where every later chain extends the finalized blocks. */
 export interface FinalChainState<Block, Derived> extends ChainNodeState<Block, Derived> {
   /** The blocks that are not finalized yet, parents first. */
@@ -12,11 +15,12 @@ export interface FinalChainNode<Block extends ChainBlock, Derived> extends Chain
   readonly state: FinalChainState<Block, Derived>
 }
 
-/** The descendants of this block, parents first. */
+/** The descendants of `root` that are not final yet, parents first. */
 export function above<Block extends ChainBlock, Derived>(
   { state, chain }: FinalChainNode<Block, Derived>,
   root: BlockId,
 ): TreeEntry<Block, Derived>[] {
+  // `state.open` lists parents first, so one pass is enough: a block is a descendant if its parent has been found.
   const found = new Set([root])
   const descendants: TreeEntry<Block, Derived>[] = []
 
@@ -57,15 +61,16 @@ export function finalize<Block extends ChainBlock, Derived>(
   if (chain.at(height) !== final) return
   decideUpTo(node, height)
 
-  // `state.open` lists the blocks that were not final at the last pruning. If even its oldest is above `final`, there
-  // is nothing new to prune. After a restart it lists all stored blocks, including those that were decided before.
+  // Pruning removes the blocks up to `final` from `state.open`. So if even the oldest block in that list is higher than
+  // `final`, the work is already done. The decided height could not tell us that, because a restart puts all stored
+  // blocks back into the list, including those that were decided before.
   const [oldest] = state.open
   const isPruned = oldest === undefined || (chain.tree.get(oldest)?.height ?? 0) > height
   if (isPruned) return
 
-  // Keep the descendants of `final`, which stay open, and the main chain below it.
-  const kept = new Set(above(node, final).map(({ block }) => block.id))
-  const isInChain = (id: BlockId): boolean => chain.at(chain.tree.get(id)?.height ?? 0) === id
-  chain.tree.forget(state.open.filter((id) => !kept.has(id) && !isInChain(id)))
-  state.open = state.open.filter((id) => kept.has(id))
+  // The descendants of `final` stay open. The main chain up to `final` stays in the tree, and all other blocks go.
+  const descendants = new Set(above(node, final).map(({ block }) => block.id))
+  const isInMainChain = (id: BlockId): boolean => chain.at(chain.tree.get(id)?.height ?? 0) === id
+  chain.tree.forget(state.open.filter((id) => !descendants.has(id) && !isInMainChain(id)))
+  state.open = state.open.filter((id) => descendants.has(id))
 }

@@ -1,5 +1,8 @@
 // Invariants that the simulator checks for all blockchains. An invariant's `watch` is called once per run. It returns a
 // function that is called after each event at a node, and that describes a violation or returns undefined.
+//
+// Two lists in a node's state matter here, and both start at height 1. `applied` has the blocks of the chain that the
+// node follows now, and ends with its head. `decided` has the IDs of the blocks that it has declared final.
 
 import { present, type Invariant, type NodeId } from '../core/index.ts'
 import type { BlockId } from './block-tree.ts'
@@ -43,34 +46,41 @@ export function ledgerFollowsTheChain<Block extends ChainBlock>(
       const ledgers = new Map<BlockId, LedgerState>()
 
       return atEachHead(({ applied, tree, ledger }) => {
-        // Continue from the highest block whose ledger is already computed.
+        // Continue from the highest block whose ledger is already computed, or else from the genesis.
         const knownHeight = applied.findLastIndex(({ id }) => ledgers.has(id)) + 1
         const knownBlock = applied[knownHeight - 1]
-        let expected =
-          (knownBlock && ledgers.get(knownBlock.id)) ?? initialLedger(ledger.chain, options.genesis.balances)
+        const knownLedger = knownBlock && ledgers.get(knownBlock.id)
+        let expected = knownLedger ?? initialLedger(ledger.chain, options.genesis.balances)
 
         for (const { id } of applied.slice(knownHeight)) {
+          // Apply the block to a copy of the expected ledger. A string is the reason why the block cannot be applied.
           const block = tree.entries[id]?.block
           const next = { ...expected, accounts: { ...expected.accounts } }
-          const refusal = block === undefined ? 'missing' : new Ledger(() => next, options).apply(block)
-          if (typeof refusal === 'string') return `has a chain with an invalid block: ${refusal}`
+          const result = block === undefined ? 'missing' : new Ledger(() => next, options).apply(block)
+          if (typeof result === 'string') return `has a chain with an invalid block: ${result}`
           if (moneyIn(next) !== moneyIn(expected) + options.reward) return 'has a block that creates or destroys money'
 
           ledgers.set(id, next)
           expected = next
         }
 
-        const accountIds = Object.keys({ ...expected.accounts, ...ledger.accounts })
-        const differing = accountIds.filter(
-          (id) => JSON.stringify(expected.accounts[id]) !== JSON.stringify(ledger.accounts[id]),
-        )
-        if (differing.length > 0) return `has accounts that do not match its blocks: ${differing.join(', ')}`
-
-        const money = moneyIn(expected)
-        return moneyIn(ledger) === money ? undefined : `has ${moneyIn(ledger)} in its ledger instead of ${money}`
+        return describeMismatch(expected, ledger)
       })
     },
   }
+}
+
+/** Describes how a node's ledger differs from the expected one, or returns undefined if they match. */
+function describeMismatch(expected: LedgerState, actual: LedgerState): string | undefined {
+  const accountIds = Object.keys({ ...expected.accounts, ...actual.accounts })
+  const differing = accountIds.filter(
+    (id) => JSON.stringify(expected.accounts[id]) !== JSON.stringify(actual.accounts[id]),
+  )
+  if (differing.length > 0) return `has accounts that do not match its blocks: ${differing.join(', ')}`
+
+  // The total also covers the block rewards that have not been paid into an account yet.
+  const money = moneyIn(expected)
+  return moneyIn(actual) === money ? undefined : `has ${moneyIn(actual)} in its ledger instead of ${money}`
 }
 
 /** A finalized block is never reverted. */
@@ -80,8 +90,11 @@ export const finalityLasts: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
     () =>
     ({ id, state: { applied, decided } }) => {
       // A node that has just restarted has not applied its chain yet.
-      const last = applied.length === 0 ? undefined : decided.at(-1)
-      if (last === undefined || applied[decided.length - 1]?.id === last) return undefined
+      if (applied.length === 0) return undefined
+
+      // A block's ID covers all its ancestors, so it is enough to check the last final block.
+      const lastFinal = decided.at(-1)
+      if (lastFinal === undefined || applied[decided.length - 1]?.id === lastFinal) return undefined
       return `${id} has reverted finalized block ${decided.length}`
     },
 }
@@ -90,22 +103,25 @@ export const finalityLasts: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
 export function atEachConflict<State extends Pick<ChainNodeState<unknown, unknown>, 'decided'>>(
   check: (conflict: string, nodes: readonly WatchedChain<State>[]) => string | undefined,
 ): ReturnType<Invariant<WatchedChain<State>>['watch']> {
+  /** For each height, the first block that any node has finalized there, and that node's ID. */
   const firstDecisions = new Map<number, { readonly id: NodeId; readonly block: BlockId }>()
   const checkedHeights = new Map<NodeId, number>()
 
   return ({ id, state: { decided } }, nodes) => {
-    // A restarted node may have lost its latest decisions, and must reach the same ones again.
-    const known = Math.min(checkedHeights.get(id) ?? 0, decided.length)
+    // Check only the heights that are new since the node's last event. A restart may have lost its latest decisions, so
+    // the checked height falls back with them, and they are checked again when the node repeats them.
+    const checkedHeight = Math.min(checkedHeights.get(id) ?? 0, decided.length)
     checkedHeights.set(id, decided.length)
 
-    for (let height = known + 1; height <= decided.length; height++) {
+    for (let height = checkedHeight + 1; height <= decided.length; height++) {
       const block = present(decided[height - 1], 'each decided height has a block')
       const first = firstDecisions.get(height)
       if (first === undefined) firstDecisions.set(height, { id, block })
       if (first === undefined || first.block === block) continue
 
-      const both = first.id === id ? `${id} has had` : `${first.id} and ${id} have`
-      const violation = check(`${both} different final blocks at height ${height}`, nodes)
+      // A node can conflict with its own decision from before a restart.
+      const subject = first.id === id ? `${id} has had` : `${first.id} and ${id} have`
+      const violation = check(`${subject} different final blocks at height ${height}`, nodes)
       if (violation !== undefined) return violation
     }
     return undefined
@@ -118,7 +134,10 @@ export const oneFinalBlock: Invariant<WatchedChain<Pick<ChainNodeState<unknown, 
   watch: () => atEachConflict((conflict) => conflict),
 }
 
-/** An honest producer can never be slashed, even if it loses unsynced writes in a crash. */
+/**
+ * No node ever holds evidence for punishing ("slashing") an honest producer, even one that has lost unsynced writes in
+ * a crash. `byzantine` lists the dishonest producers, and `provenGuilty` those against which a node has evidence.
+ */
 export function honestAreSafe<State>(
   byzantine: readonly NodeId[],
   provenGuilty: (state: State) => readonly NodeId[],

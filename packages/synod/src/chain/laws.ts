@@ -22,16 +22,21 @@ export function doubleSpendProbability(share: number, confirmations: number, att
   assert(q >= 0 && z >= 0, 'the share and the number of confirmations must not be negative')
   if (q >= p) return 1
 
-  // The probability that the attacker has k blocks when the merchant has seen z is C(k + z − 1, k) pᶻ qᵏ. From there,
-  // it makes up for the missing blocks with probability q / p each. Sum up the cases in which it never does.
+  // The attacker mines a secret branch while the honest miners confirm the payment. It succeeds once that branch has
+  // this many blocks, plus one for each block that the honest miners add later.
   const needed = attack === 'get-ahead' ? z + 1 : z
+
+  // Suppose that the attacker has k blocks when the payment has z confirmations. The chance of that is
+  // C(k + z − 1, k) pᶻ qᵏ, which the loop computes from its value for the previous k. The attacker then lacks
+  // `needed - k` blocks, and ever makes up for them with probability (q / p)^(needed − k). Add up the chances that it
+  // never does.
   let chanceOfK = power(p, z)
-  let failed = 0
+  let chanceOfFailure = 0
   for (let k = 0; k < needed; k++) {
-    failed += chanceOfK * (1 - power(q / p, needed - k))
+    chanceOfFailure += chanceOfK * (1 - power(q / p, needed - k))
     chanceOfK *= (q * (k + z)) / (k + 1)
   }
-  return Math.max(0, 1 - failed)
+  return Math.max(0, 1 - chanceOfFailure)
 }
 
 /** The number of confirmations that brings the probability of a double spend below `risk`, or undefined if none. */
@@ -39,7 +44,7 @@ export function confirmationsBelow(risk: number, share: number, attack: DoubleSp
   assert(risk > 0, 'the risk must be positive, because a double spend is always possible')
   if (share >= 0.5) return undefined
 
-  // Double the number until it is enough, and then bisect.
+  // Double the number until it is enough, and then bisect. The lower bound starts at -1, because 0 may be enough.
   let tooFew = -1
   let enough = 1
   while (doubleSpendProbability(share, enough, attack) >= risk) {
@@ -61,17 +66,18 @@ export function confirmationsBelow(risk: number, share: number, attack: DoubleSp
  * that build on the selfish miner's block in a tie.
  */
 export function selfishRevenue(share: number, followed: number): number {
-  // The paper's α and γ.
-  const a = share
-  const g = followed
-  const honest = 1 - a
+  const alpha = share
+  const gamma = followed
+  const honest = 1 - alpha
 
-  const numerator = a * honest * honest * (4 * a + g * (1 - 2 * a)) - a * a * a
-  const denominator = 1 - a * (1 + (2 - a) * a)
+  const numerator = alpha * honest * honest * (4 * alpha + gamma * (1 - 2 * alpha)) - alpha * alpha * alpha
+  const denominator = 1 - alpha * (1 + (2 - alpha) * alpha)
   return numerator / denominator
 }
 
-/** The share of the hash rate above which selfish mining is profitable. */
+/**
+ * The share of the hash rate above which selfish mining is profitable. `followed` is as in `selfishRevenue`.
+ */
 export function selfishThreshold(followed: number): number {
   return (1 - followed) / (3 - 2 * followed)
 }
@@ -87,7 +93,8 @@ export function chainGrowth(blocksPerDelay: number): number {
 
 /**
  * The largest share of the hash rate that an attacker may have while the honest chain still grows faster than its own:
- * the solution of β = (1 − β) / (1 + (1 − β) · blocksPerDelay).
+ * the solution of β = (1 − β) / (1 + (1 − β) · blocksPerDelay). The left side is the rate at which an attacker with the
+ * share β extends its chain. The right side is the honest miners' rate, reduced by their stale blocks.
  */
 export function tolerableShare(blocksPerDelay: number): number {
   if (blocksPerDelay === 0) return 0.5

@@ -10,6 +10,7 @@ export interface Account {
 
 /** A block reward that cannot be spent yet. */
 export interface Reward {
+  /** The height of the block that earned it. */
   readonly height: number
   readonly account: NodeId
   readonly amount: number
@@ -21,7 +22,7 @@ export interface LedgerState {
   /** The number of blocks that were applied. */
   height: number
   readonly accounts: Record<NodeId, Account>
-  /** The rewards that are not mature yet, oldest first. */
+  /** The rewards that cannot be spent yet ("immature"), oldest first. They are not part of any balance. */
   rewards: readonly Reward[]
 }
 
@@ -93,7 +94,11 @@ export class Ledger extends Subprotocol<LedgerState> {
     return this.state.accounts[id] ?? { balance: 0, sequence: 0 }
   }
 
-  /** Returns both accounts after this payment in the next block, or the reason for rejecting it. */
+  /**
+   * Works out what a payment would do in the next block, without changing the ledger. Returns both accounts after the
+   * payment, or the reason for rejecting it. `accountOf` supplies the accounts before the payment, so that a caller can
+   * take pending payments into account.
+   */
   transfer(payment: PaymentOrder, accountOf: (id: NodeId) => Account): Transfer | PaymentRefusal {
     const { from, to, amount, sequence } = payment
     if (payment.chain !== this.state.chain) return 'other-chain'
@@ -103,15 +108,20 @@ export class Ledger extends Subprotocol<LedgerState> {
     if (sequence !== payer.sequence + 1) return 'wrong-sequence'
     if (amount > payer.balance) return 'overspends'
 
-    const paid = { balance: payer.balance - amount, sequence }
-    const receiver = to === from ? paid : accountOf(to)
-    return { from: paid, to: { ...receiver, balance: receiver.balance + amount } }
+    const payerAfter = { balance: payer.balance - amount, sequence }
+    // An account that pays itself receives the amount on top of the balance from which it was just deducted.
+    const receiver = to === from ? payerAfter : accountOf(to)
+    return { from: payerAfter, to: { ...receiver, balance: receiver.balance + amount } }
   }
 
-  /** Applies the next block. If any payment is rejected, the state is unchanged. */
+  /**
+   * Applies the next block, and returns the data for undoing it. If any payment is rejected, this returns the reason
+   * as a string, and the state is unchanged.
+   */
   apply(block: LedgerBlock): Undo | PaymentRefusal {
     const { state, rules } = this
 
+    // Remember each account as it was before its first change, to undo either a rejected payment or the whole block.
     const before = new Map<NodeId, Account | undefined>()
     const setAccount = (id: NodeId, account: Account): void => {
       if (!before.has(id)) before.set(id, state.accounts[id])
@@ -121,7 +131,7 @@ export class Ledger extends Subprotocol<LedgerState> {
     for (const payment of block.payments) {
       const transfer = this.transfer(payment, (id) => this.account(id))
       if (typeof transfer === 'string') {
-        this.restore(before)
+        this.restoreAccounts(before)
         return transfer
       }
       setAccount(payment.from, transfer.from)
@@ -149,14 +159,16 @@ export class Ledger extends Subprotocol<LedgerState> {
     const { state } = this
     assert(state.height > 0, 'only applied blocks are undone')
 
-    this.restore(accounts)
+    this.restoreAccounts(accounts)
+
+    // Make the rewards that the block paid out immature again. Its own reward, if any, is then the last in the list.
     const rewards = [...matured, ...state.rewards]
     state.rewards = rewarded ? rewards.slice(0, -1) : rewards
     state.height--
   }
 
   /** Restores the accounts' previous states, and deletes those that did not exist. */
-  private restore(accounts: Iterable<readonly [NodeId, Account | undefined]>): void {
+  private restoreAccounts(accounts: Iterable<readonly [NodeId, Account | undefined]>): void {
     for (const [id, account] of accounts) {
       if (account === undefined) delete this.state.accounts[id]
       else this.state.accounts[id] = account

@@ -1,8 +1,10 @@
 import type { NodeId, Signs } from '../core/index.ts'
 
 /**
- * Signs in this node's name, and throws if the signature does not verify. A node does not verify its own journal
- * again, so one block or vote that it signed with the wrong key would keep it apart from the others for good.
+ * Signs in this node's name, and throws if the signature does not verify, which means that the node has the wrong key.
+ *
+ * The mistake must be caught before the signature is stored. A node trusts its own journal after a restart, so it would
+ * keep a block or vote that all other nodes reject, and would stay apart from them even once its key is corrected.
  */
 export function ownSigner(env: Signs & { readonly self: NodeId }): Pick<Signs, 'sign'> {
   return {

@@ -5,7 +5,7 @@ import type { Payment } from './payment.ts'
 export interface PoolState {
   /** The pending payments, in an order that is valid for the next block. */
   payments: Payment[]
-  /** The affected accounts, with the pending payments applied. */
+  /** The accounts that the pending payments touch, as they will be once those payments are applied. */
   accounts: Record<NodeId, Account>
   /** The lowest height at which a pending payment expires, or undefined if there are no payments. */
   expiry?: number | undefined
@@ -15,7 +15,10 @@ export function emptyPool(): PoolState {
   return { payments: [], accounts: {}, expiry: undefined }
 }
 
-/** The pool of pending payments (mempool). Every prefix of the list is valid on top of the ledger's last block. */
+/**
+ * The pool of pending payments (mempool). Each payment is valid after the ledger's last block and the payments before
+ * it in the pool. A producer can therefore fill a block with any number of payments from the front.
+ */
 export class Pool extends Subprotocol<PoolState> {
   private readonly ledger: Ledger
   private readonly max: number
@@ -48,32 +51,37 @@ export class Pool extends Subprotocol<PoolState> {
   }
 
   /**
-   * @internal Updates the pool after the ledger has applied one more block, whose undo data lists the changed accounts.
-   * It is rebuilt only if the block may have invalidated a pending payment. Returns the dropped payments.
+   * @internal Updates the pool after the ledger has applied one more block. The block's undo data lists the accounts
+   * that it changed, each with its previous state. Returns the payments that the pool has dropped.
    */
   advance({ accounts: changed }: Undo): readonly Payment[] {
     const { state, ledger } = this
+
+    // A block can invalidate a pending payment in two ways, and either one calls for a rebuild. The payment may have
+    // expired. Or one of the pool's accounts may have paid in the block, which shows in its sequence number: its
+    // pending payments may then be duplicates, or lack funds.
     const hasExpired = (state.expiry ?? Infinity) <= ledger.height
-    // An account's sequence number changes when it pays. Its pending payments may then be duplicates or lack funds.
     const hasPaid = changed.some(
       ([id, before]) => id in state.accounts && ledger.account(id).sequence !== (before?.sequence ?? 0),
     )
     if (hasExpired || hasPaid) return this.renew([])
 
-    // The block has only added money to the pool's accounts.
+    // Otherwise the pool's accounts have only received money. All payments stay valid, and the income is added.
     for (const [id, before] of changed) {
-      const pending = state.accounts[id]
-      if (pending === undefined) continue
+      const pooled = state.accounts[id]
+      if (pooled === undefined) continue
       const income = ledger.account(id).balance - (before?.balance ?? 0)
-      state.accounts[id] = { ...pending, balance: pending.balance + income }
+      state.accounts[id] = { ...pooled, balance: pooled.balance + income }
     }
     return []
   }
 
   /**
-   * Rebuilds the pool after the ledger has changed. Reverted payments go first, in their original order, because later
-   * payments may depend on them. Returns the payments that are no longer accepted. Until it expires, such a payment can
-   * become valid again if its payer receives money and does not reuse the sequence number.
+   * Rebuilds the pool after the ledger has changed. `reverted` has the payments of blocks that were undone. They go
+   * first, in their original order, because later payments may depend on them.
+   *
+   * Returns the payments that are no longer accepted. Until it expires, such a payment can become valid again if its
+   * payer receives money and does not reuse the sequence number.
    */
   renew(reverted: readonly Payment[]): readonly Payment[] {
     const { state } = this

@@ -23,6 +23,7 @@ export interface LedgerContext {
   refused(reason: PaymentRefusal | 'malformed'): void
   /** Called when a read may proceed, with a function that returns an account's current state. */
   readable(account: (id: NodeId) => Account): void
+  /** Called when the cluster could not complete the request. */
   failed(error: Failure): void
 }
 
@@ -46,10 +47,15 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
     this.verifier = verifier
   }
 
+  /**
+   * Applies one command, which is a batch of payments. `contexts` has the callbacks for each payment, in the same
+   * order. Only the member that the clients are waiting on has them.
+   */
   apply(_index: Index, operations: Uint8Array, contexts: readonly LedgerContext[] | undefined): void {
-    // A pool accepts each payment that is valid after those before it, so its contents form a valid block.
-    const block = emptyPool()
-    const pool = new Pool(() => block, this.ledger, Infinity)
+    // The ledger accepts a block only as a whole, so first pick out the valid payments. A pool does that: it accepts
+    // each payment that is valid after those before it. This one has no size limit, and so never answers 'full'.
+    const accepted = emptyPool()
+    const pool = new Pool(() => accepted, this.ledger, Infinity)
     const payments = decodePayments(operations)
 
     for (const [i, payment] of payments.entries()) {
@@ -59,10 +65,10 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
       else if (refusal !== 'full') contexts?.[i]?.refused(refusal)
     }
 
-    // An invalid length made the remaining operations unreadable.
+    // If decoding stopped early, the clients of the remaining operations still need an answer.
     for (const context of contexts?.slice(payments.length) ?? []) context.refused('malformed')
 
-    this.ledger.apply({ producer: undefined, payments: block.payments })
+    this.ledger.apply({ producer: undefined, payments: accepted.payments })
   }
 
   read(context: LedgerContext): void {
@@ -76,7 +82,8 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
   /** The format is a header (version, chain, height and number of accounts), followed by the accounts. */
   snapshot(): SnapshotSource {
     const { chain, height } = this.state
-    // Accounts are immutable, so a shallow copy is enough.
+    // The chunks are read later, while payments go on. A payment replaces an account's object and never changes it, so
+    // this shallow copy keeps the current state.
     const accounts = Object.entries(this.state.accounts)
     /** The position of the next chunk's first account, or undefined before the first chunk. */
     let position: number | undefined
@@ -106,6 +113,7 @@ export class ReplicatedLedger implements StateMachine<LedgerContext> {
     }
   }
 
+  /** Collects the chunks of a snapshot, and replaces the state once all have arrived. */
   install(): SnapshotSink {
     const chunks: Uint8Array[] = []
     return {
@@ -124,7 +132,10 @@ export function paymentOperation(payment: Payment): Uint8Array {
   return out.control.slice(0, out.length)
 }
 
-/** Decodes a command's payments. An operation that is not a payment yields undefined. */
+/**
+ * Decodes a command, which is a series of operations that each begin with their length. An operation that is not a
+ * payment yields undefined. An invalid length ends the list, because the next operation cannot be found.
+ */
 function decodePayments(operations: Uint8Array): (Payment | undefined)[] {
   const payments: (Payment | undefined)[] = []
   const input = new Reader(operations)
@@ -143,6 +154,7 @@ function decodePayment(operation: Uint8Array): Payment {
   return payment
 }
 
+/** Returns the result of `read`, or undefined if its input is malformed. */
 function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read()

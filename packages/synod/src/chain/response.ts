@@ -26,6 +26,7 @@ export function respond<Block extends ChainBlock, Derived>(
   for (const block of missingBlocks(chain, request)) {
     payments += block.payments.length
     const exceedsLimit = blocks.length >= responseBlocksMax || payments > responsePaymentsMax
+    // The first block is always sent, however many payments it has. Otherwise the download could never get past it.
     if (exceedsLimit && blocks.length > 0) break
     blocks.push(block)
   }
@@ -34,21 +35,24 @@ export function respond<Block extends ChainBlock, Derived>(
 }
 
 /**
- * Yields the blocks that the requester lacks, oldest first. A new node sends many requests, so this must not traverse
- * the whole chain. It walks backward only along a side branch.
+ * Yields the blocks that the requester lacks, oldest first. The way to the wanted block has two parts, either of which
+ * may be empty: a stretch of our main chain, and then a side branch that forks off it.
+ *
+ * A new node sends many requests, so one request must not cost a walk through the whole chain. Only the side branch is
+ * walked backward. The main chain is read forward by height, and only as far as the caller takes blocks.
  */
 function* missingBlocks<Block extends ChainBlock, Derived>(
   chain: Chain<Block, Derived>,
   { wanted, known }: Ask,
 ): Generator<Block> {
-  const shared = new Set(known)
+  const requesterHas = new Set(known)
 
   // Walk back from the wanted block to the main chain, or to a block that the requester has.
   const sideBranch: Block[] = []
   /** The height of the last block that is needed from the main chain, or 0 if none is. */
   let forkHeight = 0
   for (const { block, height } of chain.tree.ancestry(wanted)) {
-    if (shared.has(block.id)) break
+    if (requesterHas.has(block.id)) break
     if (chain.at(height) === block.id) {
       forkHeight = height
       break
@@ -59,7 +63,7 @@ function* missingBlocks<Block extends ChainBlock, Derived>(
 
   // Find the highest block of the main chain that the requester has.
   let commonHeight = 0
-  for (const id of shared) {
+  for (const id of requesterHas) {
     const height = chain.tree.get(id)?.height ?? 0
     if (height > commonHeight && chain.at(height) === id) commonHeight = height
   }

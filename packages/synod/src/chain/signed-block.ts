@@ -4,6 +4,9 @@ import type { ChainBlock } from './chain.ts'
 import { readId, writeId, type BlockCodec } from './chain-codec.ts'
 import { readPayment, writePayment } from './payment.ts'
 
+// In a slot-based chain, time is divided into slots, and one producer may sign a block in each. This file has what the
+// blocks of all such chains share. A parameter named `chain` is the ID of the genesis block, which names the chain.
+
 /** The content that a producer signs in a slot-based chain. Protocols add their own fields. */
 export interface SlotContent extends Omit<ChainBlock, 'id'> {
   /** The node that produced the block and receives its reward. */
@@ -30,12 +33,17 @@ export interface FieldsCodec<Fields> {
 
 /** Hashes, signs, encodes and decodes a protocol's blocks. */
 export interface SignedBlocks<Fields> extends BlockCodec<SignedBlock & Fields> {
+  /** Computes a block's ID, which is the hash of its encoded content. */
   readonly idOf: (content: SlotContent & Fields) => BlockId
+  /** Completes a block with its ID and the producer's signature. */
   readonly sign: (chain: BlockId, content: SlotContent & Fields, signer: Pick<Signs, 'sign'>) => SignedBlock & Fields
 }
 
-/** The size of the parent ID, the slot, the payment count, and the length prefixes of the producer and signature. */
-const leastBytes = 52
+/**
+ * The minimum size of the fields that all blocks have: the parent's ID (32 bytes), the slot (8), and the lengths of the
+ * producer's name, the list of payments and the signature (4 each).
+ */
+const leastCommonBytes = 52
 /** A lower bound on the size of an encoded payment. */
 const leastPaymentBytes = 40
 
@@ -56,7 +64,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
   }
 
   return {
-    leastBytes: leastBytes + fields.leastBytes,
+    leastBytes: leastCommonBytes + fields.leastBytes,
     idOf,
     sign: (chain, content, signer) => {
       const id = idOf(content)
@@ -66,7 +74,7 @@ export function signedBlocks<Fields>(fields: FieldsCodec<Fields>): SignedBlocks<
       writeContent(block, out)
       out.bytes(block.signature)
     },
-    // Recompute the ID, so that a block cannot claim another block's ID.
+    // The ID is not sent but computed from the content, so that a block cannot claim another block's ID.
     read: (input) => {
       const common = { parent: readId(input), producer: input.text(), slot: input.u53() }
       const content = { ...common, payments: readList(input, leastPaymentBytes, readPayment), ...fields.read(input) }
@@ -84,7 +92,10 @@ export function isMadeByProducer(
   return verifier.verify(producer, statementOf(chain, slot, id), signature)
 }
 
-/** The signed bytes. They include the chain and slot, so two signatures are enough to prove equivocation. */
+/**
+ * The bytes that a producer signs. They name the chain and the slot beside the block's ID. So two signatures for one
+ * slot prove that the producer has cheated, even to a node that has neither block.
+ */
 function statementOf(chain: BlockId, slot: number, id: BlockId): Uint8Array {
   const out = new Writer(128)
   out.text('synod block')

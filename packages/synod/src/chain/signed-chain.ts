@@ -5,6 +5,9 @@ import type { Caught, Equivocation } from './equivocation.ts'
 import type { FinalChainNode, FinalChainState } from './final-chain.ts'
 import type { SignedBlock } from './signed-block.ts'
 
+// Adds blocks to a chain in which time is divided into slots, and a producer may sign one block for each of its slots.
+// Signing two is called "equivocation", and the node keeps the two signatures as evidence.
+//
 // A node's block tree appears under two names: `state.tree` is its plain data, and `chain.tree` is the object whose
 // methods read and change that same data.
 
@@ -29,15 +32,16 @@ export interface SignedChainNode<Block extends SignedBlock, Derived> extends Fin
 }
 
 /**
- * Adds a block whose signature has been verified, and checks its producer for equivocation: signing two blocks for one
- * slot. Returns whether any block was connected to the tree, which is false for a duplicate, an orphan or an invalid
- * block. Such a block can still be evidence of equivocation.
+ * Adds a block whose signature has been verified, stores it, and checks its producer for equivocation. Returns whether
+ * any block was connected to the tree. That is false for a duplicate, an invalid block, or an orphan, whose parent has
+ * not arrived.
  */
 export function placeBlock<Block extends SignedBlock, Derived>(
   node: SignedChainNode<Block, Derived>,
   block: Block,
 ): boolean {
   const { state, env, chain } = node
+  // The block may also connect orphans that were waiting for it.
   const placed = chain.tree.add(block).map((entry) => entry.block)
   for (const connected of placed) {
     env.persist({ type: 'block', block: connected })
@@ -45,8 +49,9 @@ export function placeBlock<Block extends SignedBlock, Derived>(
     state.open.push(connected.id)
   }
 
-  const candidates = placed.length > 0 ? placed : [block]
-  for (const candidate of candidates) recordEquivocation(node, candidate)
+  // A block that was not connected still bears its producer's signature, so it can be evidence too.
+  const toCheck = placed.length > 0 ? placed : [block]
+  for (const signed of toCheck) recordEquivocation(node, signed)
   return placed.length > 0
 }
 
@@ -78,7 +83,7 @@ function firstInSlot<Block extends SignedBlock, Derived>(
 ): Block | undefined {
   state.slotIndex ??= { arrivals: 0, blocks: {} }
   const index = state.slotIndex
-  const lookUp = ({ producer, slot }: Block): Block | undefined => {
+  const indexedBlockFor = ({ producer, slot }: Block): Block | undefined => {
     const id = index.blocks[producer]?.[slot]
     return id === undefined ? undefined : chain.tree.get(id)?.block
   }
@@ -86,9 +91,10 @@ function firstInSlot<Block extends SignedBlock, Derived>(
   for (const { block } of chain.tree.arrivedSince(index.arrivals)) {
     const bySlot = index.blocks[block.producer] ?? {}
     index.blocks[block.producer] = bySlot
-    if (lookUp(block) === undefined) bySlot[block.slot] = block.id
+    // Keep the slot's earlier block, unless there is none or it has since been removed from the tree.
+    if (indexedBlockFor(block) === undefined) bySlot[block.slot] = block.id
   }
   index.arrivals = state.tree.arrivals
 
-  return lookUp(wanted)
+  return indexedBlockFor(wanted)
 }

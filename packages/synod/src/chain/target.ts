@@ -10,6 +10,7 @@ const signBit = 0x80_0000
 
 /**
  * Decodes a target from Bitcoin's compact form: a length in bytes (8 bits), a sign (1 bit) and a mantissa (23 bits).
+ * The target is the mantissa, filled up with zero bytes to that length. For example, 0x05123456 is 0x1234560000.
  * Returns undefined if the value is zero, negative or longer than 256 bits.
  */
 export function targetOf(bits: number): Target | undefined {
@@ -17,8 +18,9 @@ export function targetOf(bits: number): Target | undefined {
   const mantissa = BigInt(bits & (signBit - 1))
   const target = shiftByBytes(mantissa, length - mantissaBytes)
 
-  const negative = (bits & signBit) !== 0
-  return target === 0n || negative || target >> 256n !== 0n ? undefined : target
+  const isNegative = (bits & signBit) !== 0
+  const isTooLong = target >> 256n !== 0n
+  return target === 0n || isNegative || isTooLong ? undefined : target
 }
 
 /** Encodes a target in compact form, which keeps its 16 to 23 most significant bits. */
@@ -26,7 +28,8 @@ export function bitsOf(target: Target): number {
   let length = Math.ceil(target.toString(16).length / 2)
   let mantissa = Number(shiftByBytes(target, mantissaBytes - length))
 
-  // The highest of the 24 bits is the sign, so a mantissa that needs it gives up its lowest byte.
+  // The highest of the mantissa's 24 bits is the sign, and must stay clear. If it is set, drop the lowest byte, which
+  // puts a zero byte in front and makes the length one greater.
   if (mantissa >= signBit) {
     mantissa >>>= 8
     length++
@@ -59,7 +62,7 @@ export interface Period {
 
 /**
  * Computes the next period's target. It changes in proportion to the last period's duration, by at most a factor of
- * four. The limit is applied last, so the result never exceeds it.
+ * four: if the blocks came twice as fast as intended, the target is halved. The result never exceeds `limit`.
  */
 export function nextTarget({ target, elapsed, timespan, limit }: Period): Target {
   const clamped = Math.min(Math.max(elapsed, Math.floor(timespan / 4)), timespan * 4)

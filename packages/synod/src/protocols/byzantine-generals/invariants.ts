@@ -1,7 +1,10 @@
 import type { FinalProperty } from '../lock-step/index.ts'
 import type { SignedState } from './signed-messages.ts'
 
-/** A step of the paper's proof that SM(m) is correct (theorem 2): all loyal lieutenants end with the same set V. */
+/**
+ * A step in the proof that the algorithm with signed messages is correct (theorem 2 in the paper): all loyal generals
+ * end with the same set of orders, and so decide alike.
+ */
 export const sameOrders: FinalProperty<SignedState> = {
   name: 'all loyal generals have seen the same orders',
   broken: (finished) => {

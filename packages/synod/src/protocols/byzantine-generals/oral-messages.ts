@@ -5,15 +5,18 @@ import { assertOptions, type GeneralsOptions } from './options.ts'
 
 /** The state of a general that runs `OralMessages`. */
 export interface OralState {
-  /** The commander's own order. */
+  /** On the commander, the order that it gives. It is undefined on all other generals, the lieutenants. */
   readonly order: Order | undefined
   /** On a lieutenant, the orders received, keyed by the path on which each arrived. */
   readonly heard: Readonly<Record<string, Order>>
 }
 
 /**
- * Algorithm OM(m), "oral messages" (§3). It requires that more than two thirds of the generals are loyal; the
- * constructor throws `AssertionFailed` otherwise. Run it with `LockStep`.
+ * Algorithm OM(m), "oral messages" (§3), which tolerates m traitors. It requires that more than two thirds of the
+ * generals are loyal; the constructor throws `AssertionFailed` otherwise. Run it with `LockStep`.
+ *
+ * The commander sends its order to the lieutenants. Each of them tells the others what it has heard, and obeys the
+ * majority of the reports. An order that does not arrive counts as "retreat".
  *
  * In the paper, OM(m) is recursive: each lieutenant acts as the commander of OM(m − 1) for the order that it received.
  * Here all calls at the same depth share a round, and a message's path identifies its call. For example, the path
@@ -45,34 +48,39 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     return { order: isCommander ? (order ?? this.retreat) : undefined, heard: {} }
   }
 
-  /** Step 1 of OM(m), and step 2 of every call: a missing order is forwarded as "retreat". */
+  /**
+   * In round 1, the commander sends its order. In each later round, the lieutenants relay what they have just heard.
+   */
   send({ order, heard }: OralState, round: number): Outgoing<OralMessage>[] {
     const { self } = this
     // Only the commander has an order of its own, and it sends only in round 1.
-    if (round === 1) return order === undefined ? [] : this.toAll([self], order)
+    if (round === 1) return order === undefined ? [] : this.messagesFor([self], order)
     if (order !== undefined) return []
 
     return this.paths(round - 1).flatMap((path) => {
       const received = heard[this.key(path)] ?? this.retreat
-      return this.toAll([...path, self], received)
+      return this.messagesFor([...path, self], received)
     })
   }
 
-  /** Accepts a message only from the last general on its path. */
+  /**
+   * Records the first valid order for each path. A message counts only if its sender is the last general on its path.
+   */
   receive(state: OralState, round: number, incoming: readonly Incoming<OralMessage>[]): OralState {
+    // The commander listens to nobody.
     if (state.order !== undefined) return state
 
     const heard: Record<string, Order> = { ...state.heard }
     for (const { from, message } of incoming) {
       const { path, order } = message
-      if (path.at(-1) !== from || path.length !== round || !this.isPath(path)) continue
+      if (path.at(-1) !== from || path.length !== round || !this.isValidPath(path)) continue
       if (this.options.orders.includes(order)) heard[this.key(path)] ??= order
     }
     return { order: undefined, heard }
   }
 
   decision(state: OralState): Order {
-    return state.order ?? this.obeyed(state, [this.options.commander])
+    return state.order ?? this.resolveOrder(state, [this.options.commander])
   }
 
   /**
@@ -80,22 +88,27 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
    * commander that ends with that sender.
    */
   mostMessages(round: number): number {
-    // Count the ways to fill the path between the commander and the sender. It excludes those two and this general.
+    // In round r, a path has r generals, so r − 2 of them are between the commander and the sender. The first can be
+    // any general but three: the commander, the sender and this one. Each further position has one choice less.
     let paths = 1
     for (let between = 0; between < round - 2; between++) paths *= this.generals.length - 3 - between
     return paths
   }
 
-  /** Step 3: the result of the call with this path. OM(0) uses the order as it was received. */
-  private obeyed(state: OralState, path: readonly NodeId[]): Order {
+  /**
+   * The order that this general attributes to the last general on the path. It is the majority of what that general
+   * said directly, and of what the others report it to have said. Nobody reports on a path of the full length, so there
+   * the direct order counts alone.
+   */
+  private resolveOrder(state: OralState, path: readonly NodeId[]): Order {
     const received = state.heard[this.key(path)] ?? this.retreat
     if (path.length === this.rounds) return received
 
     const others = this.generals.filter((id) => id !== this.self && !path.includes(id))
-    return this.majority([received, ...others.map((id) => this.obeyed(state, [...path, id]))])
+    return this.majority([received, ...others.map((id) => this.resolveOrder(state, [...path, id]))])
   }
 
-  /** "The majority value among the vᵢ if it exists, otherwise the value RETREAT." */
+  /** The order that has more than half of the votes, or "retreat" if none has. */
   private majority(votes: readonly Order[]): Order {
     const hasMajority = (order: Order): boolean => 2 * votes.filter((vote) => vote === order).length > votes.length
     return this.options.orders.find(hasMajority) ?? this.retreat
@@ -107,7 +120,7 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
   }
 
   /** Addresses the order to every general that is not on its path. */
-  private toAll(path: readonly NodeId[], order: Order): Outgoing<OralMessage>[] {
+  private messagesFor(path: readonly NodeId[], order: Order): Outgoing<OralMessage>[] {
     return this.generals.filter((id) => !path.includes(id)).map((to) => ({ to, message: { path, order } }))
   }
 
@@ -120,7 +133,7 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
   }
 
   /** Whether the path starts at the commander, and consists of distinct generals other than this one. */
-  private isPath(path: readonly NodeId[]): boolean {
+  private isValidPath(path: readonly NodeId[]): boolean {
     return (
       path[0] === this.options.commander &&
       new Set([...path, this.self]).size === path.length + 1 &&
@@ -128,6 +141,7 @@ export class OralMessages implements Synchronous<OralState, OralMessage> {
     )
   }
 
+  /** The path's key in `heard`: the positions of its generals, such as "0 2 1". */
   private key(path: readonly NodeId[]): string {
     return path.map((id) => this.generals.indexOf(id)).join(' ')
   }

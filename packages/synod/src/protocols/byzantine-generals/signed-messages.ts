@@ -19,14 +19,18 @@ export interface SignedOptions extends GeneralsOptions {
 }
 
 /**
- * Algorithm SM(m), "signed messages" (§4). It tolerates any number of traitors, as long as at least two generals are
- * loyal. Run it with `LockStep`.
+ * Algorithm SM(m), "signed messages" (§4), for m traitors. It tolerates any number of them, as long as at least two
+ * generals are loyal. Run it with `LockStep`.
+ *
+ * The commander signs its order. Each other general, a lieutenant, adds its signature to any new order that it sees,
+ * and forwards it. After m + 1 rounds, all loyal generals have seen the same orders, and choose among them by one rule.
  */
 export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
   readonly rounds: number
   private readonly env: SigningEnvironment
   private readonly generals: readonly NodeId[]
   private readonly options: SignedOptions
+  /** The data that is signed with each order, so that a signature is valid only in this agreement. */
   private readonly scope: Scope
 
   constructor(env: SigningEnvironment, generals: readonly NodeId[], options: SignedOptions) {
@@ -40,7 +44,7 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
     this.scope = { protocol: 'signed-messages', instance, sender: commander }
   }
 
-  /** Step 1: the commander signs its order. */
+  /** The commander starts with its own order, which it signs and sends in round 1. */
   initial(order: Order | undefined): SignedState {
     const { orders, commander } = this.options
     if (this.env.self !== commander) return { orders: [], relay: [] }
@@ -58,7 +62,10 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
     })
   }
 
-  /** Step 2. An order that arrives in round r must have r signatures: with fewer, a traitor has delayed it (§6). */
+  /**
+   * Accepts each new order whose signatures are valid (`isSound`). An order that arrives in round r must have r
+   * signatures: with fewer, a traitor has delayed it (§6).
+   */
   receive(state: SignedState, round: number, incoming: readonly Incoming<SignedMessage>[]): SignedState {
     const orders = [...state.orders]
     const relay: SignedValue[] = []
@@ -68,20 +75,22 @@ export class SignedMessages implements Synchronous<SignedState, SignedMessage> {
       if (signatures.length < round || !isSound(this.env, this.generals, this.scope, message)) continue
 
       orders.push(value)
-      // k lieutenants have signed it. If k = m, one of them is loyal and has sent it to all others.
+      // The first signature is the commander's. If m lieutenants have signed too, one of these m + 1 generals is loyal
+      // and has sent the order to all others. With fewer, we must forward it ourselves.
       if (signatures.length - 1 < this.options.traitors) relay.push(message)
     }
     return { orders, relay }
   }
 
   /**
-   * Step 3, choice(V). Returns the median of the orders seen, as ranked in `GeneralsOptions.orders`, or "retreat" if
-   * there are none. The result does not depend on the order of arrival.
+   * The paper's choice(V). Returns the median of the orders seen, as ranked in `GeneralsOptions.orders`, or the default
+   * order if there are none. The result does not depend on the order of arrival.
    */
   decision({ orders: seen }: SignedState): Order {
     const { orders } = this.options
-    const known = orders.filter((order) => seen.includes(order))
-    return present(known[Math.floor((known.length - 1) / 2)] ?? orders[0], 'there is an order')
+    const ranked = orders.filter((order) => seen.includes(order))
+    const median = ranked[Math.floor((ranked.length - 1) / 2)]
+    return present(median ?? orders[0], 'there is an order')
   }
 
   /** A general forwards each order once. */

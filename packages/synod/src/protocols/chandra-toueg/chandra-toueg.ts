@@ -21,13 +21,21 @@ export type ChandraTouegEnvironment = Environment<Message, Durable> & Decides
 type MessageOf<Type extends Message['type']> = Extract<Message, { type: Type }>
 
 /**
- * Consensus with a ◊S failure detector, for n > 2f (Chandra and Toueg 1996, figure 6). The coordinator rotates each
- * round. It collects estimates from a majority, proposes the newest, and decides once a majority has adopted it. A node
- * that suspects the coordinator moves to the next round. Wrong suspicions cost rounds, but never violate agreement.
+ * Consensus among n nodes of which fewer than half crash (Chandra and Toueg 1996, figure 6). It needs a failure
+ * detector of class ◊S: one that eventually suspects all crashed nodes, and eventually stops suspecting some correct
+ * one.
  *
- * A node's "estimate" is the value that it would decide, and its "timestamp" is the round in which it adopted that
- * value. A message with `again` set is a retransmission, which always gets a response. Rounds count from 1, so round 0
- * means that the node has not begun. There is only one decision, which is reported with index 1.
+ * A node's _estimate_ is the value that it would decide, and its _timestamp_ is the round in which it adopted that
+ * value. The nodes take turns to coordinate a round, which has four phases:
+ *
+ * 1. Each node sends its estimate to the coordinator.
+ * 2. The coordinator waits for a majority of them, and proposes the one with the highest timestamp.
+ * 3. Each node adopts the proposal and sends an ack. If it suspects the coordinator, it sends a nack and moves on.
+ * 4. Once a majority has adopted the proposal, the coordinator broadcasts it as the decision.
+ *
+ * Wrong suspicions cost rounds, but never violate agreement. Rounds count from 1, so round 0 means that the node has
+ * not begun. A message with `again` set is a retransmission, which always gets a response. There is only one decision,
+ * which is reported with index 1.
  */
 export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durable> {
   state: ChandraTouegState = initialChandraTouegState()
@@ -35,19 +43,22 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private readonly nodes: readonly NodeId[]
   private readonly options: ChandraTouegOptions
   private readonly detector: FailureDetector
-  private readonly broadcast: ReliableBroadcast
+  private readonly reliableBroadcast: ReliableBroadcast
 
   /** `nodes` lists all nodes, in the same order on each of them. */
   constructor(env: ChandraTouegEnvironment, nodes: readonly NodeId[], options: ChandraTouegOptions) {
     this.env = env
     this.nodes = nodes
     this.options = options
+
+    // The detector and the broadcast run inside this protocol. Their messages travel wrapped in ours, their timers get
+    // a prefix, and their state is part of ours.
     this.detector = options.detector(
       subprotocolEnvironment<DetectorMessage, Message>(env, 'detector', (message) => ({ type: 'detector', message })),
       nodes,
       () => this.state.detection,
     )
-    this.broadcast = new ReliableBroadcast(
+    this.reliableBroadcast = new ReliableBroadcast(
       subprotocolEnvironment<BroadcastMessage, Message>(env, 'broadcast', (message) => ({
         type: 'broadcast',
         message,
@@ -84,7 +95,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     this.detector.start(state.incarnation)
 
     if (state.decided !== undefined) this.env.decide(1, state.round, state.decided)
-    else if (state.round > 0) this.enter(this.nextRound())
+    else if (state.round > 0) this.enterRound(this.nextRound())
   }
 
   /** Proposes a command. Returns false if the node already has an estimate or has decided. */
@@ -93,7 +104,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     if (state.decided !== undefined || state.estimate !== undefined) return false
 
     state.estimate = command
-    if (state.round === 0) this.enter(this.nextRound())
+    if (state.round === 0) this.enterRound(this.nextRound())
+    // Another node's message has already drawn us into a round, where we sent an empty estimate. Send the real one.
     else this.sendEstimate(false)
     return true
   }
@@ -102,10 +114,10 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     switch (message.type) {
       case 'detector':
         this.detector.receive(message.message, from)
-        this.checkCoordinator()
+        this.leaveRoundIfSuspected()
         return
       case 'broadcast':
-        return this.broadcast.receive(message.message)
+        return this.reliableBroadcast.receive(message.message)
       case 'decision':
         return this.decide(message.value)
       case 'estimate':
@@ -118,6 +130,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   timeout(timer: TimerName): void {
+    // The only timer that is not the detector's is `again`, for retransmissions.
     const detectorTimer = subprotocolTimer('detector', timer)
     if (detectorTimer === undefined) {
       this.retransmit()
@@ -125,7 +138,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     }
 
     this.detector.timeout(detectorTimer)
-    this.checkCoordinator()
+    this.leaveRoundIfSuspected()
   }
 
   // Rounds
@@ -138,7 +151,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     return this.state.round > 0 && this.coordinator(this.state.round) === this.env.self
   }
 
-  /** The next round whose coordinator is not suspected. At the latest, that is the round that this node coordinates. */
+  /** The next round whose coordinator is not suspected. A node never suspects itself, so the search ends. */
   private nextRound(): Round {
     let round = this.state.round + 1
     while (this.detector.suspects(this.coordinator(round))) round++
@@ -146,7 +159,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   }
 
   /** Phase 1. The round is made durable before it is used, so the node never returns to an earlier one. */
-  private enter(round: Round): void {
+  private enterRound(round: Round): void {
     Object.assign(this.state, { round, acknowledged: false, estimates: {}, proposal: undefined, answers: {} })
     this.persistRound()
     this.sendEstimate(false)
@@ -164,13 +177,15 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     this.env.send(this.coordinator(round), { type: 'estimate', round, estimate, timestamp, again })
   }
 
-  /** A message from a later round moves the node to that round, as if it had suspected the coordinators in between. */
+  /** Handles a message that belongs to a round. */
   private onRoundMessage(
     message: Exclude<Message, { type: 'detector' | 'broadcast' | 'decision' }>,
     from: NodeId,
   ): void {
     const { state } = this
     const { round, again } = message
+
+    // The sender is behind if we have decided, or are in a later round. Once it retransmits, we tell it so.
     if (state.decided !== undefined) {
       if (again) this.env.send(from, { type: 'decision', value: state.decided })
       return
@@ -180,8 +195,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       return
     }
 
+    // If we are the one behind, skip to the sender's round, as if we had suspected the coordinators in between.
     const isNew = round > state.round
-    if (isNew) this.enter(round)
+    if (isNew) this.enterRound(round)
 
     switch (message.type) {
       case 'estimate':
@@ -192,7 +208,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
       case 'nack':
         return this.onResponse(message, from)
       case 'round':
-        // The coordinator still lacks our estimate. If we have only just entered its round, `enter` has sent it.
+        // With `again` set, this is the coordinator asking for our estimate. If we have only just entered its round,
+        // `enterRound` has sent the estimate already.
         if (again && !isNew && !state.acknowledged) this.sendEstimate(false)
     }
   }
@@ -201,6 +218,7 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   private onEstimate({ estimate, timestamp, again, round }: MessageOf<'estimate'>, from: NodeId): void {
     const { state } = this
     if (state.proposal !== undefined) {
+      // We have already proposed. A node that repeats its estimate has missed the proposal.
       if (again) this.env.send(from, { type: 'proposal', round, value: state.proposal, again: false })
       return
     }
@@ -208,8 +226,9 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     state.estimates = { ...state.estimates, [from]: { estimate, timestamp } }
     if (Object.keys(state.estimates).length < this.quorum) return
 
-    const value = newest(this.nodes.flatMap((id) => state.estimates[id] ?? []))
-    // Unlike in the paper, not every node proposes, so all of these estimates may be empty.
+    const received = this.nodes.flatMap((id) => state.estimates[id] ?? [])
+    const value = newest(received)
+    // Unlike in the paper, a node may take part without a value of its own. If all estimates are empty, wait for more.
     if (value === undefined) return
 
     state.proposal = value
@@ -229,34 +248,38 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
   /**
    * Moves on if the coordinator is suspected, with a nack unless we have already acknowledged its proposal (phase 3).
    */
-  private checkCoordinator(): void {
+  private leaveRoundIfSuspected(): void {
     const { round, decided, acknowledged } = this.state
     const coordinator = this.coordinator(round)
     if (round === 0 || decided !== undefined || !this.detector.suspects(coordinator)) return
 
     if (!acknowledged) this.env.send(coordinator, { type: 'nack', round, again: false })
-    this.enter(this.nextRound())
+    this.enterRound(this.nextRound())
   }
 
-  /** Phase 4: the coordinator waits for responses from a majority, including itself, and decides if all are acks. */
+  /**
+   * Phase 4: the coordinator waits for responses from a majority, including itself. If all are acks, it broadcasts the
+   * decision, and decides when the broadcast delivers the value to it. Otherwise the round has failed.
+   */
   private onResponse({ type }: MessageOf<'ack' | 'nack'>, from: NodeId): void {
     const { state } = this
+    // A nack can arrive before we have proposed anything. Only responses to our proposal count.
     if (state.proposal === undefined) return
 
     state.answers = { ...state.answers, [from]: type === 'ack' }
     const answers = Object.values(state.answers)
     if (answers.length < this.quorum) return
 
-    if (answers.every((isAck) => isAck)) this.broadcast.broadcast(state.proposal)
-    else this.enter(this.nextRound())
+    if (answers.every((isAck) => isAck)) this.reliableBroadcast.broadcast(state.proposal)
+    else this.enterRound(this.nextRound())
   }
 
-  /** ⌈(n + 1)/2⌉. */
+  /** The number of estimates or responses that the coordinator waits for. */
   protected get quorum(): number {
     return majority(this.nodes.length)
   }
 
-  /** After deciding, the node only responds to requests with the decision. */
+  /** Stores and reports the decision. From then on, the node only answers retransmissions, with that decision. */
   private decide(value: Command): void {
     const { state } = this
     if (state.decided !== undefined) return
@@ -272,11 +295,14 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
     const { state, env } = this
     const { round, proposal } = state
     if (!this.isCoordinator) {
+      // We are waiting for the coordinator's decision if we have acknowledged, and otherwise for its proposal.
       if (state.acknowledged) env.send(this.coordinator(round), { type: 'ack', round, again: true })
       else this.sendEstimate(true)
     } else if (proposal === undefined) {
+      // We are the coordinator, and are waiting for estimates.
       for (const id of this.silentNodes(state.estimates)) env.send(id, { type: 'round', round, again: true })
     } else {
+      // We are the coordinator, and are waiting for acks.
       for (const id of this.silentNodes(state.answers))
         env.send(id, { type: 'proposal', round, value: proposal, again: true })
     }
@@ -290,7 +316,8 @@ export class ChandraToueg implements Protocol<ChandraTouegState, Message, Durabl
 }
 
 /**
- * The estimate with the highest timestamp. Ties have the same value, except at timestamp 0, where any value is safe.
+ * The value of the estimate with the highest timestamp, or undefined if all are empty. Ties do not matter: estimates
+ * that were adopted in the same round have the same value, and if the highest timestamp is 0, any value is safe.
  */
 function newest(estimates: readonly Estimate[]): Command | undefined {
   let chosen: Estimate = { estimate: undefined, timestamp: 0 }

@@ -13,8 +13,9 @@ import {
 import { readDetectorMessage, writeDetectorMessage } from '../failure-detectors/index.ts'
 import type { Durable, Message, StrongMessage, Values } from './messages.ts'
 
-// These tags are part of the wire and disk formats, so they are never reused.
-const messages = {
+// The encodings of two protocols, `ChandraToueg` and `StrongConsensus`. Each message or record is a one-byte tag for
+// its type, followed by its fields. The tags are part of the wire and disk formats, so they are never reused.
+const messageTags = {
   estimate: 1,
   proposal: 2,
   ack: 3,
@@ -25,7 +26,7 @@ const messages = {
   detector: 8,
   values: 9,
 } as const
-const records = { life: 1, stand: 2, decided: 3 } as const
+const recordTags = { life: 1, stand: 2, decided: 3 } as const
 
 /** Encodes the messages and journal records of `ChandraToueg`. */
 export const chandraTouegCodec: Codec<Message, Durable> = {
@@ -52,7 +53,7 @@ export const strongCodec: Codec<StrongMessage, never> = {
 }
 
 function writeMessage(message: Message, out: Writer): void {
-  out.u8(messages[message.type])
+  out.u8(messageTags[message.type])
   switch (message.type) {
     case 'decision':
       out.command(message.value)
@@ -72,6 +73,7 @@ function writeMessage(message: Message, out: Writer): void {
     case 'ack':
     case 'nack':
     case 'round':
+      // These all begin with their round, and with a flag that marks a retransmission.
       out.u53(message.round)
       out.flag(message.again)
       if (message.type === 'proposal') out.command(message.value)
@@ -85,29 +87,29 @@ function writeMessage(message: Message, out: Writer): void {
 function readMessage(input: Reader): Message {
   const type = input.u8()
   switch (type) {
-    case messages.decision:
+    case messageTags.decision:
       return { type: 'decision', value: input.command() }
-    case messages.broadcast:
+    case messageTags.broadcast:
       return {
         type: 'broadcast',
         message: { origin: input.text(), sequence: input.u53(), value: input.command() },
       }
-    case messages.detector:
+    case messageTags.detector:
       return { type: 'detector', message: readDetectorMessage(input) }
   }
 
   // All other messages belong to a round.
   const roundFields = { round: input.u53(), again: input.flag() }
   switch (type) {
-    case messages.estimate:
+    case messageTags.estimate:
       return { type: 'estimate', ...roundFields, estimate: readOptional(input, readCommand), timestamp: input.u53() }
-    case messages.proposal:
+    case messageTags.proposal:
       return { type: 'proposal', ...roundFields, value: input.command() }
-    case messages.ack:
+    case messageTags.ack:
       return { type: 'ack', ...roundFields }
-    case messages.nack:
+    case messageTags.nack:
       return { type: 'nack', ...roundFields }
-    case messages.round:
+    case messageTags.round:
       return { type: 'round', ...roundFields }
     default:
       throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
@@ -115,12 +117,14 @@ function readMessage(input: Reader): Message {
 }
 
 function writeRecord(record: Durable, out: Writer): void {
-  out.u8(records[record.type])
+  out.u8(recordTags[record.type])
   switch (record.type) {
+    // The node has started, and this is the count of its starts.
     case 'life':
       return out.u53(record.incarnation)
     case 'decided':
       return out.command(record.value)
+    // Where the node stands: its round, the value that it would decide, and the round in which it adopted that value.
     case 'stand':
       out.u53(record.round)
       writeOptional(record.estimate, writeCommand, out)
@@ -131,11 +135,11 @@ function writeRecord(record: Durable, out: Writer): void {
 function readRecord(input: Reader): Durable {
   const type = input.u8()
   switch (type) {
-    case records.life:
+    case recordTags.life:
       return { type: 'life', incarnation: input.u53() }
-    case records.decided:
+    case recordTags.decided:
       return { type: 'decided', value: input.command() }
-    case records.stand:
+    case recordTags.stand:
       return { type: 'stand', round: input.u53(), estimate: readOptional(input, readCommand), timestamp: input.u53() }
     default:
       throw new Malformed(`unknown Chandra-Toueg record type ${type}`)
@@ -151,7 +155,7 @@ function readCommand(input: Reader): Command {
 }
 
 function writeStrongMessage(message: StrongMessage, out: Writer): void {
-  out.u8(messages[message.type])
+  out.u8(messageTags[message.type])
   if (message.type === 'detector') {
     writeDetectorMessage(message.message, out)
     return
@@ -169,10 +173,12 @@ function writeProposedValue([proposer, value]: readonly [string, Command], out: 
 
 function readStrongMessage(input: Reader): StrongMessage {
   const type = input.u8()
-  if (type === messages.detector) return { type: 'detector', message: readDetectorMessage(input) }
-  if (type !== messages.values) throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
+  if (type === messageTags.detector) return { type: 'detector', message: readDetectorMessage(input) }
+  if (type !== messageTags.values) throw new Malformed(`unknown Chandra-Toueg message type ${type}`)
 
   const roundFields = { round: input.u53(), again: input.flag() }
-  const entries = readList(input, 1, () => [input.text(), input.command()] as const)
+  // The minimum size of an entry lets `readList` reject a count that the input is too short for.
+  const leastEntryBytes = 1
+  const entries = readList(input, leastEntryBytes, () => [input.text(), input.command()] as const)
   return { type: 'values', ...roundFields, values: Object.fromEntries(entries) satisfies Values }
 }

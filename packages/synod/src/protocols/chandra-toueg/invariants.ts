@@ -2,11 +2,20 @@ import { majority, type Command, type Invariant, type NodeId } from '../../core/
 import type { Round } from './messages.ts'
 import type { ChandraTouegState } from './state.ts'
 
+// The safety properties of Chandra and Toueg's consensus. In each round, a coordinator collects the nodes' estimates
+// (the values that they would decide) and proposes one. A node that adopts the proposal sets its `timestamp` to that
+// round, and answers with an ack.
+//
+// An invariant's `watch` is called once per run. It returns the check, which is called after each event with the node
+// that handled it, and returns a description of the violation or undefined.
+
 /** The view of a node that invariants check. */
 export interface ChandraTouegNode {
   readonly id: NodeId
+  /** The number of times that the node has started. */
   readonly incarnation: number
   readonly state: ChandraTouegState
+  /** The state that would survive a power failure. */
   readonly durable: ChandraTouegState
 }
 
@@ -18,9 +27,9 @@ const oneProposalPerRound: Invariant<ChandraTouegNode> = {
     return ({ id, state: { round, proposal } }) => {
       if (proposal === undefined) return undefined
 
-      const before = proposals.get(round) ?? nameOf(proposal)
-      proposals.set(round, before)
-      return before === nameOf(proposal) ? undefined : `${id} proposes twice in round ${round}`
+      const firstProposal = proposals.get(round) ?? nameOf(proposal)
+      proposals.set(round, firstProposal)
+      return firstProposal === nameOf(proposal) ? undefined : `${id} proposes twice in round ${round}`
     }
   },
 }
@@ -36,9 +45,12 @@ function lockedValue(members: number): Invariant<ChandraTouegNode> {
       const adoptersByRound = new Map<Round, Set<NodeId>>()
       const proposals = new Map<Round, string>()
       let locked: { readonly round: Round; readonly value: string } | undefined
+
       return ({ id, state, durable: { timestamp, estimate } }) => {
         if (state.proposal !== undefined) proposals.set(state.round, nameOf(state.proposal))
 
+        // Count this node as an adopter in the round of its timestamp. A timestamp of 0 means that it adopted nothing.
+        // Of the rounds with a majority, keep the earliest, because it constrains the most later ones.
         if (timestamp > 0 && estimate !== undefined) {
           const adopters = adoptersByRound.get(timestamp) ?? new Set<NodeId>()
           adoptersByRound.set(timestamp, adopters.add(id))

@@ -20,6 +20,7 @@ export function isIrrelevant(message: Message, _from: NodeId, state: ChandraToue
     case 'ack':
     case 'nack':
     case 'round':
+      // `again` marks a retransmission, which always gets a response.
       return !message.again && (state.decided !== undefined || message.round < state.round)
   }
 }

@@ -40,7 +40,9 @@ export class ReliableBroadcast extends Subprotocol<BroadcastState> {
 
   broadcast(value: Command): void {
     const sequence = this.state.sent + 1
+    // The state is updated in place, because it is part of the outer protocol's state.
     Object.assign(this.state, { sent: sequence })
+    // Handle our own message like any other, which relays and delivers it.
     this.receive({ origin: this.env.self, sequence, value })
   }
 

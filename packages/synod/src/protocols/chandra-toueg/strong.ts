@@ -18,13 +18,17 @@ import { initialStrongState, type StrongState } from './state.ts'
 export type StrongEnvironment = Environment<StrongMessage, never> & Decides
 
 /**
- * Consensus with a strong (S) or perfect (P) failure detector, for any f < n (Chandra and Toueg 1996, figure 5).
+ * Consensus among n nodes of which all but one may crash (Chandra and Toueg 1996, figure 5). It needs a strong (S) or
+ * perfect (P) failure detector: one that eventually suspects all crashed nodes, and never suspects some correct one.
  *
- * For n − 1 rounds, all nodes relay the values that they have learned. Every node then knows all values known to the
- * correct node that is never suspected. The nodes keep only the values that all of them know, and decide the first.
+ * 1. For n − 1 rounds, each node relays the proposals that it has newly learned. After that, every node knows all
+ *    proposals that the never-suspected node knows.
+ * 2. In round n, each node sends all proposals that it knows, and keeps only those that are in every message.
+ * 3. That leaves the same proposals on every node, and it decides the first.
  *
- * `state.said` holds the values that this node has sent in each round, and `state.heard` those that it has received.
- * Round 0 means that it has not begun. A message with `again` set is a retransmission, which asks for a response.
+ * Messages hold `values`: proposals, keyed by the node that made each. `state.said` has those that this node has sent
+ * in each round, and `state.heard` those that it has received. Round 0 means that it has not begun. A message with
+ * `again` set is a retransmission, which asks for a response.
  *
  * Crashed nodes must not restart. Agreement can be violated if the detector suspects every node at some point.
  */
@@ -66,15 +70,15 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     if (this.state.round > 0) return false
 
     this.state.known = { [this.env.self]: command }
-    this.sendValues(1, this.state.known)
-    this.advance()
+    this.beginRound(1, this.state.known)
+    this.finishCompleteRounds()
     return true
   }
 
   receive(message: StrongMessage, from: NodeId): void {
     if (message.type === 'detector') this.detector.receive(message.message, from)
     else this.onValues(message, from)
-    this.advance()
+    this.finishCompleteRounds()
   }
 
   timeout(timer: TimerName): void {
@@ -85,21 +89,23 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     }
 
     this.detector.timeout(detectorTimer)
-    this.advance()
+    this.finishCompleteRounds()
   }
 
   private onValues({ round, values, again }: Extract<StrongMessage, { type: 'values' }>, from: NodeId): void {
     this.recordValues(round, from, values)
 
-    // In the paper every participant proposes. Here one without a proposal adopts the first value that it receives.
+    // In the paper every node proposes. Here one that has not yet done so proposes the first value that it receives.
+    // For any other node, `propose` does nothing.
     const first = this.nodes.map((id) => values[id]).find((value) => value !== undefined)
     if (first !== undefined) this.propose(first)
 
+    // A sender that retransmits is missing our message for that round.
     const sent = this.state.said[round]
     if (again && sent !== undefined) this.env.send(from, { type: 'values', round, values: sent, again: false })
   }
 
-  private sendValues(round: Round, values: Values): void {
+  private beginRound(round: Round, values: Values): void {
     const { state } = this
     state.round = round
     state.said = { ...state.said, [round]: values }
@@ -114,8 +120,8 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
     if (!(from in before)) state.heard = { ...state.heard, [round]: { ...before, [from]: values } }
   }
 
-  /** "Wait until for each q: received from q, or q is suspected." */
-  private advance(): void {
+  /** Ends the round once every other node has either sent its values or is suspected. The next may be complete too. */
+  private finishCompleteRounds(): void {
     while (this.state.round > 0 && this.state.decided === undefined && this.awaitedNodes().length === 0) this.endRound()
   }
 
@@ -133,6 +139,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
       return
     }
 
+    // Collect the proposals that are new to us in this round.
     const learned: Record<NodeId, Command> = {}
     for (const id of nodes) {
       const value = heard.find((values) => values[id] !== undefined)?.[id]
@@ -143,7 +150,7 @@ export class StrongConsensus implements Protocol<StrongState, StrongMessage, nev
 
     // Phase 1 relays only the new values. Phase 2, which is the last round, sends all known ones.
     const next = state.round + 1
-    this.sendValues(next, next === nodes.length ? state.known : learned)
+    this.beginRound(next, next === nodes.length ? state.known : learned)
   }
 
   /** Phase 3: decides the first value, in node order, that all messages of the last round contain. */

@@ -7,24 +7,25 @@ import type { Rules } from './messages.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
 import type { DelegatedProofOfStakeOptions } from './options.ts'
 
-// Which election rules apply to a slot. Releases before 0.2.0 had unsafe rules (`earlier-rules.ts`). A chain that began
-// with them keeps them until the "activation slot", `safeElectionsFrom`, which its operators choose. A new chain uses
-// the safe rules from slot 0. The journal records the activation slot, because blocks do not show it.
+// Which election rules apply to a time slot. Releases before 0.2.0 had unsafe rules (`earlier-rules.ts`). A chain that
+// began with them keeps them until the "activation slot", which its operators choose. A new chain uses the safe rules
+// from slot 0.
+//
+// The activation slot appears twice. `options.safeElectionsFrom` is what the operator asks for, if anything.
+// `state.safeElectionsFrom` is the slot in force. Blocks do not show it, so the journal has a `rules` record for it. A
+// journal without that record was written under the earlier rules.
 
 /** The activation slot of a chain that keeps the earlier rules. Unlike `Infinity`, it fits in a record. */
-const never = Number.MAX_SAFE_INTEGER
+const noActivation = Number.MAX_SAFE_INTEGER
 
-/**
- * Returns the state of the branch after this block, or undefined if the block is invalid under the rules that this node
- * follows. A journal without a `rules` record has the earlier ones.
- */
-export function extend({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
-  return branchAfter(parent, block, options, state.safeElectionsFrom ?? never)
+/** Returns the state of the branch after this block, or undefined if the block is invalid under the rules in force. */
+export function extendBranch({ state, options }: Node, parent: Entry, block: Block): Branch | undefined {
+  return branchAfter(parent, block, options, state.safeElectionsFrom ?? noActivation)
 }
 
 /** Whether the operators have yet to choose a slot. Until then, the journal must stay readable for earlier releases. */
 export function keepsEarlierRules({ state }: Node): boolean {
-  return state.safeElectionsFrom === never
+  return state.safeElectionsFrom === noActivation
 }
 
 /** No activation is planned this far ahead, so a later slot must be a timestamp that was passed by mistake. */
@@ -45,31 +46,39 @@ export function checkActivationSlot(options: DelegatedProofOfStakeOptions): void
 /** Settles the activation slot, once the journal has been read. Throws if the option contradicts decided blocks. */
 export function activate(node: Node): void {
   const { state, env, options } = node
-  const stored = state.safeElectionsFrom ?? never
+  const stored = state.safeElectionsFrom ?? noActivation
+  // `state.open` lists the blocks that the journal has restored. Without blocks or a `rules` record, the chain is new.
   const isNewChain = state.safeElectionsFrom === undefined && state.open.length === 0
+
   // The option takes precedence. Without it, a new chain is safe from slot 0, and a stored one keeps its slot.
-  const wanted = Math.min(options.safeElectionsFrom ?? (isNewChain ? 0 : stored), never)
+  const requested = options.safeElectionsFrom ?? (isNewChain ? 0 : stored)
+  // This turns `Infinity` into a number that can be stored.
+  const wanted = Math.min(requested, noActivation)
 
   changeRules(node, wanted)
   if (wanted !== stored) env.persist({ type: 'rules', safeElectionsFrom: wanted })
 }
 
 /**
- * Moves the activation slot of a node that has not started, and derives its blocks again. A node that has missed the
- * change may hold blocks that are now invalid. They are dropped, unless the node has decided one.
+ * Moves the activation slot of a node that has not started, and checks its blocks against the new rules. If the other
+ * nodes changed their rules before this one did, it may hold blocks that are now invalid. Those are dropped, but if the
+ * node has already decided one of them, this throws.
  */
 export function changeRules(node: Node, wanted: number): void {
   const { state, chain } = node
-  const stored = state.safeElectionsFrom ?? never
+  const stored = state.safeElectionsFrom ?? noActivation
   state.safeElectionsFrom = wanted
   if (wanted === stored) return
 
+  // The rules differ only from the earlier of the two slots on. The genesis block, at height 0, is never
+  // affected.
   const affected = chain.tree
     .byArrival()
     .filter(({ block, height }) => height > 0 && block.slot >= Math.min(stored, wanted))
   for (const { block, height, arrival } of affected) {
+    // Parents come first. If the parent has just been dropped, the block has no branch, and is dropped too.
     const parent = chain.tree.get(block.parent)
-    const branch = parent && extend(node, parent, block)
+    const branch = parent && extendBranch(node, parent, block)
 
     if (branch !== undefined) state.tree.entries[block.id] = { ...branch, block, height, arrival }
     else if (state.decided[height - 1] === block.id) throw contradictionError(node, block.slot, stored)
@@ -81,8 +90,9 @@ export function changeRules(node: Node, wanted: number): void {
 }
 
 /**
- * Computes the node's lock again, from those of its own blocks that remain. A producer builds only on branches that
- * reach its lock (`producing.ts`), so a lock from a dropped block would stop it for good.
+ * A producer's "lock" is the highest level of confirmation that its own blocks have shown, and it builds on no branch
+ * below that level (`producing.ts`). A lock from a dropped block might never be reached again, which would stop
+ * the producer for good. So this computes the lock again, from the node's own blocks that remain.
  */
 function renewLock({ state, env, chain }: Node): void {
   const ownBlocks = chain.tree.byArrival().filter(({ block }) => block.producer === env.self)
@@ -93,9 +103,9 @@ function renewLock({ state, env, chain }: Node): void {
 }
 
 function contradictionError(node: Node, slot: number, stored: number): RangeError {
-  const lastDecided = entryOf(node, node.state.irreversible).block.slot
+  const lastDecidedSlot = entryOf(node, node.state.irreversible).block.slot
   const advice =
-    stored <= lastDecided
+    stored <= lastDecidedSlot
       ? `This node has used the safe rules since slot ${stored}. If the others have too, omit the option.`
       : `If the others have not changed their rules yet, give all nodes a slot in the future.`
 
@@ -114,8 +124,11 @@ export function reportRules(node: Node): void {
 }
 
 /**
- * Throws if this node has wrongly taken the chain for a new one. It would stop following the chain at some election.
- * More than a third of the initial producers must say so, because Byzantine ones could otherwise stop any node.
+ * Handles a peer's report of its activation slot. A node that joins an old chain with an empty journal takes it for a
+ * new chain, and would stop following it at some election. The reports reveal that mistake, and this then throws.
+ *
+ * More than a third of the initial producers must have reported it, because Byzantine ones could otherwise stop any
+ * node. `state.dissenters` lists those that have.
  */
 export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, from: NodeId): void {
   const { schedule } = options.genesis
@@ -126,7 +139,7 @@ export function onRules({ state, options }: Node, { safeElectionsFrom }: Rules, 
   state.dissenters = [...reporters]
   if (3 * state.dissenters.length <= schedule.length) return
 
-  const value = safeElectionsFrom === never ? 'Infinity' : safeElectionsFrom
+  const value = safeElectionsFrom === noActivation ? 'Infinity' : safeElectionsFrom
   throw new Error(
     `${state.dissenters.join(', ')} report that this chain began with the election rules of an earlier release. ` +
       `Restart this node with the same safeElectionsFrom as the others (${from} has ${value}).`,

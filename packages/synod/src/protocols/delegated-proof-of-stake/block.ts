@@ -12,11 +12,14 @@ import {
 import { readList, writeList } from '../../core/index.ts'
 import { leastChoiceBytes, readChoice, writeChoice, type Choice } from './choice.ts'
 
-/** The block fields specific to this protocol. */
+/**
+ * The block fields specific to this protocol. A block also serves as its producer's confirmation of earlier blocks, and
+ * `confirmsFrom` is the lowest height that it confirms.
+ */
 interface Fields extends Pick<ProducedBlock, 'confirmsFrom'> {
-  /** Stakeholder votes that the branch does not contain yet. */
+  /** Stakeholders' votes for producers that no ancestor of this block contains. */
   readonly choices: readonly Choice[]
-  /** Evidence of equivocation, which bars the producer. */
+  /** Evidence that a producer has signed two blocks for one slot. It bars that producer from being elected. */
   readonly equivocations: readonly Equivocation[]
 }
 
@@ -37,6 +40,6 @@ export const delegatedProofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fi
     choices: readList(input, leastChoiceBytes, readChoice),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
-  // `confirmsFrom` and two list lengths.
+  // `confirmsFrom` takes eight bytes, and the length of each list takes four.
   leastBytes: 16,
 })

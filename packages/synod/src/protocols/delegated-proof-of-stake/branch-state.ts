@@ -2,16 +2,23 @@ import type { Agreement } from '../../chain/index.ts'
 import type { NodeId } from '../../core/index.ts'
 import type { Choice } from './choice.ts'
 
-/** The producer schedule and election state of a branch, derived from its blocks alone. */
+/**
+ * The producer schedule and election state of a branch, derived from its blocks alone. The inherited `Agreement` tracks
+ * which blocks the producers have confirmed, and up to which height they are irreversible (final).
+ *
+ * There are two sets of election rules. A chain that was begun by a release before 0.2.0 keeps the _earlier_ rules
+ * until a slot that its operators choose. All other blocks follow the _safe_ rules.
+ */
 export interface Branch extends Agreement {
   /** The producers in the order of their turns. */
   readonly schedule: readonly NodeId[]
   /** The height of the block that elected this schedule. Default: 0. */
   readonly electedAt?: number
-  /** The same height, counting only elections under the safe rules. Default: 0. */
+  /** The height of the block that won the latest election under the safe rules to take effect. Default: 0. */
   readonly term?: number
   /** The next schedule, which begins once the block that elected it is irreversible. */
   readonly next: NextSchedule | undefined
+  /** Each stakeholder's latest vote for producers. */
   readonly choices: Readonly<Record<NodeId, Choice>>
   /** Producers that signed two blocks for one slot. They can no longer be elected. */
   readonly barred: readonly NodeId[]
@@ -26,5 +33,5 @@ export interface NextSchedule {
   readonly followsEarlierRules?: boolean
 }
 
-/** The part of a branch that says who confirms its blocks, and how far they have come. */
+/** The part of a branch that says which producers are in office, and which blocks they have confirmed. */
 export type Office = Omit<Branch, 'choices' | 'barred'>

@@ -17,6 +17,12 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // Derives the state of a branch block by block: who may produce, which blocks are irreversible, and whom the
 // stakeholders have elected. A "choice" is a stakeholder's vote for producers. The "office" is the part of the state
 // that holds the current schedule of producers and their confirmations.
+//
+// A block becomes irreversible in two stages. It is "proposed" once over two thirds of the producers have confirmed it,
+// and irreversible once as many have shown that they know this. An election yields the `next` schedule, which takes
+// over when the block that elected it is irreversible. That "handover" begins a new `term`.
+//
+// Slots before `safeElectionsFrom` keep the election rules of earlier releases (`earlier-rules.ts`).
 
 export function firstBranch({ genesis: { schedule } }: DelegatedProofOfStakeOptions): Branch {
   return { ...firstAgreement, schedule, next: undefined, choices: {}, barred: [] }
@@ -29,10 +35,11 @@ export function producerOf(slot: number, { schedule }: Pick<Branch, 'schedule'>)
   return schedule[slot % schedule.length]
 }
 
-/** What the fork choice rule compares. */
+/** The values by which the fork choice rule compares this branch with others. */
 export function rankOf({ height, term = 0, proposed, irreversible, electedAt = 0 }: Branch): Required<Rank> {
-  // The earlier rules can hand over before the election is irreversible. A longer branch must not undo that, because
-  // the old producers may have shut down.
+  // Under the earlier rules, a handover can come before its election (at the height `electedAt`) is irreversible. A
+  // longer branch must not undo it, because the old producers may have shut down. So the election ranks as
+  // irreversible.
   return { height, term, proposed, irreversible: Math.max(irreversible, electedAt) }
 }
 
@@ -50,14 +57,14 @@ export function branchAfter(
   const barred = barredAfter(parent.barred, block.equivocations)
   if (office === undefined || choices === undefined || barred === undefined) return undefined
 
-  // One schedule waits at a time. Votes that arrive meanwhile are counted when it begins.
+  // No election is held while a schedule waits to take over. Votes that arrive meanwhile are counted when it begins.
   const branch = { ...office, choices, barred }
   if (office.next !== undefined) return branch
 
-  // Slots before `safeElectionsFrom` keep the election rules with which the chain began (`earlier-rules.ts`).
   if (block.slot < safeElectionsFrom) return { ...branch, next: earlierElection(parent, branch, options) }
 
-  // Counting visits every stakeholder, so it is skipped while the parent's result stands.
+  // Counting visits every stakeholder. Skip it if the votes were counted for the parent without electing anyone, and
+  // this block changes nothing. `choicesAfter` and `barredAfter` return the parent's own objects in that case.
   const wasCounted = parent.next === undefined && parent.block.slot >= safeElectionsFrom
   if (wasCounted && choices === parent.choices && barred === parent.barred) return branch
 
@@ -78,8 +85,9 @@ function officeAfter(parent: Branch, block: Block): Office | undefined {
   if (next === undefined || agreement.irreversible < next.height)
     return { ...agreement, schedule, electedAt, term, next }
 
-  // The old producers may have passed both stages for a later block, but they decide only up to the election. Another
-  // branch may hand over with fewer blocks, and the new producers must be free to choose between the two.
+  // Hand over. The old producers may have made a block after the election irreversible too, but that does not count:
+  // they decide only up to the election. Another branch may hand over with fewer blocks after the election, and the new
+  // producers must be free to choose between the two. So they start without confirmations, from the election's height.
   return {
     ...freshAgreement(agreement.height, next.height),
     schedule: next.schedule,
@@ -89,7 +97,7 @@ function officeAfter(parent: Branch, block: Block): Office | undefined {
   }
 }
 
-/** Adds the equivocators to the barred producers. Returns undefined if one is already barred. */
+/** Bars the producers that have signed two blocks for one slot. Returns undefined if one is already barred. */
 function barredAfter(before: readonly NodeId[], equivocations: readonly Equivocation[]): readonly NodeId[] | undefined {
   if (equivocations.length === 0) return before
 

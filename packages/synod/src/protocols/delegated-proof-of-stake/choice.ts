@@ -10,7 +10,7 @@ export interface Choice {
   readonly signature: Uint8Array
 }
 
-/** Whether the producers are valid IDs, and no more than the schedule can hold. */
+/** Whether the vote names only valid node IDs, and at most as many as there are seats for producers. */
 export function isPossible({ producers }: Pick<Choice, 'producers'>, producersMax: number): boolean {
   return producers.length <= producersMax && producers.every(isNodeId)
 }

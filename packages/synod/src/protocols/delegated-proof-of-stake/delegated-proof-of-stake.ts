@@ -13,7 +13,7 @@ import {
   type Payment,
 } from '../../chain/index.ts'
 import type { Milliseconds, NodeId, Protocol, TimerName } from '../../core/index.ts'
-import { activate, checkActivationSlot, extend, onRules, reportRules } from './activation.ts'
+import { activate, checkActivationSlot, extendBranch, onRules, reportRules } from './activation.ts'
 import type { Block } from './block.ts'
 import type { Branch } from './branch-state.ts'
 import { isSigned } from './choice.ts'
@@ -53,9 +53,9 @@ export class DelegatedProofOfStake
     this.options = options
     this.state = initialState(options)
 
-    // Computes the state of a branch after a block. Undefined marks the block as invalid.
+    // The tree calls this for each new block, to compute the state of its branch. Undefined marks it as invalid.
     const derive = (block: Block, parent: Entry): Branch | undefined =>
-      this.isValid(block, parent) ? extend(this, parent, block) : undefined
+      this.isValid(block, parent) ? extendBranch(this, parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
   }
 
@@ -63,9 +63,11 @@ export class DelegatedProofOfStake
   private isValid({ payments, choices, equivocations }: Block, parent: Entry): boolean {
     const { state, options, env } = this
     return (
+      // A block that forks off below the last irreversible one can never be part of the chain.
       parent.height >= entryOf(this, state.irreversible).height &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
+      // Signatures cover `ledger.chain`, the ID of the genesis block, so that they are valid only on this chain.
       choices.every((choice) => isSigned(state.ledger.chain, choice, env)) &&
       // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(state.ledger.chain, equivocation, env))
@@ -77,13 +79,14 @@ export class DelegatedProofOfStake
   }
 
   start(): void {
-    // Fix the slot from which this node applies the safe election rules (`activation.ts`).
+    // A chain from an earlier release changes its election rules at an agreed slot. Settle that slot (`activation.ts`).
     activate(this)
 
-    // The blocks that were decided before a restart are reported to the host again.
-    const decided = this.state.decided.length
+    // `followBestBranch` chooses the head, and reports the blocks that it newly decides. The host has forgotten those
+    // that were decided before a restart, so they are reported again afterward.
+    const decidedBefore = this.state.decided.length
     followBestBranch(this)
-    for (let height = 1; height <= decided; height++) reportDecided(this, height)
+    for (let height = 1; height <= decidedBefore; height++) reportDecided(this, height)
 
     this.onTurn()
   }
@@ -120,10 +123,13 @@ export class DelegatedProofOfStake
     const elapsed = env.date() - this.startOf(0)
     const slot = Math.max(0, Math.floor(elapsed / options.blockInterval))
 
+    // Messages may be lost, so in each slot we repeat our head, the election rules that we follow, and the payments and
+    // votes that the chain lacks.
     tellOthers(this, { type: 'head', id: chain.head })
     reportRules(this)
     resendPayments(this)
     resendChoices(this)
+
     if (!this.abstains) produce(this, slot)
 
     // A clock that shows a time before the genesis may be corrected at any moment, so no wait is longer than a slot.
@@ -132,6 +138,7 @@ export class DelegatedProofOfStake
     env.setTimer('turn', wait, wait)
   }
 
+  /** The wall-clock time at which the slot begins. `genesis.time` is in seconds. */
   private startOf(slot: number): Milliseconds {
     const { genesis, blockInterval } = this.options
     return genesis.time * 1000 + slot * blockInterval
@@ -147,7 +154,8 @@ export class DelegatedProofOfStake
   take(block: Block): boolean {
     const { state, env, options, chain } = this
 
-    // Clocks differ, so a block may arrive slightly before its slot. A block from the future may become valid later.
+    // Clocks differ, so accept a block up to a third of a slot early. An even earlier block is dropped without being
+    // marked invalid, because it may become valid later.
     const isDue = env.date() + options.blockInterval / 3 >= this.startOf(block.slot)
     if (!isDue || chain.tree.has(block.id) || !isMadeByProducer(state.ledger.chain, block, env)) return false
 
@@ -155,7 +163,7 @@ export class DelegatedProofOfStake
     const openBefore = state.open.length
     if (!placeBlock(this, block)) return false
 
-    // Orphans that waited for this block have been added with it.
+    // Blocks that arrived before this one, and were waiting for it as their parent, have been added with it.
     const added = state.open.slice(openBefore).map((id) => entryOf(this, id))
     const choices = added.flatMap((entry) => entry.block.choices)
     onChoicesInBlocks(this, choices)

@@ -6,6 +6,9 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
 // The election rules of releases before 0.2.0, which apply to the slots before `safeElectionsFrom`. They decide who
 // may sign the blocks of stored chains, so they must not change. They are unsafe in two ways: the first voter decides
 // an election alone, and a handover during a fork can make two branches irreversible.
+//
+// A "schedule" lists the producers that take turns. Stakeholders vote for producers with their `choices`. A "handover"
+// replaces the current schedule with the `next` one that they have elected.
 
 /**
  * Returns the next schedule of producers, or undefined if there is no change. `branch` is the state after the new
@@ -17,11 +20,12 @@ export function earlierElection(
   branch: Branch,
   options: DelegatedProofOfStakeOptions,
 ): NextSchedule | undefined {
-  // The block that begins a schedule does not elect another.
+  // If a schedule was still waiting at the parent, it has begun with this block. Such a block elects no other.
   if (parent.next !== undefined) return undefined
 
   const { schedule, barred, height } = branch
   const elected = electedBy(branch, options)
+  // If the votes elect nobody, the current producers stay, except for the barred ones.
   const wanted = elected.length > 0 ? elected : schedule.filter((id) => !barred.includes(id))
 
   const isNew = wanted.length > 0 && wanted.toSorted().join(' ') !== schedule.toSorted().join(' ')
@@ -34,13 +38,16 @@ export function electedBy(
   { genesis, producers }: DelegatedProofOfStakeOptions,
 ): readonly NodeId[] {
   const support = new Map<NodeId, number>()
-  for (const { holder, producers: chosen } of Object.values(choices))
-    for (const id of new Set(chosen)) support.set(id, (support.get(id) ?? 0) + (genesis.stakes[holder] ?? 0))
+  for (const { holder, producers: chosen } of Object.values(choices)) {
+    const stake = genesis.stakes[holder] ?? 0
+    for (const id of new Set(chosen)) support.set(id, (support.get(id) ?? 0) + stake)
+  }
   for (const id of barred) support.delete(id)
 
   const ranked = [...support].toSorted(
     ([a, supportOfA], [b, supportOfB]) => supportOfB - supportOfA || (a < b ? -1 : 1),
   )
+  // The option `producers` is the number of seats.
   return ranked.slice(0, producers).map(([id]) => id)
 }
 
@@ -63,7 +70,10 @@ export function earlierHandover(parent: Branch, next: NextSchedule, block: Produ
   return { ...agreement, confirmations, schedule: next.schedule, electedAt: next.height, term, next: undefined }
 }
 
-/** Whether a quorum of the producers have each signed a block in which this height, or a later one, was proposed. */
+/**
+ * Whether a quorum of the producers know that the block at this height is "proposed", which means confirmed by a
+ * quorum. `last` describes each producer's latest block, with the height up to which blocks were proposed in it.
+ */
 function isAcknowledged({ last }: Agreement, height: number, producers: readonly NodeId[]): boolean {
   const informed = producers.filter((id) => (last[id]?.proposed ?? 0) >= height)
   return informed.length >= producersNeeded(producers.length)

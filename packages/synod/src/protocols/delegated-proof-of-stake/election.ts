@@ -26,25 +26,29 @@ export function electedSchedule(
   const { schedule } = electorate
   const candidates = candidatesOf(electorate, genesis.stakes)
 
-  // A newcomer must pass the threshold. Otherwise any stake would be enough to fill the vacant seats with its own
-  // names.
-  // A current producer stays eligible without passing it, unless the schedule may shrink. It may only if every
-  // candidate with any support passes the threshold, so that those who drop out have no support at all.
+  // A newcomer needs more than a third of all stake. Otherwise even the smallest holder could fill the vacant seats
+  // with its own names.
+  //
+  // A current producer normally needs no such threshold, and keeps its seat unless it is outranked. The exception is a
+  // clear result, in which every name has either passed the threshold or has no support at all. Then only those that
+  // passed are elected, so the schedule may shrink.
   const supported = candidates.filter(({ support }) => support > 0)
   const mayShrink = supported.length > 0 && supported.every(({ passesThreshold }) => passesThreshold)
   const eligible = candidates.filter(({ passesThreshold, hasSeat }) => passesThreshold || (hasSeat && !mayShrink))
 
-  // The genesis may have more producers than there are seats, and the first voter must not choose among them.
+  // The option `producers` is the number of seats, but the initial schedule may be longer. Cutting it down to size here
+  // would let the first voter choose who drops out, so there are at least as many seats as current producers.
   const seats = Math.max(producers, schedule.length)
   const ranked = eligible.toSorted(compareCandidates)
   const elected = ranked.slice(0, seats).map(({ id }) => id)
 
-  // With no producers, the chain would halt.
+  // With no producers, the chain would halt, so an empty result keeps the current ones.
   if (elected.length === 0) return undefined
   const isSame = elected.every((id) => schedule.includes(id)) && schedule.every((id) => elected.includes(id))
   return isSame ? undefined : elected
 }
 
+/** The current producers and all names with a vote, except those that are barred for signing two blocks in a slot. */
 function candidatesOf(electorate: Electorate, stakes: Readonly<Record<NodeId, number>>): Candidate[] {
   const stakeOf = (holders: readonly NodeId[]): number => holders.reduce((sum, id) => sum + (stakes[id] ?? 0), 0)
   const allStake = stakeOf(Object.keys(stakes))

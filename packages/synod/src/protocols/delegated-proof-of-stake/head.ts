@@ -21,8 +21,8 @@ export function followBestBranch(node: Node): void {
 }
 
 /**
- * Like `followBestBranch`, for when the blocks `added` have just joined the tree. Only they can beat the head, so the
- * cost does not grow with the number of blocks that wait for finality.
+ * Does what `followBestBranch` does, after the blocks `added` have joined the tree. The head was the best block before,
+ * so only the added ones can beat it. Comparing only those keeps the cost from growing with the size of the tree.
  */
 export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
   const { chain } = node
@@ -32,7 +32,8 @@ export function followAddedBlocks(node: Node, added: readonly Entry[]): void {
     if (compareBranches(rankOf(entry), rankOf(best)) > 0 && containsIrreversible(node, entry)) best = entry
   }
 
-  // If the ledger rejects a block, its descendants leave the tree, and any other block may be the best.
+  // `followBest` tries to make our answer the head, and asks again until that succeeds. If the ledger rejects a block
+  // of the branch, the branch leaves the tree, and we must search all the remaining blocks.
   const { id } = best.block
   followBest(node, () => (chain.tree.get(id) === undefined ? bestOfAll(node) : id))
   decideIrreversible(node)
@@ -56,19 +57,21 @@ function bestOfAll(node: Node): BlockId {
 function containsIrreversible(node: Node, tip: Entry): boolean {
   const { state, chain } = node
 
+  // Walk back to where the branch meets the chain that the node follows, which does contain that block.
   let fork = tip
   while (chain.at(fork.height) !== fork.block.id) fork = entryOf(node, fork.block.parent)
   return fork.height >= entryOf(node, state.irreversible).height
 }
 
-/** Decides the blocks that the head's branch proves irreversible. A branch holds a height, the state a block ID. */
+/** Decides the blocks that the head's branch proves irreversible. */
 function decideIrreversible(node: Node): void {
   const { state, chain } = node
 
-  const { irreversible } = entryOf(node, chain.head)
-  if (irreversible <= entryOf(node, state.irreversible).height) return
+  const provenHeight = entryOf(node, chain.head).irreversible
+  const decidedHeight = entryOf(node, state.irreversible).height
+  if (provenHeight <= decidedHeight) return
 
-  state.irreversible = present(chain.at(irreversible), 'the chain has a block at each height')
+  state.irreversible = present(chain.at(provenHeight), 'the chain has a block at each height')
   finalize(node, state.irreversible)
   forgetIrreversibleChoices(node)
 }

@@ -14,11 +14,18 @@ import type { DelegatedProofOfStakeState } from './state.ts'
 /** The view of a node that invariants check. */
 export type DelegatedProofOfStakeNode = WatchedChain<DelegatedProofOfStakeState>
 
-/** Two irreversible branches need a long series of faults, which random runs rarely reach. This is its first step. */
+/**
+ * A block is "proposed" once over two thirds of the producers have confirmed it. When a producer signs a block, it
+ * promises to follow no branch whose highest proposed block is lower than in that one. `compareLocks` compares the two.
+ *
+ * Breaking this promise is the first step toward two irreversible branches. It is checked separately, because the
+ * remaining steps need a long series of faults, which random runs rarely reach.
+ */
 const proposedBlockIsKept: Invariant<DelegatedProofOfStakeNode> = {
   name: 'a producer leaves a proposed block only for a higher one',
   watch: () =>
     atEachHead<DelegatedProofOfStakeState>(({ tree, applied, produced }) => {
+      // `applied` ends with the head. It is empty at the genesis, where there is nothing to check.
       const head = tree.entries[applied.at(-1)?.id ?? '']
       const lastProduced = tree.entries[produced.block.id]
       if (head === undefined || lastProduced === undefined || compareLocks(head, lastProduced) >= 0) return undefined

@@ -1,5 +1,5 @@
 import { compareLocks, confirmableFrom, ownSigner, type Lock } from '../../chain/index.ts'
-import { extend } from './activation.ts'
+import { extendBranch } from './activation.ts'
 import { delegatedProofOfStakeBlocks, type Block } from './block.ts'
 import { producerOf } from './branch.ts'
 import { entryOf, type Entry, type Node } from './node.ts'
@@ -7,9 +7,12 @@ import type { DelegatedProofOfStakeState } from './state.ts'
 import { choicesForNextBlock } from './voting.ts'
 
 // A producer's block also serves as its vote: it confirms the blocks from the height `confirmsFrom` on. A block with
-// confirmations from over two thirds of the producers is "proposed". Two rules keep finality safe. A producer never
-// confirms a height twice, and never builds on a branch below its "lock", the highest proposed block that its own
-// blocks have shown.
+// confirmations from over two thirds of the producers is "proposed". Two rules keep finality safe:
+//
+// 1. A producer never confirms a height twice, even on different branches.
+// 2. Each block that it signs shows up to which height its branch is proposed. The highest such height is the
+//    producer's "lock", and it never builds on a branch that is proposed less far. Locks are compared by `term` first,
+//    which rises whenever newly elected producers take over.
 
 /** A producer confirms only the blocks of this many rounds. In a round, each producer has one turn. */
 const roundsConfirmed = 8
@@ -22,8 +25,9 @@ export function produce(node: Node, slot: number): void {
   const isOwnTurn = slot > parent.block.slot && producerOf(slot, parent) === env.self
   if (!isOwnTurn || hasSigned(state, slot)) return
 
-  // The head is below our lock, so we must not build on it. The fork choice has not seen our last block, which is still
-  // waiting for the disk or arrived after the clock was set back. Publish that block again instead.
+  // If the head is below our lock, we must not build on it. That happens when our own last block, which set the lock,
+  // is not in our tree: it is still waiting for the disk, or it was dropped as too early after the clock was set back.
+  // Publish that block again instead.
   if (compareLocks(parent, lockOf(state)) < 0) {
     publish(node, state.produced.block)
     return
@@ -36,6 +40,7 @@ export function produce(node: Node, slot: number): void {
     confirmsFrom: firstHeightToConfirm(node, parent, slot),
     payments: state.pool.payments.slice(0, options.paymentsMax),
     choices: choicesForNextBlock(node),
+    // The evidence against producers that signed two blocks for one slot, unless the branch has already barred them.
     equivocations: Object.values(state.equivocations).filter(({ producer }) => !parent.barred.includes(producer)),
   }
   const block = delegatedProofOfStakeBlocks.sign(state.ledger.chain, content, ownSigner(env))
@@ -59,12 +64,14 @@ function lockOf({ lockedTerm = 0, locked = 0 }: Partial<DelegatedProofOfStakeSta
 function firstHeightToConfirm(node: Node, parent: Entry, slot: number): number {
   const { state, env, chain } = node
 
-  // The branch may contain a block with our signature that the journal lacks, for example after a disk was replaced.
+  // `parent.last` has each producer's latest block in the branch. Ours may be one that the journal lacks, for example
+  // after a disk was replaced, so take the higher of the two.
   const highestSigned = Math.max(state.produced.height, parent.last[env.self]?.height ?? 0)
   const lowestAllowed = confirmableFrom(highestSigned)
 
-  // If the blocks seem old, our clock may be far ahead, and the others will ignore this block until its slot comes.
-  // Completing a quorum would lock us to it, and a chain that needs our confirmations would halt for that long.
+  // Do not confirm blocks that seem very old, because the real reason may be that our clock is far ahead. The others
+  // would then ignore our block until its slot comes. If its confirmations completed a quorum, we would be locked to
+  // it for all that time, and a chain that needs our confirmations would halt.
   const oldestSlot = slot - roundsConfirmed * parent.schedule.length
   for (const { block, height } of chain.tree.ancestry(parent.block.id)) {
     if (height < lowestAllowed) break
@@ -83,7 +90,7 @@ export function rememberProduced(node: Node, block: Block): void {
   state.producedSlots[block.slot] = true
 
   // Raise the lock to that of the new block, unless the block is invalid or its lock is lower.
-  const branch = extend(node, parent, block)
+  const branch = extendBranch(node, parent, block)
   if (branch === undefined || compareLocks(branch, lockOf(state)) < 0) return
   state.lockedTerm = branch.term ?? 0
   state.locked = branch.proposed

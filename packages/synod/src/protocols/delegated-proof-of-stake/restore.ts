@@ -1,5 +1,5 @@
 import { present } from '../../core/index.ts'
-import { changeRules, extend } from './activation.ts'
+import { changeRules, extendBranch } from './activation.ts'
 import type { Block } from './block.ts'
 import type { Durable } from './messages.ts'
 import { entryOf, type Node } from './node.ts'
@@ -28,6 +28,7 @@ export function restore(node: Node, record: Durable): void {
     case 'voted':
       rememberChoice(node, record.choice)
       break
+    // This node has found evidence that a producer signed two blocks for one slot.
     case 'caught':
       state.equivocations[record.equivocation.producer] = record.equivocation
   }
@@ -38,19 +39,23 @@ function restoreBlock(node: Node, block: Block): void {
   const { state, chain } = node
   if (chain.tree.has(block.id)) return
 
-  chain.tree.restore(block, (parent) => present(extend(node, parent, block), 'a stored block is valid'))
+  chain.tree.restore(block, (parent) => present(extendBranch(node, parent, block), 'a stored block is valid'))
+  // `open` lists the restored blocks, from which the node chooses its head when it starts.
   state.open.push(block.id)
   for (const choice of block.choices) rememberChoice(node, choice)
 }
 
 /**
- * Restores a block that this node produced. It may have been sent just before a power failure lost its `block` record.
+ * Restores a block that this node produced. Such a block has two records: `produced` when it is signed, and `block`
+ * when it joins the tree. A power failure can lose the second one after the block was sent, so the first one restores
+ * the block too.
+ *
  * The `produced` record is written before the block is validated. If the block is invalid, the node remembers that it
  * has signed for that slot, but does not add it to the tree, just as before the restart.
  */
 function restoreProduced(node: Node, block: Block): void {
   rememberProduced(node, block)
 
-  const isValid = extend(node, entryOf(node, block.parent), block) !== undefined
+  const isValid = extendBranch(node, entryOf(node, block.parent), block) !== undefined
   if (isValid) restoreBlock(node, block)
 }

@@ -11,9 +11,10 @@ import type { DelegatedProofOfStakeOptions } from './options.ts'
  * one in each time _slot_. A _term_ is the time in which one schedule serves. A height is _proposed_ once more than two
  * thirds of the producers have confirmed it.
  *
- * The field `locked` is the greatest proposed height that this node's blocks have shown in the term `lockedTerm`. The
- * node builds on no branch with an earlier term, or with that term and a lower proposed height. `WithLater` adds this
- * field so that it reads as a number, but programs that were written before it existed may omit it.
+ * By signing a block, a node _locks_ itself: it will build on no branch with an earlier term than that block, or with
+ * the same term and a lower proposed height. The fields `lockedTerm` and `locked` hold that term and that height.
+ *
+ * `locked` is declared through `WithLater`, so that it reads as a number although older programs may omit it.
  */
 export interface DelegatedProofOfStakeState extends SignedChainState<Block, Branch>, WithLater<Locked, 'locked'> {
   /** The last irreversible block. Every later chain contains it. */
@@ -26,7 +27,7 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
   produced: { readonly block: Block; readonly height: number }
   /** The slots for which this node has signed a block. After a clock error, some of them may lie ahead. */
   producedSlots?: Record<number, true>
-  /** The term to which `locked` belongs. */
+  /** The term of the node's lock. */
   lockedTerm?: number
   /**
    * The slot from which this node applies the _safe_ election rules. Earlier slots follow the rules of releases before
@@ -42,6 +43,7 @@ export interface DelegatedProofOfStakeState extends SignedChainState<Block, Bran
 }
 
 interface Locked {
+  /** The proposed height of the node's lock. */
   locked: number
 }
 
@@ -63,6 +65,7 @@ export function initialState(options: DelegatedProofOfStakeOptions): DelegatedPr
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances, stakes and producers. */
 export function genesisOf({ genesis }: DelegatedProofOfStakeOptions): Block {
   const { time, balances, stakes, schedule } = genesis
+  // Sort the accounts by name, so that the hash does not depend on the order of the keys.
   const sorted = [balances, stakes].map((amounts) => Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1)))
   // The genesis has no parent, so that field holds a hash of the initial state instead.
   const parent = sha256(encodeUtf8(JSON.stringify([time, ...sorted, schedule])))

@@ -5,9 +5,12 @@ import type { Branch } from './branch-state.ts'
 import { isPossible, isSigned, signChoice, type Choice } from './choice.ts'
 import { entryOf, type Node } from './node.ts'
 
-// How a stakeholder's vote for producers (a "choice") reaches the chain. A block must include a holder's votes without
-// gaps, and a reorganization can remove them again. So every node keeps each vote until it is irreversible, and sends
-// it while its chain lacks it.
+// How a stakeholder's vote for producers (a "choice") reaches the chain. Each holder numbers its votes 1, 2, 3 and so
+// on (`sequence`), and a branch must include them in that order, without gaps. A switch to another branch can take a
+// vote out of the chain again. So every node keeps each vote "pending" until an irreversible block contains it, and
+// sends it to its peers whenever its chain lacks it.
+//
+// `state.pendingChoices` has the pending votes of each holder, and `state.choices` the one with the highest number.
 
 /** The number of votes by which a holder may be ahead of the chain. It bounds the memory that one holder can use. */
 const choicesAheadMax = 100
@@ -19,7 +22,7 @@ export function castVote(node: Node, producers: readonly NodeId[]): boolean {
   if (!Array.isArray(producers)) throw new TypeError(`elect takes an array of names, as in elect(['a', 'b'])`)
   if (!isAcceptable(node, nextVote(node, producers))) return false
 
-  signVote(node, producers)
+  signAndSendVote(node, producers)
   return true
 }
 
@@ -28,12 +31,13 @@ function nextVote({ state, env }: Node, producers: readonly NodeId[]): Omit<Choi
   return { holder: env.self, producers: [...producers], sequence }
 }
 
-function signVote(node: Node, producers: readonly NodeId[]): void {
+function signAndSendVote(node: Node, producers: readonly NodeId[]): void {
   const { state, env } = node
   const choice = signChoice(state.ledger.chain, nextVote(node, producers), ownSigner(env))
 
   rememberChoice(node, choice)
-  // Releases that know only the earlier election rules cannot read this record, and the node may yet go back to one.
+  // While the chain still uses the election rules of an earlier release, the node may be downgraded to that release,
+  // which could not read this record. So the vote is stored only once the operators have chosen the new rules.
   if (!keepsEarlierRules(node)) env.persist({ type: 'voted', choice })
   sendChoice(node, choice)
 }
@@ -47,17 +51,18 @@ export function onChoice(node: Node, choice: Choice, from: NodeId): void {
   sendChoice(node, choice, from)
 }
 
-/** Keeps the votes of new blocks, and casts this node's vote again if one of them has taken its number. */
+/** Keeps the votes that new blocks contain, and repeats this node's vote if one of them has taken its number. */
 export function onChoicesInBlocks(node: Node, choices: readonly Choice[]): void {
   const { state, env } = node
   const ownChoice = state.choices[env.self]
   for (const choice of choices) rememberChoice(node, choice)
   if (ownChoice === undefined) return
 
-  // Another vote can have our number if this node lost its disk, and voted before it had fetched its earlier votes.
+  // A node that has lost its disk starts numbering at 1 again, until it has fetched its earlier votes. The chain may
+  // then turn out to have an old vote of ours with the same number, so the new one needs a new number.
   const rival = choices.find(({ holder, sequence }) => holder === env.self && sequence === ownChoice.sequence)
   const isDisplaced = rival !== undefined && JSON.stringify(rival.producers) !== JSON.stringify(ownChoice.producers)
-  if (isDisplaced) signVote(node, ownChoice.producers)
+  if (isDisplaced) signAndSendVote(node, ownChoice.producers)
 }
 
 /** Whether the vote is from a stakeholder, is well-formed, is new, and is not too far ahead of the head's branch. */
@@ -68,7 +73,7 @@ function isAcceptable(node: Node, choice: Omit<Choice, 'signature'>): boolean {
   const hasStake = (options.genesis.stakes[holder] ?? 0) > 0
   if (!hasStake || !isPossible(choice, options.producers)) return false
 
-  const recorded = recordedSequence(entryOf(node, chain.head), holder)
+  const recorded = lastSequenceIn(entryOf(node, chain.head), holder)
   return sequence > recorded && sequence <= recorded + choicesAheadMax && !isPending(node, choice)
 }
 
@@ -79,7 +84,7 @@ function isPending({ state }: Node, { holder, sequence }: Pick<Choice, 'holder' 
 }
 
 /** The number of the holder's last vote in this branch. */
-function recordedSequence({ choices }: Branch, holder: NodeId): number {
+function lastSequenceIn({ choices }: Branch, holder: NodeId): number {
   return choices[holder]?.sequence ?? 0
 }
 
@@ -104,8 +109,8 @@ export function forgetIrreversibleChoices(node: Node): void {
   const final = entryOf(node, irreversible)
 
   for (const [holder, pending] of Object.entries(pendingChoices)) {
-    const open = pending.filter(({ sequence }) => sequence > recordedSequence(final, holder))
-    if (open.length > 0) pendingChoices[holder] = open
+    const stillPending = pending.filter(({ sequence }) => sequence > lastSequenceIn(final, holder))
+    if (stillPending.length > 0) pendingChoices[holder] = stillPending
     else delete pendingChoices[holder]
   }
 }
@@ -117,7 +122,9 @@ export function choicesForNextBlock(node: Node): readonly Choice[] {
 
   const ready: Choice[] = []
   for (const [holder, pending] of Object.entries(state.pendingChoices ?? {})) {
-    let expected = recordedSequence(head, holder) + 1
+    // Take the votes that continue the holder's numbers in the chain. Skip those that the chain has, and any after a
+    // gap.
+    let expected = lastSequenceIn(head, holder) + 1
     for (const choice of pending) {
       if (choice.sequence !== expected) continue
       ready.push(choice)
@@ -132,7 +139,10 @@ export function resendChoices(node: Node): void {
   for (const choice of choicesForNextBlock(node)) sendChoice(node, choice)
 }
 
-/** The message waits for the disk, so that a holder never reuses the number of a vote that others have seen. */
+/**
+ * Sends a vote to all peers but `except`. `send` waits until our records are durable, so that after a crash a holder
+ * never reuses the number of a vote that others have seen.
+ */
 function sendChoice({ env, nodes }: Node, choice: Choice, except?: NodeId): void {
   for (const id of nodes) {
     if (id !== env.self && id !== except) env.send(id, { type: 'choice', choice })

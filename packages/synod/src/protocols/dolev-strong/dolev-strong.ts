@@ -44,7 +44,7 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   private readonly env: SigningEnvironment
   private readonly nodes: readonly NodeId[]
   private readonly sender: NodeId
-  /** Is signed with each value, so that a signature is valid only in this broadcast. */
+  /** The data that is signed with each value, so that a signature is valid only in this broadcast. */
   private readonly scope: Scope
 
   /** `nodes` lists all nodes, including this one. */
@@ -74,8 +74,9 @@ export class DolevStrong implements Synchronous<DolevStrongState, Message> {
   }
 
   /**
-   * A value that arrives in round r needs at least r signatures. In the last round that is f + 1: one of the signers is
-   * honest, and has sent the value to all others already.
+   * Extracts each new value whose signatures are valid (`isSound`). A value that arrives in round r needs at least r
+   * signatures, so that faulty nodes cannot hold it back until it is too late to forward. A value from the last round
+   * needs no forwarding: of its f + 1 signers, one is honest, and has sent the value to all others already.
    */
   receive(state: DolevStrongState, round: number, incoming: readonly Incoming<Message>[]): DolevStrongState {
     const extracted = [...state.extracted]

@@ -1,7 +1,11 @@
 import type { FinalProperty } from '../lock-step/index.ts'
 import type { DolevStrongState } from './dolev-strong.ts'
 
-/** Agreement depends on this: after the last round all honest nodes have extracted the same value, or two values each. */
+/**
+ * A node "extracts" each value that it sees with valid signatures, and decides a value only if it has extracted no
+ * other. So agreement depends on this: after the last round, all honest nodes have extracted the same value, or none,
+ * or two each. In the last case it does not matter which two.
+ */
 export const sameExtracted: FinalProperty<DolevStrongState> = {
   name: 'all honest nodes have extracted the same value, or two each',
   broken: (finished) => {

@@ -25,6 +25,7 @@ export interface AccrualOptions extends HeartbeatInterval, ArrivalOptions {
 
 /** The state of an `AccrualDetector`. */
 export interface AccrualState extends DetectorState {
+  /** For each process, the time of its last heartbeat and the recent intervals between its heartbeats. */
   readonly arrivals: Readonly<Record<NodeId, Arrivals>>
   /** The time of the next check of φ, on the local clock. */
   readonly nextLook: Milliseconds
@@ -34,10 +35,13 @@ export const initialAccrualState: AccrualState = { ...initialDetectorState, arri
 
 /**
  * The φ-accrual failure detector (Hayashibara, Défago, Yared and Katayama 2004). It measures how unlikely a process's
- * current silence is, and suspects the process above a threshold that you choose. The effective timeout grows and
- * shrinks with the observed heartbeat intervals.
+ * current silence is, as a number φ, and suspects the process above a threshold that you choose. The effective timeout
+ * grows and shrinks with the observed heartbeat intervals.
+ *
+ * The base class sends this process's own heartbeats, and keeps the list of suspects.
  */
 export class AccrualDetector extends HeartbeatListener<AccrualState> implements FailureDetector {
+  /** What this detector guarantees. ◊P, "eventually perfect", means that it ends up suspecting just the crashed. */
   static readonly promises: DetectorClass = {
     name: '◊P',
     completeness: 'strong',
@@ -58,6 +62,7 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     this.options = options
   }
 
+  /** `incarnation` counts this process's starts, so that the others can tell that it has restarted. */
   start(incarnation: number): void {
     this.begin(incarnation)
     const now = this.clock.now()
@@ -69,14 +74,17 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    const fresh = this.recordStamp(message, from)
+    // Each heartbeat is numbered, and is 'stale' if a later one has already arrived.
+    const freshness = this.recordStamp(message, from)
     const before = this.state.arrivals[from]
-    if (fresh === 'stale' || before === undefined) return
+    if (freshness === 'stale' || before === undefined) return
 
-    // The interval counts even after a wrong suspicion, so the detector learns from its mistakes. It does not count if
-    // the sender has restarted in between.
-    const hasRestarted = fresh === 'another life'
+    // Record the interval since the previous heartbeat. It counts even after a wrong suspicion, so the detector learns
+    // from its mistakes. It does not count if the sender has restarted in between.
+    const hasRestarted = freshness === 'another life'
     this.setArrivals(from, arrived(before, this.clock.now(), hasRestarted, this.options))
+
+    // The sender is alive, so stop suspecting it. `become` updates the state in place.
     this.become({ suspected: without(this.state.suspected, from) })
   }
 
@@ -102,19 +110,23 @@ export class AccrualDetector extends HeartbeatListener<AccrualState> implements 
     return arrivals === undefined ? 0 : phi(arrivals, this.clock.now(), this.options.distribution)
   }
 
-  /** This process received nothing while it was paused, so that time does not count as the others' silence. */
+  /**
+   * If this process itself was paused, it could receive nothing, and that time must not count as the others' silence.
+   * So this moves the time of each last heartbeat forward by the length of the pause.
+   */
   private discountPause(now: Milliseconds): void {
     // A check that is a whole period late shows that this process was paused.
-    const late = now - this.state.nextLook
-    if (late < this.options.lookEvery) return
+    const lateness = now - this.state.nextLook
+    if (lateness < this.options.lookEvery) return
 
     for (const id of this.others) {
       const arrivals = this.state.arrivals[id]
       if (arrivals === undefined) continue
 
-      // A heartbeat may have been handled since the pause ended. Moving it into the future would hide a crash.
+      // A heartbeat may have been handled since the pause ended. Move it no further than to the present, because a
+      // heartbeat in the future would hide a crash.
       const silence = now - arrivals.last
-      this.setArrivals(id, later(arrivals, Math.min(late, silence)))
+      this.setArrivals(id, later(arrivals, Math.min(lateness, silence)))
     }
   }
 

@@ -17,6 +17,7 @@ export interface FailureDetector {
 
 /** The properties of a detector (Chandra and Toueg 1996, §2.4). */
 export interface DetectorClass {
+  /** The paper's symbol for the class: P (perfect), S (strong) or W (weak), with ◊ in front for "eventually". */
   readonly name: string
   /** `strong` if every correct process eventually suspects a crashed one permanently, `weak` if at least one does. */
   readonly completeness: 'strong' | 'weak'
@@ -31,7 +32,9 @@ export interface DetectorClass {
 
 /** The state that all detectors share: their own message numbers, each peer's latest message, and the suspects. */
 export interface DetectorState {
+  /** The number of times that this process has started. */
   readonly incarnation: number
+  /** The number of the last message that this process has sent since it started. */
   readonly sequence: number
   /** The incarnation and sequence number of the latest message from each process. */
   readonly heard: Readonly<Record<NodeId, Stamp>>
@@ -42,7 +45,10 @@ export interface DetectorState {
 /** The initial state for detectors whose state is a plain `DetectorState`. */
 export const initialDetectorState: DetectorState = { incarnation: 0, sequence: 0, heard: {}, suspected: [] }
 
-/** How a message compares with the previous one from the same process. `another life` means that it has restarted. */
+/**
+ * How a message compares with the latest one from the same process. It is `stale` if it is a duplicate or was
+ * overtaken, `another life` if the process has restarted since, and otherwise `newer`.
+ */
 export type Freshness = 'stale' | 'newer' | 'another life'
 
 export function freshness({ heard }: DetectorState, { incarnation, sequence }: Stamp, from: NodeId): Freshness {

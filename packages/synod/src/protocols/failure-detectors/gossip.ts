@@ -25,9 +25,12 @@ export interface GossipOptions {
 }
 
 /**
- * Turns weak completeness into strong completeness (Chandra and Toueg 1996, figure 3 and theorem 2), so that ◊W becomes
- * ◊S, and W becomes S. Each process sends its inner detector's suspects to all others. A receiver adds them to its own
- * suspects, and stops suspecting the sender.
+ * A detector that wraps another, the inner one. It is enough for the inner detector that some process suspects each
+ * crashed one (weak completeness). This detector spreads the news, so that all do (strong completeness). In the terms
+ * of Chandra and Toueg 1996 (figure 3 and theorem 2), it turns ◊W into ◊S, and W into S.
+ *
+ * Each process sends its inner detector's suspects to all others. A receiver adds them to its own suspects, and stops
+ * suspecting the sender.
  */
 export class GossipDetector extends Subprotocol<DetectorState> implements FailureDetector {
   static readonly promises: DetectorClass = {
@@ -76,6 +79,7 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
       return
     }
 
+    // The stamp numbers the sender's messages, and `heard` has its latest one. Ignore a message that was overtaken.
     const { suspected, incarnation, sequence } = message
     const stamp = { incarnation, sequence }
     if (freshness(this.state, stamp, from) === 'stale') return
@@ -89,7 +93,7 @@ export class GossipDetector extends Subprotocol<DetectorState> implements Failur
     else this.inner.timeout(timer)
   }
 
-  /** "output := (output ∪ suspects) − {q}": a process that sends anything is alive. */
+  /** Adds the sender's suspects to ours, except for this process. The sender itself is evidently alive. */
   private mergeSuspicions(suspected: readonly NodeId[], sender: NodeId): void {
     let output = this.state.suspected
     for (const id of suspected) if (id !== this.env.self) output = including(output, id)

@@ -44,7 +44,10 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     this.become({ ...initialDetectorState, incarnation })
   }
 
-  /** Uses `send`, so that the incarnation is durable before a heartbeat refers to it. */
+  /**
+   * Sends a heartbeat to all others, and sets the timer `beat` for the next one. `send` waits for the disk, so the
+   * incarnation is durable before a heartbeat refers to it.
+   */
   protected sendHeartbeats(): void {
     const { intervalMin, intervalMax } = this.interval
     const stamp = this.stamp()
@@ -52,7 +55,7 @@ export abstract class HeartbeatListener<State extends DetectorState> extends Sub
     this.env.setTimer('beat', intervalMin, intervalMax)
   }
 
-  /** Numbers the next outgoing message. */
+  /** Takes the next message number. Together with the incarnation, it lets a receiver recognize an outdated message. */
   protected stamp(): Stamp {
     const { incarnation, sequence } = this.state
     this.become({ sequence: sequence + 1 })

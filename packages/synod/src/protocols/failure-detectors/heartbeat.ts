@@ -34,6 +34,10 @@ export const initialHeartbeatState: HeartbeatState = { ...initialDetectorState, 
 /**
  * An eventually perfect (◊P) failure detector that uses heartbeats (Chandra and Toueg 1996, figure 10). Each wrong
  * suspicion increases the timeout. Once it exceeds all later delays, the detector makes no more mistakes.
+ *
+ * The base class sends this process's own heartbeats, and keeps the list of suspects. This class has two timers for
+ * each other process. `silence ID` fires when the process's timeout has passed, and starts a short grace period. `doubt
+ * ID` fires at the end of that period, and the process is then suspected.
  */
 export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> implements FailureDetector {
   static readonly promises: DetectorClass = {
@@ -63,21 +67,21 @@ export class HeartbeatDetector extends HeartbeatListener<HeartbeatState> impleme
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
+    // Each heartbeat is numbered, and is 'stale' if a later one has already arrived.
     const fresh = this.recordStamp(message, from)
     if (fresh === 'stale') return
 
     // 'newer' means that the sender has not restarted since its last message, so a suspicion of it was wrong. A process
     // that was down and has restarted was rightly suspected.
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
+
+    // Stop suspecting the sender (`become` updates the state in place), and start its timeout again.
     this.become({ suspected: without(this.state.suspected, from) })
     this.env.clearTimer(`doubt ${from}`)
     this.armTimeout(from)
   }
 
-  /**
-   * The timer `beat` sends the next heartbeat. `silence ID` means that a process's timeout has passed, and starts its
-   * grace period. `doubt ID` ends that period, and the process is then suspected.
-   */
+  /** The timer is `beat` for our next heartbeat, or `silence ID` or `doubt ID` for another process. */
   timeout(timer: TimerName): void {
     if (timer === 'beat') {
       this.sendHeartbeats()

@@ -2,15 +2,23 @@ import type { Invariant, Milliseconds, NodeId, Watch } from '../../core/index.ts
 import type { DetectorState } from './detector.ts'
 import type { DetectorProcessState } from './detector-process.ts'
 
+// Invariants of the failure detectors. A process's "incarnation" is the count of its starts. Each message has a
+// "stamp": the sender's incarnation, and a sequence number within it. A detector keeps each sender's latest stamp in
+// `heard`.
+//
+// An invariant's `watch` is called once per run. It returns the check, which is called after each event with the
+// process that handled it, and returns a description of the violation or undefined.
+
 /** The view of a detector process that invariants check. */
 export interface DetectorNode {
   readonly id: NodeId
   readonly incarnation: number
   readonly state: DetectorProcessState
+  /** The state that would survive a power failure. */
   readonly durable: DetectorProcessState
 }
 
-/** The states of a process's outer and inner detector. Each invariant applies to both. */
+/** A detector may wrap an inner one, so a process has two detector states. Each invariant applies to both. */
 function statesOf({ state: { detection } }: DetectorNode): readonly DetectorState[] {
   return [detection.output, detection.inner]
 }
@@ -21,6 +29,8 @@ const soundOutput: Invariant<DetectorNode> = {
   watch: () => (node) => {
     for (const { suspected } of statesOf(node)) {
       if (suspected.includes(node.id)) return `${node.id} suspects itself`
+
+      // In a sorted list without duplicates, each ID is greater than the one before it.
       if (suspected.some((id, i) => id <= (suspected[i - 1] ?? '')))
         return `${node.id} suspects ${suspected.join(', ')}: the list is unsorted or has duplicates`
     }
@@ -43,43 +53,35 @@ const durableIncarnations: Invariant<DetectorNode> = {
   },
 }
 
-/** Reordered messages and those from an earlier incarnation are ignored. */
+/** Reordered messages and those from an earlier incarnation are ignored, so a sender's stamp never goes back. */
 const staleMessagesIgnored: Invariant<DetectorNode> = {
   name: 'nothing stale',
   watch: () =>
-    withinIncarnation((node, before) => {
-      for (const [i, { heard }] of statesOf(node).entries()) {
-        for (const [id, previous] of Object.entries(before[i]?.heard ?? {})) {
-          const current = heard[id]
-          const goesBack =
-            current === undefined ||
-            current.incarnation < previous.incarnation ||
-            (current.incarnation === previous.incarnation && current.sequence < previous.sequence)
-          if (goesBack) return `${node.id} accepted a message from ${id} that is older than the previous one`
-        }
+    watchChanges((self, before, after) => {
+      for (const [id, previous] of Object.entries(before.heard)) {
+        const current = after.heard[id]
+        const goesBack =
+          current === undefined ||
+          current.incarnation < previous.incarnation ||
+          (current.incarnation === previous.incarnation && current.sequence < previous.sequence)
+        if (goesBack) return `${self} accepted a message from ${id} that is older than the previous one`
       }
       return undefined
     }),
 }
 
-/** Withdrawing a suspicion of a process that has not restarted increases its timeout. */
+/** A detector with a timeout for each process increases that timeout whenever it withdraws a wrong suspicion. */
 const learnsFromMistakes: Invariant<DetectorNode> = {
   name: 'learns from mistakes',
   watch: () =>
-    withinIncarnation((node, before) => {
-      for (const [i, state] of statesOf(node).entries()) {
-        const previous = before[i]
-        if (previous === undefined || !hasTimeouts(previous) || !hasTimeouts(state)) continue
-        for (const id of previous.suspected) {
-          // Only a new message from an already known incarnation proves that the suspicion was false.
-          const stampBefore = previous.heard[id]
-          const stamp = state.heard[id]
-          if (state.suspected.includes(id) || stampBefore === undefined || stamp === undefined) continue
-          if (stamp.incarnation !== stampBefore.incarnation || stamp.sequence === stampBefore.sequence) continue
+    watchChanges((self, before, after) => {
+      if (!hasTimeouts(before) || !hasTimeouts(after)) return undefined
 
-          if ((state.timeouts[id] ?? 0) <= (previous.timeouts[id] ?? 0))
-            return `${node.id} suspected ${id} by mistake, but did not increase its timeout`
-        }
+      for (const id of before.suspected) {
+        if (after.suspected.includes(id) || !wasAliveAllAlong(id, before, after)) continue
+
+        if ((after.timeouts[id] ?? 0) <= (before.timeouts[id] ?? 0))
+          return `${self} suspected ${id} by mistake, but did not increase its timeout`
       }
       return undefined
     }),
@@ -92,6 +94,14 @@ export const detectorInvariants: readonly Invariant<DetectorNode>[] = [
   learnsFromMistakes,
 ]
 
+/** Whether a new message has come from the same incarnation of the process as the previous one, so it never crashed. */
+function wasAliveAllAlong(id: NodeId, before: DetectorState, after: DetectorState): boolean {
+  const previous = before.heard[id]
+  const current = after.heard[id]
+  if (previous === undefined || current === undefined) return false
+  return current.incarnation === previous.incarnation && current.sequence !== previous.sequence
+}
+
 interface WithTimeouts extends DetectorState {
   readonly timeouts: Readonly<Record<NodeId, Milliseconds>>
 }
@@ -100,17 +110,27 @@ function hasTimeouts(state: DetectorState): state is WithTimeouts {
   return 'timeouts' in state
 }
 
-/** Calls `check` for each change within one incarnation, with the state before it. */
-function withinIncarnation(
-  check: (node: DetectorNode, before: readonly DetectorState[]) => string | undefined,
+/**
+ * Calls `check` for both detectors of the process `self`, with their states before and after each event. A restart
+ * resets those states, so the first event of an incarnation is not checked.
+ */
+function watchChanges(
+  check: (self: NodeId, before: DetectorState, after: DetectorState) => string | undefined,
 ): Watch<DetectorNode> {
   const last = new Map<NodeId, { readonly incarnation: number; readonly states: readonly DetectorState[] }>()
+
   return (node) => {
-    const before = last.get(node.id)
-    last.set(node.id, {
-      incarnation: node.incarnation,
-      states: statesOf(node).map((state) => Object.assign({}, state)),
-    })
-    return before?.incarnation === node.incarnation ? check(node, before.states) : undefined
+    const previous = last.get(node.id)
+    const states = statesOf(node)
+    // Detectors change their states in place, so keep copies.
+    last.set(node.id, { incarnation: node.incarnation, states: states.map((state) => Object.assign({}, state)) })
+    if (previous?.incarnation !== node.incarnation) return undefined
+
+    for (const [i, after] of states.entries()) {
+      const before = previous.states[i]
+      const violation = before && check(node.id, before, after)
+      if (violation !== undefined) return violation
+    }
+    return undefined
   }
 }

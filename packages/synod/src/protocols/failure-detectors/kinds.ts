@@ -28,12 +28,13 @@ export const promises: Readonly<Record<DetectorKind, DetectorClass>> = {
 
 /** The state of a detector created by `makeDetector`. Store it in the outer protocol's state. */
 export interface Detection {
+  /** The state of the detector whose suspicions the protocol sees. */
   readonly output: DetectorState
-  /** The state of the inner detector, if the kind is `gossip`. */
+  /** The state of the ring detector that a `gossip` detector wraps. The other kinds leave it unused. */
   readonly inner: DetectorState
 }
 
-const outputs: Readonly<Record<DetectorKind, DetectorState>> = {
+const initialStates: Readonly<Record<DetectorKind, DetectorState>> = {
   heartbeat: initialHeartbeatState,
   accrual: initialAccrualState,
   perfect: initialDetectorState,
@@ -43,12 +44,12 @@ const outputs: Readonly<Record<DetectorKind, DetectorState>> = {
 
 /** Returns the initial state for a detector that `makeDetector` creates. */
 export function initialDetection(kind: DetectorKind): Detection {
-  return { output: { ...outputs[kind] }, inner: { ...initialRingState } }
+  return { output: { ...initialStates[kind] }, inner: { ...initialRingState } }
 }
 
 /**
- * Creates the failure detector that `options.kind` selects. `currentState` must return the `Detection` object, created by
- * `initialDetection`, from the outer protocol's current state.
+ * Creates the failure detector that `options.kind` selects. `currentState` must return the `Detection` object, created
+ * by `initialDetection`, from the outer protocol's current state.
  */
 export function makeDetector(
   env: SubprotocolEnvironment<DetectorMessage> & Clocked,
@@ -56,6 +57,7 @@ export function makeDetector(
   options: DetectorOptions,
   currentState: () => Detection,
 ): FailureDetector {
+  // `initialDetection` has created the state for this same kind, which makes the casts safe.
   switch (options.kind) {
     case 'heartbeat':
       return new HeartbeatDetector(env, nodes, options, () => currentState().output as HeartbeatState)

@@ -16,6 +16,8 @@ export interface PerfectOptions extends HeartbeatInterval {
  * A perfect (P) failure detector for synchronous systems. It considers a process crashed after a silence longer than
  * `intervalMax` plus `delayMax`, and never withdraws a suspicion. If a bound is violated, the detector stays wrong
  * forever, and protocols that rely on it may fail.
+ *
+ * The base class sends this process's own heartbeats, and keeps the list of suspects.
  */
 export class PerfectDetector extends HeartbeatListener<DetectorState> implements FailureDetector {
   static readonly promises: DetectorClass = {
@@ -43,6 +45,7 @@ export class PerfectDetector extends HeartbeatListener<DetectorState> implements
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
+    // A heartbeat restarts the sender's timeout, unless a later one has already arrived or the sender is suspected.
     if (this.recordStamp(message, from) !== 'stale' && !this.suspects(from)) this.armTimeout(from)
   }
 

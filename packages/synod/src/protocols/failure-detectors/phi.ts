@@ -50,12 +50,15 @@ export function arrived(arrivals: Arrivals, now: Milliseconds, isGap: boolean, o
 }
 
 /**
- * Limits the weight of an outage. Recorded in full, one partition of ten minutes would raise the deviation to a minute,
- * and hide the next crash for several. The limit follows the median, which a few outages do not move, so the detector
- * still adapts to a process whose heartbeats are always slow.
+ * Limits an interval to `outageFactor` times the usual one. Recorded in full, one partition of ten minutes would raise
+ * the deviation to a minute, and the next crash would go unnoticed for several minutes.
+ *
+ * The usual interval is the median of the recent ones. A few outages do not move the median, but heartbeats that are
+ * always slow do, so the detector still adapts to those. The usual interval is never taken to be less than the expected
+ * one, because heartbeats that arrive in a burst have a median of 0.
  */
 function capped(interval: Milliseconds, recent: readonly Milliseconds[], { expected }: ArrivalOptions): Milliseconds {
-  // The usual interval is at least the expected one, because heartbeats that arrive in a burst have a median of 0.
+  // An interval this short is within the limit whatever the median is, which saves the sorting.
   if (interval <= outageFactor * expected) return interval
 
   const sorted = recent.toSorted((a, b) => a - b)
@@ -92,16 +95,20 @@ export function phi({ last, mean, deviation }: Arrivals, now: Milliseconds, dist
 }
 
 /**
- * −log₁₀ of the normal distribution's tail, ½ erfc(z/√2). Computed as 1 − F(z), it would be infinite from z = 8.3 on
- * because of rounding, so this uses the tail's logarithm directly.
+ * φ for a silence that is `z` standard deviations longer than the mean of a normal distribution. The probability of an
+ * even longer one is the distribution's tail, ½ erfc(z/√2), and φ is −log₁₀ of that.
+ *
+ * Computed as 1 minus the cumulative probability, the tail would round to 0 from z = 8.3 on, and φ would be infinite.
+ * So this works with the tail's logarithm directly.
  */
 export function phiNormal(z: number): number {
   const lnTail = lnErfc((z < 0 ? -z : z) * Math.SQRT1_2) - Math.LN2
-  // Below the mean, the probability is 1 minus the other tail.
-  return -(z < 0 ? ln(1 - exp(lnTail)) : lnTail) / Math.LN10
+  // `lnTail` is for the absolute value of z. The distribution is symmetric, so for a negative z take the complement.
+  const lnProbability = z < 0 ? ln(1 - exp(lnTail)) : lnTail
+  return -lnProbability / Math.LN10
 }
 
-/** −log₁₀ e^(−t/μ), where `means` is t/μ: the silence as a multiple of the mean interval. */
+/** φ for an exponential distribution: −log₁₀ e^(−means), where `means` is the silence divided by the mean interval. */
 export function phiExponential(means: number): number {
   return means / Math.LN10
 }

@@ -17,15 +17,19 @@ import {
 import type { HeartbeatInterval } from './heartbeat-listener.ts'
 import type { DetectorMessage, Stamp } from './messages.ts'
 
-/** Options for `RingDetector`. They work as in `HeartbeatOptions`, but the timeout measures the wait for a reply. */
+/** Options for `RingDetector`. The inherited interval is the time between two polls. */
 export interface RingOptions extends HeartbeatInterval {
+  /** The initial time to wait for a reply, in milliseconds. */
   readonly timeout: Milliseconds
+  /** Milliseconds added to a process's timeout after each wrong suspicion. */
   readonly growth: Milliseconds
+  /** Extra wait after a timeout, in milliseconds, to process replies that have already arrived. */
   readonly grace: Milliseconds
 }
 
 /** The state of a `RingDetector`. */
 export interface RingState extends DetectorState {
+  /** The current timeout for each process, in milliseconds. */
   readonly timeouts: Readonly<Record<NodeId, Milliseconds>>
 }
 
@@ -33,8 +37,12 @@ export const initialRingState: RingState = { ...initialDetectorState, timeouts: 
 
 /**
  * An eventually weak (◊W) failure detector that needs only two messages per process and interval (Larrea, Arévalo and
- * Fernández 1999). Each process polls its successors on a ring, up to the first one that it trusts, and suspects those
- * in between. A crashed process is therefore suspected only by its nearest correct predecessor.
+ * Fernández 1999). The processes form a ring, and each one monitors only its _target_: the first successor that it does
+ * not suspect. If the target stays silent, it is suspected, and the next process becomes the target. A crashed process
+ * is therefore suspected only by its nearest correct predecessor.
+ *
+ * For example, in the ring a → b → c → d, if a suspects b, its target is c. It keeps polling b too, in case it was
+ * wrong.
  */
 export class RingDetector extends Subprotocol<RingState> implements FailureDetector {
   static readonly promises: DetectorClass = {
@@ -55,9 +63,9 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     currentState: () => RingState,
   ) {
     super(currentState)
-    const self = nodes.indexOf(env.self)
+    const ownIndex = nodes.indexOf(env.self)
     this.env = env
-    this.successors = [...nodes.slice(self + 1), ...nodes.slice(0, self)]
+    this.successors = [...nodes.slice(ownIndex + 1), ...nodes.slice(0, ownIndex)]
     this.options = options
   }
 
@@ -72,12 +80,12 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
   start(incarnation: number): void {
     const timeouts = Object.fromEntries(this.successors.map((id) => [id, this.options.timeout]))
     this.update({ ...initialRingState, incarnation, timeouts })
-    this.ask()
-    this.armTimeout()
+    this.poll()
+    this.armTargetTimeout()
   }
 
   receive(message: DetectorMessage, from: NodeId): void {
-    if (message.type === 'ask') this.env.send(from, { type: 'alive', ...this.stamp() })
+    if (message.type === 'ask') this.env.send(from, { type: 'alive', ...this.nextStamp() })
     else this.onAlive(message, from)
   }
 
@@ -87,7 +95,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
    */
   timeout(timer: TimerName): void {
     if (timer === 'ask') {
-      this.ask()
+      this.poll()
       return
     }
 
@@ -98,27 +106,28 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
       return
     }
 
+    // The target's grace period has ended. Suspecting it makes the next successor the target.
     this.update({ suspected: including(this.state.suspected, id) })
-    this.armTimeout()
+    this.armTargetTimeout()
   }
 
   private onAlive({ incarnation, sequence }: Stamp, from: NodeId): void {
+    // The sender numbers its messages, and `heard` has its latest stamp. Ignore a reply that was overtaken.
     const stamp = { incarnation, sequence }
-    // A message is 'stale' if a later one has arrived, and 'newer' if it is not and its sender has not restarted. A
-    // suspected process that responds without having restarted was suspected wrongly, and so gets a longer timeout.
     const fresh = freshness(this.state, stamp, from)
     if (fresh === 'stale') return
-
     this.update({ heard: { ...this.state.heard, [from]: stamp } })
+
+    // 'newer' means that the sender has not restarted since its last message. If we suspect it, we were too impatient.
     if (fresh === 'newer' && this.suspects(from)) this.increaseTimeout(from)
 
-    // Only the target's response matters, or that of a suspected process. The latter precedes the target on the ring,
-    // so it becomes the new target.
+    // A reply matters only if it is from the target or from a suspect. All suspects come before the target on the ring,
+    // so a suspect that replies becomes the new target.
     const isNearer = this.suspects(from)
     if (!isNearer && from !== this.target) return
     this.update({ suspected: without(this.state.suspected, from) })
 
-    // Later successors are monitored by other processes.
+    // The sender is our target now. The processes after it are monitored by others, so stop watching them.
     for (const id of this.successors.slice(this.successors.indexOf(from) + 1)) {
       this.update({ suspected: without(this.state.suspected, id) })
       this.env.clearTimer(`silence ${id}`)
@@ -126,7 +135,7 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
     }
 
     this.env.clearTimer(`doubt ${from}`)
-    this.armTimeout()
+    this.armTargetTimeout()
   }
 
   private increaseTimeout(id: NodeId): void {
@@ -140,17 +149,17 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
   }
 
   /** Polls the target, and also the suspected processes before it, since a suspicion may be a mistake. */
-  private ask(): void {
+  private poll(): void {
     const { intervalMin, intervalMax } = this.options
     const { target } = this
-    const through = target === undefined ? this.successors.length : this.successors.indexOf(target) + 1
+    const polledCount = target === undefined ? this.successors.length : this.successors.indexOf(target) + 1
 
-    const stamp = this.stamp()
-    for (const id of this.successors.slice(0, through)) this.env.send(id, { type: 'ask', ...stamp })
+    const stamp = this.nextStamp()
+    for (const id of this.successors.slice(0, polledCount)) this.env.send(id, { type: 'ask', ...stamp })
     this.env.setTimer('ask', intervalMin, intervalMax)
   }
 
-  private armTimeout(): void {
+  private armTargetTimeout(): void {
     const { target } = this
     if (target === undefined) return
     const timeout = this.state.timeouts[target] ?? this.options.timeout
@@ -158,12 +167,13 @@ export class RingDetector extends Subprotocol<RingState> implements FailureDetec
   }
 
   /** Numbers the next outgoing message, so that its receiver can recognize a stale one. */
-  private stamp(): Stamp {
+  private nextStamp(): Stamp {
     const { incarnation, sequence } = this.state
     this.update({ sequence: sequence + 1 })
     return { incarnation, sequence: sequence + 1 }
   }
 
+  /** Updates the state in place, because the outer protocol holds the same object. */
   private update(change: Partial<RingState>): void {
     Object.assign(this.state, change)
   }

@@ -2,13 +2,18 @@ import { Malformed, readList, writeList, type Codec, type Reader, type Writer } 
 import type { Joined, LockStepMessage } from './messages.ts'
 import type { SignatureOf, SignedValue } from './signed-value.ts'
 
-// These tags are part of the format, so they are never reused.
-const messages = { begin: 1, said: 2 } as const
-const records = { joined: 1 } as const
+// `LockStep` runs an algorithm in rounds, to reach one agreement, which is called an instance. The message `begin`
+// makes its receiver join the instance, and `said` carries a message of the algorithm. A node writes the record
+// `joined` when it joins, and again with its decision.
+
+// The type codes are part of the format, so they are never reused.
+const messageTags = { begin: 1, said: 2 } as const
+const recordTags = { joined: 1 } as const
 
 /**
- * A decision is stored in the place of the instance's name, after this prefix. Releases that stored no decisions take
- * it for the record of another instance and ignore it, so they can still open the journal after a downgrade.
+ * A record has a single text field. Without a decision, that is the name of the instance. With one, it is this prefix,
+ * followed by `[instance, decision]` in JSON. Releases that stored no decisions take such a text for the name of
+ * another instance and ignore the record, so they can still open the journal after a downgrade.
  */
 const decisionPrefix = '\0decided '
 
@@ -26,7 +31,7 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
   return {
     protocol: algorithm.protocol,
     message(message, out) {
-      out.u8(messages[message.type])
+      out.u8(messageTags[message.type])
       out.text(message.instance)
       if (message.type === 'begin') return
 
@@ -36,8 +41,8 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
     readMessage(input) {
       const type = input.u8()
       const instance = input.text()
-      if (type === messages.begin) return { type: 'begin', instance }
-      if (type !== messages.said) throw new Malformed(`unknown lock-step message type ${type}`)
+      if (type === messageTags.begin) return { type: 'begin', instance }
+      if (type !== messageTags.said) throw new Malformed(`unknown lock-step message type ${type}`)
 
       const round = input.u32()
       if (round < 1) throw new Malformed('lock step has no round 0')
@@ -51,13 +56,13 @@ export function lockStepCodec<Message>(algorithm: AlgorithmCodec<Message>): Code
 }
 
 function writeRecord({ instance, decision }: Joined, out: Writer): void {
-  out.u8(records.joined)
+  out.u8(recordTags.joined)
   out.text(decision === undefined ? instance : decisionPrefix + JSON.stringify([instance, decision]))
 }
 
 function readRecord(input: Reader): Joined {
   const type = input.u8()
-  if (type !== records.joined) throw new Malformed(`unknown lock-step record type ${type}`)
+  if (type !== recordTags.joined) throw new Malformed(`unknown lock-step record type ${type}`)
 
   const text = input.text()
   if (!text.startsWith(decisionPrefix)) return { type: 'joined', instance: text }
@@ -68,6 +73,7 @@ function readRecord(input: Reader): Joined {
   return { type: 'joined', instance, decision }
 }
 
+/** Parses a JSON array. Any other JSON value gives an empty list, which the caller rejects for its missing fields. */
 function parseList(json: string): readonly unknown[] {
   try {
     const parsed: unknown = JSON.parse(json)
@@ -75,6 +81,13 @@ function parseList(json: string): readonly unknown[] {
   } catch {
     throw new Malformed('a lock-step decision is not valid JSON')
   }
+}
+
+/** A signer's name and its signature each begin with a length of four bytes. */
+const leastSignatureBytes = 8
+
+function readSignature(input: Reader): SignatureOf {
+  return { signer: input.text(), signature: input.bytes().slice() }
 }
 
 function writeSignature({ signer, signature }: SignatureOf, out: Writer): void {
@@ -92,8 +105,7 @@ export function signedValueCodec(protocol: string): AlgorithmCodec<SignedValue> 
     },
     read(input) {
       const value = input.text()
-      // Each signature has at least two length fields.
-      const signatures = readList(input, 8, () => ({ signer: input.text(), signature: input.bytes().slice() }))
+      const signatures = readList(input, leastSignatureBytes, readSignature)
       return { value, signatures }
     },
   }

@@ -40,12 +40,13 @@ export function interactiveConsistency(sender: NodeId): readonly FinalProperty<u
     {
       name: 'IC2: if the sender is honest, all honest nodes decide its value',
       broken: (finished) => {
-        const first = finished.find(({ id }) => id === sender)
-        if (first === undefined) return undefined
+        // Only honest nodes are listed, so a faulty sender is not found. An honest one decides its own proposal.
+        const honestSender = finished.find(({ id }) => id === sender)
+        if (honestSender === undefined) return undefined
 
-        const other = finished.find(({ decision }) => decision !== first.decision)
+        const other = finished.find(({ decision }) => decision !== honestSender.decision)
         if (other === undefined) return undefined
-        return `${first.id} proposes ${describeDecision(first)}, and ${other.id} decides ${describeDecision(other)}`
+        return `${honestSender.id} proposes ${describeDecision(honestSender)}, and ${other.id} decides ${describeDecision(other)}`
       },
     },
   ]
@@ -67,6 +68,7 @@ export function lockStepInvariants<State, Message>(
   function finishedAmong(nodes: readonly LockStepNode<State, Message>[]): Finished<State>[] {
     const finished: Finished<State>[] = []
     for (const { id, state } of nodes) {
+      // `place` is the algorithm's own state. A node that has restarted no longer has it, and is left out.
       const { round, place, decision } = state
       if (round > rounds && place !== undefined && isHonest(id)) finished.push({ id, state: place, decision })
     }
@@ -81,10 +83,12 @@ export function lockStepInvariants<State, Message>(
     {
       name: 'no message outlives its round',
       watch: () => (node) => {
+        // `heard` buffers the received messages until their round ends.
         const late = node.state.heard.find(({ round }) => round < node.state.round)
         return late && `${node.id} is in round ${node.state.round}, but still holds a message from round ${late.round}`
       },
     },
+    // A node must have stored that it joined before it sends. Otherwise it could join again after a crash.
     {
       name: 'durable before sent',
       watch: () => (node, nodes) => {

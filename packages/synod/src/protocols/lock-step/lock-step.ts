@@ -29,6 +29,9 @@ export interface LockStepOptions extends Timing {
  *
  * At the start of a round, the node sends the algorithm's messages. It buffers those that arrive in `state.heard`, and
  * passes them to the algorithm when the round's timer fires. The algorithm's own state is `state.place`.
+ *
+ * `state.round` also tells how far the node has come. It is 0 while the node is not taking part, runs from 1 to the
+ * algorithm's number of rounds, and is one more than that once the node has decided.
  */
 export class LockStep<State, Message> implements Protocol<
   LockStepState<State, Message>,
@@ -40,8 +43,7 @@ export class LockStep<State, Message> implements Protocol<
   private readonly nodes: readonly NodeId[]
   private readonly algorithm: Synchronous<State, Message>
   private readonly options: LockStepOptions
-  /** The length of a round. */
-  private readonly length: Milliseconds
+  private readonly roundDuration: Milliseconds
 
   /** `nodes` lists all nodes, including this one. */
   constructor(
@@ -54,18 +56,19 @@ export class LockStep<State, Message> implements Protocol<
     this.nodes = nodes
     this.algorithm = algorithm
     this.options = options
-    this.length = roundLength(options, algorithm.rounds)
+    this.roundDuration = roundLength(options, algorithm.rounds)
   }
 
   restore({ instance, decision }: Joined): void {
     const { state } = this
     if (instance !== this.options.instance) return
     state.joined = true
-    // A record without a decision was written when the node joined. In a later record, null stands for the default
-    // value, which the state represents as undefined.
+
+    // A node writes one record when it joins, and a second one with its decision.
     if (decision === undefined) return
 
     state.round = this.algorithm.rounds + 1
+    // If the node decided on the default value, the record has null and the state has undefined.
     state.decision = decision ?? undefined
   }
 
@@ -118,6 +121,7 @@ export class LockStep<State, Message> implements Protocol<
       return
     }
 
+    // That was the last round.
     state.decision = algorithm.decision(state.place)
     env.persist({ type: 'joined', instance: options.instance, decision: state.decision ?? null })
     this.reportDecision()
@@ -125,10 +129,11 @@ export class LockStep<State, Message> implements Protocol<
 
   private reportDecision(): void {
     const { decision } = this.state
+    // The only decision has the index 1. The number of rounds takes the place of a term.
     this.env.decide(1, this.algorithm.rounds, decision === undefined ? undefined : commandOf(decision))
   }
 
-  /** Joins the agreement, and starts round 1. `value` is undefined if another node's message has caused this. */
+  /** Joins the agreement, and starts round 1. `value` is this node's proposal, or undefined if it has made none. */
   private begin(value: Value | undefined): void {
     const { state, env, options } = this
     const { instance } = options
@@ -149,24 +154,28 @@ export class LockStep<State, Message> implements Protocol<
     env.setTimer('round', timeLeft, timeLeft)
   }
 
-  /** Keeps early messages until their round. Drops late ones: this node could not forward them in time. */
+  /**
+   * Keeps a message until its round ends, even if that round has not begun here. A message for a round that has ended
+   * is dropped, because this node could no longer forward its content in time.
+   */
   private buffer({ round, message }: Said<Message>, from: NodeId): void {
     const { state, algorithm } = this
     // Round 0 means that this node is not taking part.
     if (state.round === 0 || round < state.round || round > algorithm.rounds) return
 
     // Keep no more messages than an honest node sends, so that a faulty one cannot fill the buffer.
-    const before = state.heard.filter((received) => received.round === round && received.from === from)
-    if (before.length < algorithm.mostMessages(round)) state.heard.push({ round, from, message })
+    const fromSender = state.heard.filter((received) => received.round === round && received.from === from)
+    if (fromSender.length < algorithm.mostMessages(round)) state.heard.push({ round, from, message })
   }
 
+  /** Stops taking part for good. `state.joined` stays set, so no message makes the node begin again. */
   private withdraw(): void {
     Object.assign(this.state, { round: 0, place: undefined, heard: [] })
   }
 
   /** The end of a round on this node's clock. */
   private endOf(round: number): Milliseconds {
-    return this.state.began + round * this.length
+    return this.state.began + round * this.roundDuration
   }
 }
 

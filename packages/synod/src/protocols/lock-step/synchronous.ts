@@ -13,9 +13,14 @@ export type Value = string
 export interface Synchronous<State, Message> {
   /** The number of rounds. They are numbered from 1, and the node decides after the last one. */
   readonly rounds: number
-  /** Returns the state before the first round. `value` is this node's proposal, which matters only at the sender. */
+  /**
+   * Returns the state before the first round. `value` is this node's proposal. The nodes agree on the value of one
+   * designated node, the sender, so it matters only there.
+   */
   initial(value: Value | undefined): State
+  /** Returns the messages that this node sends at the start of the round. */
   send(state: State, round: number): readonly Outgoing<Message>[]
+  /** Returns the state after the round, given the messages that arrived in it. */
   receive(state: State, round: number, heard: readonly Incoming<Message>[]): State
   /** Returns the decision after the last round, or undefined for the default value. */
   decision(state: State): Value | undefined

@@ -4,6 +4,10 @@ import type { PaxosState } from './state.ts'
 
 // The safety properties of single-decree Paxos, which the simulator and the model checker check.
 //
+// A proposer's `attempt` is its ballot in progress. It first collects `promises` from a quorum of acceptors, each of
+// which reports the last proposal that it has accepted. It then picks the attempt's `value`, and asks the acceptors to
+// accept it. A learner counts those acceptances as `votes`.
+//
 // An invariant's `watch` is called once per run, and holds what the invariant remembers. It returns the check, which is
 // called after each event with the node that handled it, and returns a description of the violation or undefined.
 
@@ -18,27 +22,29 @@ export interface PaxosNode {
 }
 
 /**
- * P2c: for each proposal, there is a quorum in which either no acceptor has accepted a lower-numbered proposal, or the
- * highest-numbered such proposal has the same value. This checks the quorum that promised, against the acceptors'
- * observed history as well as their reports.
+ * Property P2c of "Paxos Made Simple". If any acceptor in the proposer's quorum has accepted a proposal in a lower
+ * ballot, the proposer must use the value of the highest such proposal. An acceptor might report wrongly, so this looks
+ * at what the acceptors were seen to accept as well as at their reports.
  */
 const p2c: Invariant<PaxosNode> = {
   name: 'P2c',
   watch: () => {
-    const accepted = new Acceptances()
+    const history = new AcceptanceHistory()
     return (node, nodes) => {
-      for (const each of nodes) accepted.observe(each)
+      for (const each of nodes) history.observe(each)
 
       const { attempt } = node.state
       if (attempt?.value === undefined) return undefined
 
-      // A promise is null if its acceptor had accepted nothing.
       const { ballot, value, promises } = attempt
+      // A promise is null if its acceptor had accepted nothing.
       const reports = Object.values(promises).filter((report) => report !== null)
-      const lower = Object.keys(promises).flatMap((id) => accepted.below(ballot, id))
-      const highest = highestOf([...reports, ...lower])
+      const observed = Object.keys(promises).flatMap((id) => history.below(ballot, id))
+      const highest = highestOf([...reports, ...observed])
       if (highest === undefined || isEqual(highest.value, value)) return undefined
-      return `${node.id} proposes ${describeValue(value)} in ${describeBallot(ballot)}, though ${describeValue(highest.value)} was accepted in ${describeBallot(highest.ballot)}`
+
+      const proposed = `${describeValue(value)} in ${describeBallot(ballot)}`
+      return `${node.id} proposes ${proposed}, though ${describeValue(highest.value)} was accepted in ${describeBallot(highest.ballot)}`
     }
   },
 }
@@ -50,50 +56,59 @@ const oneValuePerBallot: Invariant<PaxosNode> = {
     const values = new Map<string, Command>()
     return (node, nodes) => {
       for (const proposal of nodes.flatMap(proposalsOf)) {
-        const before = values.get(describeBallot(proposal.ballot))
-        if (before === undefined) values.set(describeBallot(proposal.ballot), proposal.value)
+        const ballot = describeBallot(proposal.ballot)
+        const before = values.get(ballot)
+        if (before === undefined) values.set(ballot, proposal.value)
         else if (!isEqual(before, proposal.value))
-          return `ballot ${describeBallot(proposal.ballot)} has two values, ${describeValue(before)} and ${describeValue(proposal.value)}, after an event on ${node.id}`
+          return `ballot ${ballot} has two values, ${describeValue(before)} and ${describeValue(proposal.value)}, after an event on ${node.id}`
       }
       return undefined
     }
   },
 }
 
+/** What `ballotsAreNew` remembers about a proposer. */
+interface RoundHistory {
+  /** The highest round that it has begun and that was seen on its disk, in any run. */
+  readonly lastDurable: number
+  /** The last round that it has begun since it last started, or 0 if none. */
+  readonly begun: number
+  readonly incarnation: number
+}
+
 /** A proposer never reuses a durable round, which other nodes may have seen, even after a restart. */
 const ballotsAreNew: Invariant<PaxosNode> = {
   name: 'ballots are new',
   watch: () => {
-    /**
-     * For each proposer: the last round that it began since it started, or 0 (`begun`), and the highest round that it
-     * began and that was seen on its disk (`lastDurable`).
-     */
-    const last = new Map<
-      NodeId,
-      { readonly lastDurable: number; readonly begun: number; readonly incarnation: number }
-    >()
+    const histories = new Map<NodeId, RoundHistory>()
     return ({ id, state: { attempt }, durable, incarnation }) => {
-      const before = last.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
+      // Bring the proposer's history up to date.
+      const before = histories.get(id) ?? { lastDurable: 0, begun: 0, incarnation }
       const isRestarted = incarnation !== before.incarnation
       const begun = attempt?.ballot.round ?? (isRestarted ? 0 : before.begun)
       const isBegunDurable = begun > 0 && durable.round >= begun
       const lastDurable = isBegunDurable ? Math.max(begun, before.lastDurable) : before.lastDurable
-      last.set(id, { lastDurable, begun, incarnation })
+      histories.set(id, { lastDurable, begun, incarnation })
 
       if (attempt === undefined) return undefined
       if (attempt.ballot.id !== id) return `${id} uses the ballot ${describeBallot(attempt.ballot)}`
 
-      // A restart may reuse a round that never became durable, because its prepares were never sent.
-      const least = isRestarted ? before.lastDurable + 1 : before.begun
-      return begun < least ? `${id} begins round ${begun} again, after round ${before.lastDurable}` : undefined
+      // Without a restart, the proposer may stay in its round or go higher. After a restart, it must go above the last
+      // durable round. It may reuse one that never became durable, because no message was sent for that round.
+      const lowestAllowed = isRestarted ? before.lastDurable + 1 : before.begun
+      return begun < lowestAllowed ? `${id} begins round ${begun} again, after round ${before.lastDurable}` : undefined
     }
   },
 }
 
-/** An acceptor's promised and accepted ballots never fall below their durable values, in memory or on disk. */
+/**
+ * An acceptor's promised and accepted ballots never fall below what was once on its disk, and its promise is never
+ * below the ballot that it has accepted. Both must hold for the state on disk and for the state in memory.
+ */
 const promisesAreKept: Invariant<PaxosNode> = {
   name: 'promises are kept',
   watch: () => {
+    /** What each acceptor had on its disk after its previous event. */
     const last = new Map<NodeId, Pick<PaxosState, 'promised' | 'accepted'>>()
     return ({ id, state, durable }) => {
       const before = last.get(id)
@@ -121,18 +136,18 @@ const durableQuorum: Invariant<PaxosNode> = {
   name: 'durable before sent',
   watch: () => (node, nodes) => {
     const { attempt, votes } = node.state
-    const disk = (id: NodeId): PaxosState | undefined => nodes.find((each) => each.id === id)?.durable
+    const diskOf = (id: NodeId): PaxosState | undefined => nodes.find((each) => each.id === id)?.durable
 
     for (const id of Object.keys(attempt?.promises ?? {})) {
-      const promised = disk(id)?.promised
+      const promised = diskOf(id)?.promised
       if (attempt !== undefined && promised !== undefined && isLower(promised, attempt.ballot))
         return `${node.id} counts ${id}'s promise in ${describeBallot(attempt.ballot)}, which is not durable`
     }
 
     for (const { ballot, from } of votes) {
       for (const id of from) {
-        const state = disk(id)
-        if (state !== undefined && (state.accepted === undefined || isLower(state.accepted.ballot, ballot)))
+        const stored = diskOf(id)
+        if (stored !== undefined && (stored.accepted === undefined || isLower(stored.accepted.ballot, ballot)))
           return `${node.id} counts ${id}'s vote in ${describeBallot(ballot)}, which is not durable`
       }
     }
@@ -170,7 +185,7 @@ export const paxosInvariants: readonly Invariant<PaxosNode>[] = [
 ]
 
 /** Each acceptor's history of durably accepted proposals. Only these can appear in its messages. */
-class Acceptances {
+class AcceptanceHistory {
   private readonly seen = new Map<NodeId, Proposal[]>()
 
   observe({ id, durable: { accepted } }: PaxosNode): void {
@@ -201,6 +216,7 @@ function highestOf(proposals: readonly Proposal[]): Proposal | undefined {
   return highest
 }
 
+/** Whether two values are the same command. The checksum stands in for its bytes. */
 function isEqual(a: Command, b: Command): boolean {
   return a.origin === b.origin && a.sequence === b.sequence && a.checksum === b.checksum
 }
@@ -210,5 +226,6 @@ function describeBallot({ round, id }: Ballot): string {
 }
 
 function describeValue({ origin, sequence, checksum }: Command): string {
+  // A client's command is named by its origin and number. A value that has neither is named by its checksum.
   return origin === '' && sequence === 0 ? `the value with checksum ${checksum}` : `${origin}/${sequence}`
 }

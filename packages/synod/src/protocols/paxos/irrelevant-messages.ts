@@ -8,12 +8,13 @@ import type { PaxosState, Votes } from './state.ts'
  */
 export function isIrrelevant(message: Message, from: NodeId, state: PaxosState): boolean {
   switch (message.type) {
+    // A proposer ignores a promise for an old ballot, one that comes after it has picked its value, and a duplicate.
     case 'promise':
       return isOver(message.ballot, state) || state.attempt?.value !== undefined || isPromiseCounted(from, state)
     case 'refused':
       return isOver(message.ballot, state)
     case 'accepted':
-      return state.chosen !== undefined || state.votes.some((votes) => isReplaced(message, from, votes))
+      return state.chosen !== undefined || state.votes.some((votes) => hasVoteAtLeast(message, from, votes))
     case 'chosen':
       return state.chosen !== undefined
     // A request may always have an effect or get a response.
@@ -24,7 +25,10 @@ export function isIrrelevant(message: Message, from: NodeId, state: PaxosState):
   }
 }
 
-/** Whether the proposer has abandoned this ballot. It retries only with higher rounds. */
+/**
+ * Whether the proposer has abandoned this ballot for good. `attempt` is its ballot in progress, and `round` the last
+ * round that it began. It retries only with higher rounds.
+ */
 function isOver(ballot: Ballot, { attempt, round }: PaxosState): boolean {
   if (attempt !== undefined && isSame(ballot, attempt.ballot)) return false
   return ballot.round <= round
@@ -36,6 +40,6 @@ function isPromiseCounted(from: NodeId, { attempt }: PaxosState): boolean {
 }
 
 /** Whether the learner already has this acceptor's vote for the same or a higher ballot. */
-function isReplaced({ ballot }: Accepted, acceptor: NodeId, votes: Votes): boolean {
+function hasVoteAtLeast({ ballot }: Accepted, acceptor: NodeId, votes: Votes): boolean {
   return votes.from.includes(acceptor) && !isLower(votes.ballot, ballot)
 }

@@ -14,16 +14,17 @@ export function onAccepted(paxos: Replica, { ballot, value }: Accepted, from: No
   // Ignore the message if this acceptor's vote for the same or a higher ballot is already counted.
   if (state.votes.some((votes) => votes.from.includes(from) && !isLower(votes.ballot, ballot))) return
 
-  // `state.votes` has one element for each ballot, in ascending order, with the acceptors that voted in it. Move this
-  // acceptor's vote from its earlier ballot to this one.
-  const rest = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
-  const same = rest.find((votes) => isSame(votes.ballot, ballot))
-  const votes: Votes = { ballot, value, from: [...(same?.from ?? []), from].toSorted() }
-  const others = rest.filter((other) => other !== same)
-  state.votes = [...others, votes].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
+  // `state.votes` has one group for each ballot, in ascending order, with the acceptors that voted in it. Take this
+  // acceptor out of its earlier group, and add it to the group of this ballot.
+  const groups = state.votes.map((votes) => without(from, votes)).filter((votes) => votes.from.length > 0)
+  const oldGroup = groups.find((votes) => isSame(votes.ballot, ballot))
+  const votes: Votes = { ballot, value, from: [...(oldGroup?.from ?? []), from].toSorted() }
+  const otherGroups = groups.filter((group) => group !== oldGroup)
+  state.votes = [...otherGroups, votes].toSorted((a, b) => (isLower(a.ballot, b.ballot) ? -1 : 1))
 
   // Without a quorum, keep waiting, with a timer in case the other acceptances are lost.
   if (votes.from.length < quorums.accept) return armRetry(paxos)
+
   learn(paxos, { ballot, value })
   // If acceptors respond only to the proposer, the other nodes depend on it for the outcome.
   if (options.acceptedTo === 'proposer') announceChosen(paxos, { ballot, value })
@@ -39,6 +40,8 @@ export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   assert(state.chosen === undefined, 'the chosen value is learned only once')
 
   remember(paxos, { type: 'chosen', ballot, value })
+
+  // The node has nothing left to propose (`wish`), no ballot to pursue (`attempt`), and no votes to count.
   state.wish = undefined
   state.attempt = undefined
   state.votes = []
@@ -48,7 +51,7 @@ export function learn(paxos: Replica, { ballot, value }: Proposal): void {
   env.decide(1, ballot.round, value)
 }
 
-/** The chosen value is already durable on a quorum, so this need not wait for our own disk. */
+/** Uses `sendAhead`, which does not wait for our own disk, because the chosen value is already durable on a quorum. */
 function announceChosen({ env, nodes }: Replica, chosen: Proposal): void {
   for (const id of nodes) if (id !== env.self) env.sendAhead(id, { type: 'chosen', ...chosen })
 }

@@ -33,7 +33,7 @@ export interface Wish {
   readonly value: Command
 }
 
-/** Phase 1a. */
+/** Phase 1a: a proposer asks the acceptors to promise that they will ignore all lower ballots. */
 export interface Prepare {
   readonly type: 'prepare'
   readonly ballot: Ballot
@@ -46,24 +46,25 @@ export interface Promised {
   readonly accepted: Proposal | undefined
 }
 
-/** Phase 2a. */
+/** Phase 2a: a proposer that has a quorum of promises asks the acceptors to accept this proposal. */
 export interface Accept extends Proposal {
   readonly type: 'accept'
 }
 
-/** Phase 2b, sent to every learner. */
+/** Phase 2b: tells the learners that the sender has accepted this proposal. */
 export interface Accepted extends Proposal {
   readonly type: 'accepted'
 }
 
 /**
- * Not in the paper's core: the sender has promised a higher ballot. Saves the proposer a timeout (§2.4: "probably a
- * good idea").
+ * The sender refuses a request, because it has promised a higher ballot. Paxos is safe without this message, which only
+ * saves the proposer from waiting for its timeout (§2.4).
  */
 export interface Refused {
   readonly type: 'refused'
   /** The ballot that is refused. */
   readonly ballot: Ballot
+  /** The higher ballot that the sender has promised. */
   readonly promised: Ballot
 }
 
@@ -76,7 +77,9 @@ export interface Chosen extends Proposal {
 export type Durable =
   /** The proposer has started this round, and must never start it again. */
   | { readonly type: 'began'; readonly round: number }
+  /** The acceptor has promised to ignore lower ballots. */
   | { readonly type: 'promised'; readonly ballot: Ballot }
-  /** Also counts as a promise for the same ballot. */
+  /** The acceptor has accepted this proposal. That also counts as a promise for the same ballot. */
   | ({ readonly type: 'accepted' } & Proposal)
+  /** The learner has found that this proposal is chosen. */
   | ({ readonly type: 'chosen' } & Proposal)

@@ -32,7 +32,8 @@ export class Paxos implements Protocol<PaxosState, Message, Durable>, Replica {
 
   start(): void {
     const { chosen, accepted } = this.state
-    // The one decision has the index 1. A node that has accepted a value but not learned the outcome asks later.
+    // If the outcome is known, report it again, as index 1 like the first time. A node that has accepted a value but
+    // does not know the outcome sets a timer, and finds out with a ballot of its own if nobody tells it.
     if (chosen !== undefined) this.env.decide(1, chosen.ballot.round, chosen.value)
     else if (accepted !== undefined) armRetry(this)
   }

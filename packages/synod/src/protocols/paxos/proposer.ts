@@ -4,8 +4,10 @@ import { broadcast, remember, type Replica } from './replica.ts'
 import type { Attempt } from './state.ts'
 
 // The proposer's role ("Paxos Made Simple", §2.2). It begins a ballot, collects a quorum of promises, and then asks the
-// acceptors to accept a value. `state.attempt` is the ballot in progress, and `state.wish` the value that it was asked
-// to propose. A refusal or a timeout leads to a higher ballot. `options.patience` is the shortest such timeout.
+// acceptors to accept a value. A refusal or a timeout leads to a higher ballot.
+//
+// `state.attempt` is the ballot in progress, and `state.wish` the value that the node was asked to propose.
+// `options.patience` is the shortest timeout. `remember` writes a record to the journal and applies it to the state.
 
 /** Handles a request to propose a value. Only the first request has an effect. */
 export function onPropose(paxos: Replica, value: Command): void {
@@ -24,8 +26,8 @@ export function onPropose(paxos: Replica, value: Command): void {
 }
 
 /**
- * Arms the retry timer. The messages that announce the chosen value may be lost, so a node that has waited too long
- * starts its own ballot to learn it (§2.3).
+ * Arms the retry timer, unless a ballot is in progress and has set it already. The messages that announce the chosen
+ * value may be lost, so a node that has waited too long starts its own ballot to learn it (§2.3).
  */
 export function armRetry({ state, env, options }: Replica): void {
   if (state.attempt === undefined) env.setTimer('retry', options.patience, 2 * options.patience)
@@ -68,7 +70,8 @@ export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: 
 
   const value = valueFor(attempt) ?? state.wish
   if (value === undefined) {
-    // This ballot was started only to learn the chosen value, and no lower ballot can have chosen one.
+    // We have no value of our own, so this ballot was started only to learn the chosen one. But no acceptor in the
+    // quorum has accepted anything, so no lower ballot has chosen a value, and there is nothing to learn.
     giveUp(paxos)
     return
   }
@@ -78,8 +81,8 @@ export function onPromise(paxos: Replica, { ballot, accepted }: Promised, from: 
 }
 
 /**
- * P2c: returns the value of the highest-numbered proposal that the quorum reported, or undefined if the proposer is
- * free to use its own.
+ * The value that the proposer must use, because it may already be chosen: that of the highest-numbered proposal that
+ * the quorum reported (P2c in the paper). Returns undefined if there is none, and the proposer is free to use its own.
  */
 function valueFor({ promises }: Attempt): Command | undefined {
   let highest: Proposal | undefined

@@ -15,7 +15,7 @@ export interface Replica {
   readonly quorums: Quorums
 }
 
-/** Writes a record and applies it. `send` waits until it is durable. */
+/** Applies a record to the state, and writes it to the journal. Messages from `env.send` wait until it is durable. */
 export function remember({ state, env }: Replica, record: Durable): void {
   fold(state, record)
   env.persist(record)

@@ -16,6 +16,7 @@ export interface PaxosState {
   round: number
   /** The value that this node was asked to propose. */
   wish: Command | undefined
+  /** The ballot that this node is running as a proposer, if any. */
   attempt: Attempt | undefined
   /** The number of this node's ballots that were preempted. Each one lengthens the backoff. */
   refusals: number
@@ -68,6 +69,7 @@ export function fold(state: PaxosState, record: Durable): void {
       state.promised = record.ballot
       return
     case 'accepted':
+      // Accepting a proposal also counts as promising its ballot.
       if (isLower(state.promised, record.ballot)) state.promised = record.ballot
       state.accepted = { ballot: record.ballot, value: record.value }
       return

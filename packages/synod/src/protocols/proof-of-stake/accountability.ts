@@ -1,10 +1,17 @@
-// Casper's theorem 1, for stakes that change. Let T be the total stake at the block where two finalized branches fork.
-// Each branch has a link with two thirds of the stake that remains on it, and whoever signed both links is slashable.
-// The two sets of signers can avoid every innocent validator only if
+// "Accountable safety" promises that if two conflicting blocks are both finalized, much of the stake can be punished
+// ("slashed") for it. This is Casper's theorem 1. This file checks it in simulations, for stakes that change.
+//
+// Finalizing a block takes votes from two thirds of the stake on its branch. If two branches both get them, some
+// validators have voted on both, and those are guilty. With fixed stakes, they hold at least a third of the total.
+//
+// But a validator that does not vote on a branch slowly loses its stake there, which is called a "leak". The two thirds
+// are then taken of a smaller total, so the two groups of voters need not overlap as much. With T as the total stake at
+// the block where the branches fork, the promise becomes:
 //
 //     3 × (guilty stake) + 2 × (innocent stake that leaked on one branch + that leaked on the other) ≥ T.
 //
-// Without a leak, this is the usual third. A slashed proposer is guilty too, as it may be slashed on one branch only.
+// A producer that was slashed for signing two blocks counts as guilty too, as it may be slashed on one branch only.
+
 import type { BlockId, TreeEntry, WatchedChain } from '../../chain/index.ts'
 import { present, type NodeId } from '../../core/index.ts'
 import type { Block } from './block.ts'
@@ -48,6 +55,7 @@ export function isExplained({ total, guilty, leaked }: Blame): boolean {
  * conflicts that this event has caused.
  */
 export function watchConflicts(options: ProofOfStakeOptions): (node: WatchedChain<ProofOfStakeState>) => Conflict[] {
+  /** The blocks that some node has finalized so far. */
   const seen = new Set<BlockId>()
   // For each block, its children that some node has finalized. A second child is a conflict.
   const finalChildren = new Map<BlockId, readonly Finalization[]>()
@@ -78,8 +86,9 @@ function entryIn({ tree }: ProofOfStakeState, id: BlockId): TreeEntry<Block, Bra
 }
 
 /**
- * Finds the earliest block whose branch finalizes `final`. If there is none, it returns `final` alone with its own
- * stakes, so that no later votes or leaks can excuse a conflict.
+ * Finds out how the block `final` was finalized. Votes are carried by later blocks, so this looks for the earliest
+ * block whose branch has enough of them. If there is none, it returns `final` alone with its own stakes, so that no
+ * later votes or leaks can excuse a conflict.
  */
 function finalizingBranch(
   state: ProofOfStakeState,
@@ -89,11 +98,14 @@ function finalizingBranch(
   const later = Object.values(state.tree.entries).filter(({ height }) => height > final.height)
 
   for (const entry of later.toSorted((a, b) => a.arrival - b.arrival)) {
-    // A block's votes have all been counted two epochs after its own, which is the epoch of `checkpoints[1]`.
-    const epoch = Math.min(epochOf(state.slot, options), entry.checkpoints[1].epoch + 2)
+    // Votes are counted when an epoch ends, so advance the entry's branch to the current epoch. Two epochs after the
+    // entry's own, all its votes have been counted. Going further would only add leaks that played no part.
+    const ownEpoch = entry.checkpoints[1].epoch
+    const epoch = Math.min(epochOf(state.slot, options), ownEpoch + 2)
     const { finalized, stakes } = branchIn(epoch, entry, entry.block.id, options)
     if (entryIn(state, finalized.root).height < final.height) continue
 
+    // This branch finalizes the block. Collect the blocks between the two, in no particular order.
     const blocks = [final.block]
     let current = entry
     while (current.height > final.height) {
@@ -108,7 +120,9 @@ function finalizingBranch(
 /** Adds up the stake that is slashable, and the innocent stake that has leaked, on two conflicting branches. */
 function blameFor(atFork: Branch['stakes'], first: Finalization, second: Finalization): Blame {
   const blocks = [...first.blocks, ...second.blocks]
+  // A block carries votes directly, and also inside its `proofs`, which are pairs of conflicting votes.
   const votes = blocks.flatMap((block) => [...block.votes, ...block.proofs.flat()])
+  // Its `equivocations` name the producers that have signed two blocks for one slot.
   const proposers = blocks.flatMap(({ equivocations }) => equivocations.map(({ producer }) => producer))
   const culprits = new Set([...guiltyOf(votes), ...proposers])
 

@@ -13,11 +13,11 @@ import { leastVoteBytes, readVote, writeVote, type Proof, type Vote } from './vo
 
 /** The block fields specific to this protocol. */
 interface Fields {
-  /** Votes that the branch does not contain yet. */
+  /** Validators' votes that no ancestor of this block contains. */
   readonly votes: readonly Vote[]
-  /** Pairs of conflicting votes. Each slashes a validator's whole stake. */
+  /** Pairs of conflicting votes. The validator that cast such a pair loses its whole stake ("slashing"). */
   readonly proofs: readonly Proof[]
-  /** Evidence of two blocks for one slot, which also slashes the whole stake. */
+  /** Evidence that a validator has signed two blocks for one slot. It too loses its whole stake. */
   readonly equivocations: readonly Equivocation[]
 }
 
@@ -38,7 +38,7 @@ export const proofOfStakeBlocks: SignedBlocks<Fields> = signedBlocks<Fields>({
     proofs: readList(input, 2 * leastVoteBytes, readProof),
     equivocations: readList(input, leastEquivocationBytes, readEquivocation),
   }),
-  // Three list lengths.
+  // Each of the three lists begins with its length, in four bytes.
   leastBytes: 12,
 })
 

@@ -16,16 +16,19 @@ import { isOffence, type Vote } from './vote.ts'
 /**
  * The stakes, checkpoints and votes of a branch, derived from its blocks alone. Each block in the tree has one.
  *
- * Each epoch has a checkpoint. A vote links a justified checkpoint (its source) to a later one (its target). The target
- * becomes justified once two thirds of the stake have voted for that link. A justified checkpoint becomes finalized
- * once it has justified one of the next checkpoints in turn (Casper §2, Gasper §4.5).
+ * Time is divided into slots, with at most one block each, and slots are grouped into epochs. An epoch's _checkpoint_
+ * is the block at which it begins, whose ID is the checkpoint's `root`.
+ *
+ * A vote _links_ a justified checkpoint (its source) to a later one (its target). The target becomes _justified_ once
+ * two thirds of the stake have voted for that link. A justified checkpoint becomes _finalized_ once it has justified
+ * one of the next checkpoints in turn (Casper §2, Gasper §4.5). The genesis block is both from the start.
  */
 export interface Branch {
   /** The remaining stakes. They change at epoch boundaries, and when a validator is slashed. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /** The latest justified checkpoints, oldest first. None is older than the finalized one. */
+  /** The latest few justified checkpoints, oldest first. None is older than the finalized one. */
   readonly justified: readonly Checkpoint[]
-  /** The other justified checkpoints since the finalized one. Only a long time without finality leads to any. */
+  /** Older justified checkpoints that no longer fit in `justified`. Only a long time without finality leads to any. */
   readonly justifiedEarlier?: CheckpointList | undefined
   readonly finalized: Checkpoint
   /** The checkpoints of the previous and current epochs. Blocks may still include votes for both. */
@@ -40,7 +43,7 @@ interface CheckpointList {
   readonly rest: CheckpointList | undefined
 }
 
-/** The maximum length of `Branch.justified`. Finalization looks at the last four at most. */
+/** The maximum length of `Branch.justified`. It must be at least four, the most that the rules of finality look at. */
 const justifiedMax = 6
 
 export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfStakeOptions): Branch {
@@ -49,17 +52,21 @@ export function firstBranch(genesis: BlockId, { genesis: { stakes } }: ProofOfSt
 }
 
 /**
- * Advances the branch through empty slots to this epoch. `last` is its last block, which becomes the checkpoint of each
- * epoch that has no block.
+ * Advances the branch to this epoch as if no further block were produced. `last` is the ID of its last block, which
+ * becomes the checkpoint of each epoch on the way.
  */
 export function branchIn(epoch: number, branch: Branch, last: BlockId, options: ProofOfStakeOptions): Branch {
-  let result = branch
-  while (result.checkpoints[1].epoch < epoch) result = nextEpoch(result, last, options)
-  return result
+  let advanced = branch
+  while (currentEpochOf(advanced) < epoch) advanced = nextEpoch(advanced, last, options)
+  return advanced
+}
+
+function currentEpochOf({ checkpoints }: Branch): number {
+  return checkpoints[1].epoch
 }
 
 /** The branch's state at this block's slot, before the block's contents are applied. */
-export function branchFor(
+export function branchAtSlot(
   { id, slot }: Pick<Block, 'id' | 'slot'>,
   parent: TreeEntry<Block, Branch>,
   options: ProofOfStakeOptions,
@@ -68,7 +75,8 @@ export function branchFor(
   const branch = branchIn(epoch, parent, parent.block.id, options)
   const { stakes, justified, justifiedEarlier, finalized, checkpoints, votes } = branch
 
-  // An epoch's checkpoint is the block in its first slot, or the latest earlier block if that slot is empty.
+  // `branchIn` has assumed that the epoch's first slot is empty, and made an earlier block the checkpoint. If this
+  // block is in the first slot, it is the checkpoint itself.
   const isFirst = slot % options.slotsPerEpoch === 0
   return {
     stakes,
@@ -87,12 +95,13 @@ export function branchAfter(
   options: ProofOfStakeOptions,
 ): Branch | undefined {
   const { id, slot, producer, votes, proofs, equivocations } = block
-  const before = branchFor({ id, slot }, parent, options)
+  const before = branchAtSlot({ id, slot }, parent, options)
   if (slot <= parent.block.slot || !hasStake(before, producer)) return undefined
   // Each of the block's `proofs` must be a pair of conflicting votes by one validator.
   if (!proofs.every(isOffence)) return undefined
 
-  // Slash the validators against which the block has evidence. None may be slashed twice.
+  // Slash the validators against which the block has evidence: they lose their whole stake. Evidence against a
+  // validator that has no stake left makes the block invalid, so none is slashed twice.
   const stakes = { ...before.stakes }
   const conflictingVoters = proofs.map(([vote]) => vote.validator)
   const equivocators = equivocations.map((equivocation) => equivocation.producer)
@@ -124,6 +133,7 @@ export function latestJustified({ justified }: Branch): Checkpoint {
 function isJustified({ justified, justifiedEarlier }: Branch, checkpoint: Checkpoint): boolean {
   if (justified.some((other) => isSame(other, checkpoint))) return true
 
+  // The list is ordered newest first, so skip the checkpoints of later epochs.
   let list = justifiedEarlier
   while (list !== undefined && list.checkpoint.epoch > checkpoint.epoch) list = list.rest
   return list !== undefined && isSame(list.checkpoint, checkpoint)
@@ -131,7 +141,7 @@ function isJustified({ justified, justifiedEarlier }: Branch, checkpoint: Checkp
 
 /**
  * Whether the branch's next block may include the vote. Its source must be justified, and its target must be one of the
- * last two checkpoints.
+ * last two checkpoints. Its validator must have stake, and no other vote for that epoch in the branch.
  */
 export function canContain(branch: Branch, vote: Vote): boolean {
   const { source, target, validator } = vote
@@ -152,12 +162,15 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
   const [previous, current] = branch.checkpoints
   const { justified, justifiedEarlier, finalized } = countVotes(branch)
 
+  // The time for including votes for the previous epoch ends now. A validator without one has missed that epoch.
   const active = new Set(
     branch.votes.filter(({ target }) => target.epoch === previous.epoch).map((vote) => vote.validator),
   )
   const afterLeak = ([id, stake]: readonly [NodeId, number]): readonly [NodeId, number] => {
     if (active.has(id)) return [id, stake]
-    // Round the penalty down, as Ethereum does. Otherwise even a tiny stake would lose a whole unit per epoch.
+
+    // `leakedStake` returns what is left after the penalty. Round that up, so that the penalty is rounded down, as in
+    // Ethereum. Otherwise even a tiny stake would lose a whole unit per epoch.
     const epochsWithoutFinality = current.epoch - finalized.epoch
     const remaining = Math.ceil(leakedStake(stake, epochsWithoutFinality, leakQuotient))
     return [id, Math.max(0, remaining)]
@@ -176,14 +189,18 @@ function nextEpoch(branch: Branch, last: BlockId, { leakQuotient }: ProofOfStake
 /** The justified and finalized checkpoints after the branch's votes are counted. */
 function countVotes(branch: Branch): Pick<Branch, 'justified' | 'justifiedEarlier' | 'finalized'> {
   const links = linksOf(branch)
-  // A link's source may be only in `justifiedEarlier`, which `finalityAfter` does not see. So the justified sources are
-  // put in front of its input, and are cut off its result again below.
+
+  // `finalityAfter` applies Casper's rules. It counts a link only if the source is in the list of justified checkpoints
+  // that it is given, and it appends the newly justified ones to that list. Some sources may have moved on to
+  // `justifiedEarlier`, so put all justified sources at the front of the list, and cut them off the result again.
   const sources = links.map(({ source }) => source).filter((source) => isJustified(branch, source))
   const before = { justified: [...sources, ...branch.justified], finalized: [branch.finalized] }
 
-  // The branch has votes only for its own checkpoints, so ancestry needs no check. The total is at least 1, so that
-  // nothing is finalized when no stake is left.
-  const counted = finalityAfter(before, links, Math.max(1, totalOf(branch.stakes)), () => true)
+  // The total is at least 1, so that nothing is finalized when no stake is left.
+  const totalStake = Math.max(1, totalOf(branch.stakes))
+  // The last argument checks that a link's target descends from its source. That always holds here, because a branch
+  // has votes only for its own checkpoints.
+  const counted = finalityAfter(before, links, totalStake, () => true)
   const finalized = counted.finalized.at(-1) ?? branch.finalized
   const justified = counted.justified.slice(sources.length).filter(({ epoch }) => epoch >= finalized.epoch)
 

@@ -1,11 +1,14 @@
-// The input of the fork choice, which picks the head: the tip of the branch with the most stake voting for it.
+// The fork choice picks the head, the block on which the node builds and votes. It starts at the latest justified
+// checkpoint, a block for which two thirds of the stake have voted. At each fork, it takes the side with more stake
+// behind it, until it reaches a "tip": a block without children.
 //
-// The "candidates" are one block, the "base", and its descendants. A "tip" is a block without children. The base is
-// normally the finalized block. Without finality its descendants grow without bound, so the base moves up to a recent
-// block for as long as the head is certain to descend from it.
+// Only the descendants of the finalized block can win. While nothing is finalized, they grow without bound, and so
+// would the cost of each choice. This file therefore limits the search to the "candidates": one block, the "base", and
+// its descendants. The base starts as the finalized block, and moves up to a recent block for as long as the head is
+// certain to descend from that one.
 //
-// An entry's `checkpoints[1]` is the checkpoint of its own epoch. A checkpoint's or vote's `root` is a block ID, and
-// `places` has a key for each candidate.
+// In the data below, the `root` of a checkpoint or vote is the ID of the block that it names. `state.open` lists the
+// blocks that are not final yet in their order of arrival, and `state.latest` has each validator's latest vote.
 import {
   heaviestHead,
   isSame,
@@ -25,26 +28,30 @@ import { entryOf, type Validator } from './validator.ts'
 /** The base stays this many epochs' worth of blocks below the head, so that ordinary forks begin above it. */
 const epochsAboveBase = 2
 
-/** A block's votes can be counted until this many epochs after its own have begun. */
+/**
+ * Votes are counted when an epoch ends, and a block's votes can still count at the end of the following epoch. So all
+ * of them have been counted once the second epoch after the block's own has begun.
+ */
 const epochsToCount = 2
 
 /** Applies the fork choice rule. The finalized block must be in the tree. */
 export function bestHead(node: Validator): BlockId {
   const { state } = node
 
-  // Try the candidates from the last call. If they may not contain the head, start again from the finalized block.
+  // Reuse the candidates from the last call, if they still certainly contain the head.
   const known = state.candidates
   if (known !== undefined && addNewBlocks(node, known)) {
     const tally = tallyOf(node, known)
     if (containsHead(node, known, tally)) return search(node, known, tally)
   }
 
+  // Otherwise start again from the finalized block. That leaves no branch out, so the bound on their epochs is 0.
   const all = candidatesFrom(node, state.finalized.root, 0)
   state.candidates = all
   return search(node, all, tallyOf(node, all))
 }
 
-/** Moves the base closer to the head, if that cannot change the result. */
+/** Moves the base up to a block closer to the head, if that cannot change the result of the fork choice. */
 export function narrowCandidates(node: Validator): void {
   const { state, chain, options } = node
   const wide = state.candidates
@@ -55,25 +62,39 @@ export function narrowCandidates(node: Validator): void {
   const tally = tallyOf(node, wide)
   const narrow = candidatesFrom(node, base, tally.justified.epoch)
 
-  // A tip whose votes are still to be counted may yet justify a later checkpoint.
+  // The narrower set leaves some tips out. That is safe only once all their votes are counted, because until then such
+  // a tip may yet justify a later checkpoint, and win.
   const isCounted = (tip: BlockId): boolean =>
-    entryOf(node, tip).checkpoints[1].epoch + epochsToCount <= epochOf(state.slot, options)
-  const leftOut = tipsOf(wide).filter((tip) => !(tip in narrow.places))
+    ownEpochOf(entryOf(node, tip)) + epochsToCount <= epochOf(state.slot, options)
+  const leftOut = tipsOf(wide).filter((tip) => !isCandidate(narrow, tip))
   if (leftOut.every(isCounted) && containsHead(node, narrow, tallyOf(node, narrow))) state.candidates = narrow
 }
 
 /** Advances the branch through the epochs that have ended, until all its votes are counted. */
 export function withVotesCounted({ state, options }: Validator, entry: TreeEntry<Block, Branch>): Branch {
-  const last = entry.checkpoints[1].epoch + epochsToCount
-  return branchIn(Math.min(epochOf(state.slot, options), last), entry, entry.block.id, options)
+  const lastEpoch = ownEpochOf(entry) + epochsToCount
+  return branchIn(Math.min(epochOf(state.slot, options), lastEpoch), entry, entry.block.id, options)
 }
 
-/** The base and its descendants. They can be used only while they justify `justifiedEpoch` or a later epoch. */
+/** The epoch of the block. Its entry has the checkpoints of the previous epoch and of that one. */
+function ownEpochOf({ checkpoints }: TreeEntry<Block, Branch>): number {
+  return checkpoints[1].epoch
+}
+
+function isCandidate({ places }: Candidates, id: BlockId): boolean {
+  return id in places
+}
+
+/**
+ * Collects the base and its descendants. They are stored as "strands", runs of blocks without a fork (`strands.ts`).
+ * `justifiedEpoch` is a bound on the blocks that are left out: none of them has justified a later epoch.
+ */
 function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number): Candidates {
   const { state, chain } = node
   const candidates = { ...strandsFrom(base), base, justifiedEpoch, examined: state.open.length }
 
-  // A block's descendants arrive after it.
+  // A block's descendants arrive after it, so the earlier blocks are skipped. `addToStrands` ignores a later block that
+  // does not descend from the base.
   for (const id of state.open.slice(state.open.lastIndexOf(base) + 1)) {
     const entry = chain.tree.get(id)
     if (entry !== undefined) addToStrands(candidates, entry.block)
@@ -81,7 +102,9 @@ function candidatesFrom(node: Validator, base: BlockId, justifiedEpoch: number):
   return candidates
 }
 
-/** Adds the blocks that have arrived since the last call. Returns false if one of them does not descend from the base. */
+/**
+ * Adds the blocks that have arrived since the last call. Returns false if one of them does not descend from the base.
+ */
 function addNewBlocks(node: Validator, candidates: Candidates): boolean {
   const { open } = node.state
   const arrived = open.slice(candidates.examined)
@@ -95,10 +118,9 @@ interface Tally {
   readonly tips: ReadonlyMap<BlockId, Checkpoint>
   /** The latest of those checkpoints. */
   readonly justified: Checkpoint
+  /** The weight of each validator's vote. */
   readonly stakes: Readonly<Record<NodeId, number>>
-  /**
-   * The extra weight of a block that arrived early in the current slot, as a share of the stake that votes per slot.
-   */
+  /** Extra weight for the current slot's block, if that block arrived on time. */
   readonly boost: { readonly root: BlockId; readonly weight: number } | undefined
 }
 
@@ -111,9 +133,10 @@ function tallyOf(node: Validator, candidates: Candidates): Tally {
   const justified = [...tips.values()].reduce(laterCheckpoint)
 
   const stakes = { ...entryOf(node, justified.root).stakes }
-  // A validator against which we hold slashing evidence has no weight.
+  // `state.proofs` has the validators that were caught casting conflicting votes. Their votes have no weight.
   for (const validator in state.proofs) stakes[validator] = 0
 
+  // The boost is a share of the "committee": the stake that votes in an average slot.
   const committee = totalOf(stakes) / options.slotsPerEpoch
   const boost =
     state.timely?.slot === state.slot ? { root: state.timely.root, weight: committee * options.boost } : undefined
@@ -121,8 +144,9 @@ function tallyOf(node: Validator, candidates: Candidates): Tally {
 }
 
 /**
- * The checkpoint of the later epoch. Two branches can justify the same epoch, once the stake of the validators that are
- * absent from each has leaked away. The larger ID then wins, so that all nodes choose the same one.
+ * The checkpoint of the later epoch. Two branches can justify the same epoch after a long partition: on each branch,
+ * the absent validators lose their stake until the others have two thirds. The larger ID then wins, so that all nodes
+ * choose the same checkpoint.
  */
 function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
   if (first.epoch !== second.epoch) return first.epoch > second.epoch ? first : second
@@ -136,6 +160,7 @@ function laterCheckpoint(first: Checkpoint, second: Checkpoint): Checkpoint {
 function containsHead(node: Validator, candidates: Candidates, { justified, stakes, boost }: Tally): boolean {
   const { state, chain } = node
   if (candidates.base === state.finalized.root) return true
+  // A branch that was left out may have justified a later checkpoint than any of the candidates.
   if (justified.epoch < candidates.justifiedEpoch) return false
 
   const weights = Object.entries(state.latest).map(([id, { root }]) => ({ root, weight: stakes[id] ?? 0 }))
@@ -145,8 +170,8 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
   let lead = 0
   for (const { root, weight } of weights) {
     const entry = chain.tree.get(root)
-    if (root in candidates.places) lead += weight
-    // A vote for an ancestor of the base supports no rival.
+    // A block of the main chain that is not a candidate is an ancestor of the base. A vote for it supports no rival.
+    if (isCandidate(candidates, root)) lead += weight
     else if (entry !== undefined && chain.at(entry.height) !== root) lead -= weight
   }
   return lead > 0
@@ -156,14 +181,19 @@ function containsHead(node: Validator, candidates: Candidates, { justified, stak
 function search(node: Validator, candidates: Candidates, { tips, justified, stakes, boost }: Tally): BlockId {
   const { latest } = node.state
 
-  // The justified checkpoint is either a candidate or an ancestor of them all.
-  const start = { epoch: justified.epoch, root: justified.root in candidates.places ? justified.root : candidates.base }
+  // The search starts at the justified checkpoint. If that is not a candidate, it is an ancestor of them all, and the
+  // base takes its place.
+  const startRoot = isCandidate(candidates, justified.root) ? justified.root : candidates.base
+  const start = { epoch: justified.epoch, root: startRoot }
   // The base serves as the search's finalized checkpoint, because every block of the outline descends from it.
   const finalized = { epoch: 0, root: candidates.base }
 
+  // Besides the forks and tips, the outline must keep the start and every block that carries weight.
   const marked = [start.root, ...Object.values(latest).map(({ root }) => root)]
   if (boost !== undefined) marked.push(boost.root)
 
+  // `heaviestHead` compares each branch's justified checkpoint with the start. So wherever the real checkpoint appears,
+  // it is replaced with `start` too.
   const blocks = outlineOf(candidates, marked).map(({ id, parent }): VotedBlock => {
     const justifiedHere = tips.get(id) ?? latestJustified(entryOf(node, id))
     return { id, parent, finalized, justified: isSame(justifiedHere, justified) ? start : justifiedHere }

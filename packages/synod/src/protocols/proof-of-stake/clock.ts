@@ -1,8 +1,12 @@
-// Protects a validator from its own wall clock. A vote links two epochs, and a validator is slashed if one of its links
-// surrounds another. After one vote for a distant epoch, it could therefore not vote again until that epoch.
+// Protects a validator from its own wall clock.
 //
-// So a validator votes only close to a "confirmed" slot: one that has certainly begun, according to the signatures of
-// two thirds of the stake or to the time that has passed on its timers.
+// Time is divided into slots, and slots are grouped into epochs. A vote links an earlier epoch (the source) to the
+// current one (the target). A validator loses its stake if one of its links surrounds another, as 5→900 surrounds 6→7.
+// So if its clock jumped to epoch 900 and it voted there, it could not vote again until that epoch really came.
+//
+// A validator therefore votes only close to the "confirmed" slot, one that has certainly begun. The evidence is either
+// the signatures of two thirds of the stake, or the time that has passed on its timers. `state.slot`, in contrast, is
+// simply the slot that the wall clock shows.
 import { isSupermajority } from '../../chain/index.ts'
 import type { Block } from './block.ts'
 import { totalOf } from './branch.ts'
@@ -14,8 +18,9 @@ import { lastDecided, type Validator } from './validator.ts'
 const epochsAheadMax = 2
 
 /**
- * How far the confirmed slot advances per slot without signatures. A clock that has jumped is believed once it has kept
- * its new time for as long as the jump, so that a minority can still resume voting after an outage.
+ * How many slots the confirmed slot advances each time the timer of one slot runs out. At two per slot, it catches up
+ * with a clock that has jumped once the clock has kept its new time for as long as the jump. That lets validators
+ * resume voting after an outage, even if they have too little stake to confirm the time with their signatures.
  */
 const slotsPerTick = 2
 
@@ -36,7 +41,9 @@ export function confirmByTimer(node: Validator): void {
   evidence.confirmed = Math.max(evidence.confirmed, reached)
 }
 
-/** Advances the confirmed slot to the node's own last vote, and to the slot that two thirds of the stake have reached. */
+/**
+ * Advances the confirmed slot to the node's own last vote, and to the slot that two thirds of the stake have reached.
+ */
 export function confirmBySignatures(node: Validator): void {
   const evidence = evidenceOf(node)
   const ownEpoch = node.state.signed.at(-1)?.target.epoch ?? 0
@@ -58,6 +65,7 @@ function supermajoritySlot(node: Validator): number {
     return { stake, slot: Math.max(blockSlots[id] ?? 0, voteSlot) }
   })
 
+  // Add up the stake from the latest slot backward, until it reaches two thirds.
   let support = 0
   for (const { stake, slot } of signers.toSorted((a, b) => b.slot - a.slot)) {
     support += stake
@@ -74,14 +82,14 @@ export function isPlausible(node: Validator, slot: number): boolean {
 
 /** Whether a block in this slot can only have been accepted while the clock was ahead. */
 export function isInFuture(node: Validator, slot: number): boolean {
-  // A block may arrive slightly before its slot.
+  // A block may arrive slightly before its slot, so the next slot does not count as the future.
   return slot > node.state.slot + 1 && !isPlausible(node, slot)
 }
 
 /** Discards the evidence from blocks that are in the future. Returns false if there are no such blocks. */
 export function forgetFutureTimes(node: Validator): boolean {
   const { blockSlots } = evidenceOf(node)
-  const early = Object.entries(blockSlots).filter(([, slot]) => isInFuture(node, slot))
-  for (const [producer] of early) delete blockSlots[producer]
-  return early.length > 0
+  const futureSlots = Object.entries(blockSlots).filter(([, slot]) => isInFuture(node, slot))
+  for (const [producer] of futureSlots) delete blockSlots[producer]
+  return futureSlots.length > 0
 }

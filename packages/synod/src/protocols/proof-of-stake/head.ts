@@ -3,15 +3,24 @@ import { bestHead, withVotesCounted } from './candidates.ts'
 import { forgetFutureTimes, isInFuture } from './clock.ts'
 import { entryOf, hasFinalizedBlock, lastDecided, type Validator } from './validator.ts'
 
+// Keeps the node's chain up to date. The "head" is the last block of the branch that the node follows. `state.open`
+// lists the blocks that are not final yet. `state.candidates` is the fork choice's index of those blocks: it must be
+// cleared whenever a block is removed, and is then rebuilt. A checkpoint's `root` is the ID of its block.
+
 /** Switches to the heaviest branch, and decides its finalized blocks. Called for each new block and each slot. */
-export function follow(node: Validator): void {
+export function updateHead(node: Validator): void {
   const { chain, state } = node
 
+  // `followBest` asks for a block, tries to make it the head, and asks again until the answer is the current head.
   let chosen: BlockId | undefined
   followBest(node, () => {
+    // The previous answer has become the head, so we are done.
     if (chosen === chain.head) return chosen
-    // The ledger has rejected a block of the chosen branch, which removed it from the tree.
+
+    // If a previous answer has not become the head, the ledger has rejected a block of its branch and removed it.
     if (chosen !== undefined) state.candidates = undefined
+
+    // An operator can supply a finalized checkpoint whose block has not arrived. Until it does, no branch can win.
     chosen = hasFinalizedBlock(node) ? bestHead(node) : lastDecided(node).block.id
     return chosen
   })
@@ -24,17 +33,17 @@ function advanceFinality(node: Validator): void {
   const { chain, state } = node
   const { finalized } = withVotesCounted(node, entryOf(node, chain.head))
 
-  // Heights decide, because the epoch of a trusted checkpoint may be mistyped.
-  const gain = entryOf(node, finalized.root).height - entryOf(node, state.finalized.root).height
-  if (gain > 0 || (gain === 0 && finalized.epoch > state.finalized.epoch)) state.finalized = finalized
+  // Compare heights first and epochs only in a tie, because an operator may have mistyped the epoch of our checkpoint.
+  const heightGain = entryOf(node, finalized.root).height - entryOf(node, state.finalized.root).height
+  if (heightGain > 0 || (heightGain === 0 && finalized.epoch > state.finalized.epoch)) state.finalized = finalized
 
-  // If finalizing has pruned the open blocks, the index of the fork choice must be rebuilt.
-  const { open } = state
+  // `finalize` replaces the list `state.open` if it removes any blocks.
+  const openBefore = state.open
   finalize(node, state.finalized.root)
-  if (state.open !== open) state.candidates = undefined
+  if (state.open !== openBefore) state.candidates = undefined
 }
 
-/** Removes the restored branches that conflict with the decided blocks. The journal still has them. */
+/** A restart restores all stored blocks. This removes again the branches that conflict with the decided blocks. */
 export function dropDeadBranches(node: Validator): void {
   const { chain, state } = node
   const open = above(node, lastDecided(node).block.id).map(({ block }) => block.id)
@@ -50,12 +59,13 @@ export function dropDeadBranches(node: Validator): void {
  */
 export function dropFutureBlocks(node: Validator): void {
   const { chain, state } = node
-  if (!forgetFutureTimes(node)) return
+  const hasFutureBlocks = forgetFutureTimes(node)
+  if (!hasFutureBlocks) return
 
   const isFuture = (id: BlockId): boolean => isInFuture(node, chain.tree.get(id)?.block.slot ?? 0)
   const future = new Set(state.open.filter(isFuture))
 
-  // The ledger needs the blocks to undo them, so move the head first.
+  // Move the head back before removing the blocks, because the ledger needs them to undo their payments.
   let head = chain.head
   while (future.has(head)) head = entryOf(node, head).block.parent
   followBest(node, () => head)

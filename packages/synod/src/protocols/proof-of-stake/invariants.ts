@@ -8,12 +8,13 @@ import type { ProofOfStakeState } from './state.ts'
 export type ProofOfStakeNode = WatchedChain<ProofOfStakeState>
 
 /**
- * Accountable safety (Buterin and Griffith, theorem 1): nodes finalize conflicting blocks only if slashable stake and
- * the inactivity leak together explain it.
+ * Accountable safety (Buterin and Griffith, theorem 1). Nodes finalize conflicting blocks only if enough stake has
+ * either broken the rules, and can be confiscated ("slashed"), or has been lost for not voting ("leaked").
  */
 function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStakeNode> {
   return {
     name: 'accountable safety',
+    // The invariant is put to the test only once at least two nodes have finalized a block.
     precondition: (_, nodes) => nodes.filter(({ state }) => state.decided.length > 0).length > 1,
     watch: () => {
       const conflictsOf = watchConflicts(options)
@@ -28,6 +29,7 @@ function accountableSafety(options: ProofOfStakeOptions): Invariant<ProofOfStake
   }
 }
 
+/** The validators that this node can prove to have cast conflicting votes, or to have signed two blocks for a slot. */
 function provenGuilty({ proofs, equivocations }: ProofOfStakeState): readonly NodeId[] {
   return Object.keys({ ...proofs, ...equivocations })
 }

@@ -20,12 +20,12 @@ import { branchAfter, type Branch } from './branch.ts'
 import { narrowCandidates } from './candidates.ts'
 import { confirmBySignatures, confirmByTimer, noteBlockTime } from './clock.ts'
 import { beginningOf, epochOf, leaderAt, slotAt } from './duties.ts'
-import { dropDeadBranches, dropFutureBlocks, follow } from './head.ts'
+import { dropDeadBranches, dropFutureBlocks, updateHead } from './head.ts'
 import type { Durable, Message } from './messages.ts'
 import { checkProofOfStakeOptions, type ProofOfStakeOptions } from './options.ts'
 import { produce, recordProduced } from './producing.ts'
 import { initialState, type ProofOfStakeState } from './state.ts'
-import { isTrustworthy, startFrom, wasAwayTooLong } from './trust.ts'
+import { isTrustworthy, resumeFromCheckpoint, wasAwayTooLong } from './trust.ts'
 import { hasFinalizedBlock, type ProofOfStakeEnvironment, type Validator } from './validator.ts'
 import { isSigned } from './vote.ts'
 import { forgetOldVotes, acceptVote, isKnown, onVote, recordVote, restoreSigned, vote } from './voting.ts'
@@ -41,6 +41,9 @@ const partsPerSlot = 3
  * finalize checkpoints (`branch.ts`). A block is reported as decided once it is final.
  *
  * The head is the last block of the branch that the node follows. A checkpoint is the block at which an epoch begins.
+ *
+ * A node that was offline for long cannot tell the true chain from a forged one. It then does nothing but wait
+ * (`state.awaitsCheckpoint`) until its operator passes a recent checkpoint to `trust`.
  */
 export class ProofOfStake
   implements Protocol<ProofOfStakeState, Message, Durable>, Validator, Exchanges<Block, Branch>
@@ -62,7 +65,7 @@ export class ProofOfStake
     this.options = options
     this.state = initialState(options)
 
-    // Computes the state of a branch after a block. Undefined marks the block as invalid.
+    // The tree calls this for each new block, to compute the state of its branch. Undefined marks it as invalid.
     const derive = (block: Block, parent: TreeEntry<Block, Branch>): Branch | undefined =>
       this.isValid(block, parent) ? branchAfter(parent, block, options) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -71,12 +74,14 @@ export class ProofOfStake
   /** Whether the block's signatures are valid and it can still join the chain. The ledger checks its payments later. */
   private isValid({ payments, votes, proofs, equivocations }: Block, parent: TreeEntry<Block, Branch>): boolean {
     const { state, options, env } = this
+    // Signatures cover the ID of the genesis block, which names the chain.
     const { chain: chainId } = state.ledger
     return (
+      // A block that forks off below the last decided one can never be part of the chain.
       parent.height >= state.decided.length &&
       payments.length <= options.paymentsMax &&
       payments.every((payment) => isSound(payment, env)) &&
-      // A proof is a pair of conflicting votes. A vote that the node already knows has been verified before.
+      // A proof is a pair of conflicting votes, so both need a signature. A known vote has been verified before.
       [...votes, ...proofs.flat()].every((cast) => isKnown(this, cast) || isSigned(chainId, cast, env)) &&
       // An equivocation is evidence that a producer has signed two blocks for one slot.
       equivocations.every((equivocation) => isEquivocation(chainId, equivocation, env))
@@ -84,22 +89,15 @@ export class ProofOfStake
   }
 
   restore(record: Durable): void {
-    const { state, chain, options } = this
+    const { state } = this
     switch (record.type) {
-      case 'block': {
-        // Only validated blocks are stored. One that the ledger rejected can be forgotten, and stored a second time.
-        const { block } = record
-        if (chain.tree.has(block.id)) return
-
-        chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
-        state.open.push(block.id)
-        noteBlockTime(this, block)
-        for (const included of block.votes) recordVote(this, included)
+      case 'block':
+        this.restoreBlock(record.block)
         return
-      }
       case 'decided':
         state.decided.push(record.id)
         return
+      // This node has cast a vote.
       case 'signed':
         restoreSigned(this, record.vote)
         return
@@ -109,16 +107,32 @@ export class ProofOfStake
       case 'trusted':
         state.finalized = record.checkpoint
         return
+      // This node has found evidence that a producer signed two blocks for one slot.
       case 'caught':
         state.equivocations[record.equivocation.producer] = record.equivocation
     }
+  }
+
+  private restoreBlock(block: Block): void {
+    const { state, chain, options } = this
+    // The journal can have a block twice: if the ledger rejects its payments, the node may forget the block, and store
+    // it again when it arrives a second time.
+    if (chain.tree.has(block.id)) return
+
+    // The signatures were verified before the block was stored, so only the state of its branch is computed.
+    chain.tree.restore(block, (parent) => present(branchAfter(parent, block, options), 'a stored block is valid'))
+    // `open` lists the blocks that are not final yet. If this one turns out to be final, `start` takes it out again.
+    state.open.push(block.id)
+    noteBlockTime(this, block)
+    for (const included of block.votes) recordVote(this, included)
   }
 
   start(): void {
     const { state, env, options } = this
     state.slot = slotAt(env.date(), options)
     dropDeadBranches(this)
-    startFrom(this, state.finalized)
+    // Resume from the stored checkpoint, or from the last decided block if that is later.
+    resumeFromCheckpoint(this, state.finalized)
 
     state.awaitsCheckpoint = wasAwayTooLong(this)
     if (state.awaitsCheckpoint) this.setSlotTimer()
@@ -127,13 +141,15 @@ export class ProofOfStake
 
   /** Begins normal operation, at startup or once the node has a trusted checkpoint. */
   private takePart(): void {
-    const decided = this.state.decided.length
+    const decidedBefore = this.state.decided.length
     this.state.awaitsCheckpoint = false
 
-    // `follow` reports the blocks that it newly decides. Those from before a restart are reported again afterward.
     this.checkClock()
-    follow(this)
-    for (let height = 1; height <= decided; height++) reportDecided(this, height)
+
+    // Choosing the head reports the blocks that are newly decided. The host has forgotten those that were decided
+    // before a restart, so they are reported again afterward.
+    updateHead(this)
+    for (let height = 1; height <= decidedBefore; height++) reportDecided(this, height)
     this.onSlot()
   }
 
@@ -149,10 +165,12 @@ export class ProofOfStake
     const { state, env } = this
     if (this.hasCurrentChain || !isTrustworthy(this, checkpoint)) return false
 
-    startFrom(this, checkpoint)
+    resumeFromCheckpoint(this, checkpoint)
     env.persist({ type: 'trusted', checkpoint })
+
+    // If the node is no longer waiting, this call corrects an earlier checkpoint whose block has not arrived.
     if (state.awaitsCheckpoint) this.takePart()
-    else follow(this)
+    else updateHead(this)
     return true
   }
 
@@ -175,11 +193,13 @@ export class ProofOfStake
     }
 
     if (this.hasCurrentChain && !this.abstains) vote(this)
+
+    // Messages may be lost, so every node repeats its head and its pending payments once per slot.
     tellOthers(this, { type: 'head', id: this.chain.head })
     resendPayments(this)
   }
 
-  /** False while the node waits for a trusted checkpoint or for its block. */
+  /** False while the node waits for a trusted checkpoint, or for the block that the checkpoint names. */
   private get hasCurrentChain(): boolean {
     return !this.state.awaitsCheckpoint && hasFinalizedBlock(this)
   }
@@ -190,41 +210,48 @@ export class ProofOfStake
    */
   private onSlotWhileWaiting(): void {
     const { state, env, options } = this
-    const before = state.slot
+    const previousSlot = state.slot
     state.slot = slotAt(env.date(), options)
 
-    if (state.slot < before && !wasAwayTooLong(this)) this.takePart()
+    if (state.slot < previousSlot && !wasAwayTooLong(this)) this.takePart()
     else this.setSlotTimer()
   }
 
   /** Runs at the start of each slot, or earlier if the clock was set back. */
   private onSlot(): void {
     const { state, env, options } = this
-    const before = state.slot
+    const previousSlot = state.slot
     const slot = slotAt(env.date(), options)
     state.slot = slot
 
-    if (slot > before) confirmByTimer(this)
+    // A slot's worth of time has passed on our timer, which is evidence that the clock is right to have advanced.
+    if (slot > previousSlot) confirmByTimer(this)
     this.checkClock()
-    follow(this)
-    if (epochOf(slot, options) > epochOf(before, options)) {
+    updateHead(this)
+
+    // When an epoch begins, discard the votes and the old blocks that the node no longer needs to look at.
+    if (epochOf(slot, options) > epochOf(previousSlot, options)) {
       forgetOldVotes(this)
       narrowCandidates(this)
     }
+
     if (this.hasCurrentChain && !this.abstains) produce(this)
 
-    // A busy node may begin the slot after the time for its vote, and must still vote and announce its head.
+    // A busy node may get here after the time for its vote. The timer must still fire, so the wait is at least 1 ms.
     const untilVote = Math.max(1, beginningOf(slot, options) + options.blockInterval / partsPerSlot - env.date())
     env.setTimer('vote', untilVote, untilVote)
     this.setSlotTimer()
   }
 
-  /** Updates the confirmed slot (`clock.ts`), and undoes whatever the node accepted while its clock was ahead. */
+  /**
+   * The wall clock may be wrong, so the node tracks which slot has certainly begun (`clock.ts`). This updates that
+   * slot, and undoes whatever the node accepted while its clock was ahead.
+   */
   private checkClock(): void {
     confirmBySignatures(this)
     dropFutureBlocks(this)
 
-    // `timely` is the block that has the proposer boost. It must not keep it if its slot now lies in the future.
+    // `timely` is the block that has extra weight for arriving on time. It loses that if its slot is now in the future.
     const { state } = this
     if (state.timely !== undefined && state.timely.slot > state.slot + 1) state.timely = undefined
   }
@@ -232,7 +259,7 @@ export class ProofOfStake
   private setSlotTimer(): void {
     const { state, env, options } = this
     const untilNext = beginningOf(state.slot + 1, options) - env.date()
-    // A clock that shows a time before the genesis may be corrected at any moment.
+    // Wait no longer than one slot. A clock that shows a time long before the genesis may be corrected at any moment.
     const delay = Math.max(1, Math.min(untilNext, options.blockInterval))
     env.setTimer('slot', delay, delay)
   }
@@ -247,7 +274,8 @@ export class ProofOfStake
   /** Called for each block that arrives. Returns true if the block was added to the tree. */
   take(block: Block): boolean {
     const { state, env, options, chain } = this
-    // Clocks differ, so a block may arrive slightly before its slot. A block from the future may become valid later.
+    // Clocks differ, so accept a block up to a third of a slot early. An even earlier block is dropped without being
+    // marked invalid, because it may become valid later.
     const isDue = slotAt(env.date() + options.blockInterval / partsPerSlot, options) >= block.slot
     if (!isDue || chain.tree.has(block.id)) return false
 
@@ -255,12 +283,14 @@ export class ProofOfStake
     if (leaderAt(block.slot, chainId, options) !== block.producer || !isMadeByProducer(chainId, block, env))
       return false
 
+    // The block is authentic. Its slot is evidence of the current time, and its votes count even if it cannot be
+    // placed.
     noteBlockTime(this, block)
     for (const included of block.votes) acceptVote(this, included)
     if (!placeBlock(this, block)) return false
 
-    this.boost(block)
-    follow(this)
+    this.boostIfTimely(block)
+    updateHead(this)
     return true
   }
 
@@ -268,7 +298,7 @@ export class ProofOfStake
    * The first block of the current slot gets the proposer boost, extra weight in the choice of the head, if it arrives
    * before the validators vote.
    */
-  private boost({ slot, id }: Block): void {
+  private boostIfTimely({ slot, id }: Block): void {
     const { state, env, options } = this
     const isTimely = env.date() < beginningOf(slot, options) + options.blockInterval / partsPerSlot
     if (isTimely && (state.timely?.slot ?? 0) < slot) state.timely = { slot, root: id }

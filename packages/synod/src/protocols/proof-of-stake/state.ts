@@ -12,7 +12,11 @@ import type { Strands } from './strands.ts'
 import type { ProofOfStakeOptions } from './options.ts'
 import type { Proof, Vote } from './vote.ts'
 
-/** The state of a `ProofOfStake` validator. */
+/**
+ * The state of a `ProofOfStake` validator. Time is divided into slots, with at most one block each, and slots are
+ * grouped into epochs. A _checkpoint_ is the block at which an epoch begins. Each validator votes once per epoch, with
+ * that epoch's checkpoint as the _target_. The _fork choice_ uses the votes to select the branch that the node follows.
+ */
 export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
   /** The current slot, by this node's clock. */
   slot: number
@@ -48,9 +52,12 @@ export interface ProofOfStakeState extends SignedChainState<Block, Branch> {
 /** The blocks among which the fork choice searches for the head: the block `base` and its descendants. */
 export interface Candidates extends Strands {
   readonly base: BlockId
-  /** No branch that leaves out the base has justified a later epoch. */
+  /**
+   * A bound on the branches that do not contain the base: none of them has a justified checkpoint, one with votes from
+   * two thirds of the stake, in a later epoch than this.
+   */
   readonly justifiedEpoch: number
-  /** How many of the open blocks have been examined. */
+  /** How many blocks of the state's list `open` have been considered. Later ones have yet to be added. */
   examined: number
 }
 
@@ -84,6 +91,7 @@ export function initialState(options: ProofOfStakeOptions): ProofOfStakeState {
 
 /** The unsigned genesis block. Its ID, which names the chain, depends on all balances and stakes. */
 export function genesisOf({ genesis: { time, balances, stakes } }: ProofOfStakeOptions): Block {
+  // Sort the accounts by name, so that the hash does not depend on the order of the keys.
   const sorted = [balances, stakes].map((amounts) => Object.entries(amounts).toSorted(([a], [b]) => (a < b ? -1 : 1)))
   // The genesis has no parent, so that field holds a hash of the initial state instead.
   const parent = sha256(encodeUtf8(JSON.stringify([time, ...sorted])))

@@ -9,8 +9,12 @@ import { present } from '../../core/index.ts'
  *     strand 1:         └── d ─ e      forks at a, whose place is { strand: 0, offset: 1 }
  */
 export interface Strands {
-  /** The first strand begins with the root. Every other one branches off an earlier strand. Each ends in a tip. */
+  /**
+   * The first strand begins with the root. Every other one branches off an earlier strand. Each ends in a "tip", a
+   * block without children.
+   */
   readonly strands: Strand[]
+  /** Where each block is in `strands`. */
   readonly places: Record<BlockId, Place>
 }
 
@@ -32,17 +36,17 @@ export function strandsFrom(root: BlockId): Strands {
 /** Adds a block. Returns false if it does not descend from the root. */
 export function addToStrands({ strands, places }: Strands, { id, parent }: TreeBlock): boolean {
   if (id in places) return true
-  const fork = places[parent]
-  if (fork === undefined) return false
+  const parentPlace = places[parent]
+  if (parentPlace === undefined) return false
 
-  const { blocks } = present(strands[fork.strand], 'a place is in a strand')
+  const { blocks } = present(strands[parentPlace.strand], 'a place is in a strand')
   // Extend the parent's strand if the parent is its tip. Otherwise begin a new strand.
   if (blocks.at(-1) === parent) {
-    places[id] = { strand: fork.strand, offset: blocks.length }
+    places[id] = { strand: parentPlace.strand, offset: blocks.length }
     blocks.push(id)
   } else {
     places[id] = { strand: strands.length, offset: 0 }
-    strands.push({ fork, blocks: [id] })
+    strands.push({ fork: parentPlace, blocks: [id] })
   }
   return true
 }
@@ -56,19 +60,13 @@ export function tipsOf({ strands }: Strands): BlockId[] {
  * A smaller tree with the same shape, parents first and without the root. It keeps the marked blocks, the tips, and the
  * forks with their children. The parent of each block is its nearest ancestor that was kept.
  */
-export function outlineOf({ strands, places }: Strands, marked: readonly BlockId[]): TreeBlock[] {
-  // The offsets to keep in each strand.
-  const kept = strands.map(({ blocks }) => new Set([0, blocks.length - 1]))
-  for (const { fork } of strands) {
-    if (fork !== undefined) kept[fork.strand]?.add(fork.offset).add(fork.offset + 1)
-  }
-  for (const id of marked) {
-    const place = places[id]
-    if (place !== undefined) kept[place.strand]?.add(place.offset)
-  }
+export function outlineOf(tree: Strands, marked: readonly BlockId[]): TreeBlock[] {
+  const { strands } = tree
+  const kept = offsetsToKeep(tree, marked)
 
   const outline: TreeBlock[] = []
   for (const [index, { fork, blocks }] of strands.entries()) {
+    // A strand's first block is a child of the block at its fork. Only the root has no parent, which leaves it out.
     let parent = fork && strands[fork.strand]?.blocks[fork.offset]
     const offsets = [...present(kept[index], 'each strand has a set of offsets')].toSorted((a, b) => a - b)
     for (const offset of offsets) {
@@ -78,4 +76,21 @@ export function outlineOf({ strands, places }: Strands, marked: readonly BlockId
     }
   }
   return outline
+}
+
+/** For each strand, the offsets of the blocks that belong in the outline. */
+function offsetsToKeep({ strands, places }: Strands, marked: readonly BlockId[]): Set<number>[] {
+  // The first and last block of each strand.
+  const kept = strands.map(({ blocks }) => new Set([0, blocks.length - 1]))
+
+  // Each block at which a strand forks off, and that block's child in its own strand.
+  for (const { fork } of strands) {
+    if (fork !== undefined) kept[fork.strand]?.add(fork.offset).add(fork.offset + 1)
+  }
+
+  for (const id of marked) {
+    const place = places[id]
+    if (place !== undefined) kept[place.strand]?.add(place.offset)
+  }
+  return kept
 }

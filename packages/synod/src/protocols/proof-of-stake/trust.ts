@@ -9,11 +9,12 @@ import { lastDecided, type Validator } from './validator.ts'
 export function wasAwayTooLong(node: Validator): boolean {
   const { state, chain, options } = node
 
-  let newest = lastDecided(node).block.slot
-  for (const id of state.open) newest = Math.max(newest, chain.tree.get(id)?.block.slot ?? 0)
+  // The newest block is the last decided one, or one of the "open" blocks, which are not final yet.
+  let newestSlot = lastDecided(node).block.slot
+  for (const id of state.open) newestSlot = Math.max(newestSlot, chain.tree.get(id)?.block.slot ?? 0)
 
-  const known = Math.max(epochOf(newest, options), state.finalized.epoch)
-  return epochOf(state.slot, options) - known > options.absenceMax
+  const newestEpoch = Math.max(epochOf(newestSlot, options), state.finalized.epoch)
+  return epochOf(state.slot, options) - newestEpoch > options.absenceMax
 }
 
 /** Whether the checkpoint is well-formed, is not in the future, and may be on the branch that the node has decided. */
@@ -22,20 +23,22 @@ export function isTrustworthy(node: Validator, { epoch, root }: Checkpoint): boo
   const isWellFormed = Number.isSafeInteger(epoch) && epoch >= 0 && /^[\da-f]{64}$/.test(root)
   if (!isWellFormed || epoch > epochOf(state.slot, options)) return false
 
-  // The tree has only the decided blocks and their descendants.
+  // The tree has only the decided blocks and their descendants, so none of its blocks conflicts with a decided one.
   if (chain.tree.get(root) !== undefined) return true
   // An unknown block can only descend from the last decided one if its epoch begins after that block.
   return epoch * options.slotsPerEpoch > lastDecided(node).block.slot
 }
 
 /** Makes the checkpoint the finalized one, unless the node has already decided a later block. */
-export function startFrom(node: Validator, checkpoint: Checkpoint): void {
+export function resumeFromCheckpoint(node: Validator, checkpoint: Checkpoint): void {
   const { state, chain, options } = node
   const { block, height } = lastDecided(node)
 
-  // A checkpoint whose block has not arrived is not among the decided ones.
-  const isDecided = (chain.tree.get(checkpoint.root)?.height ?? Infinity) < height
-  state.finalized = isDecided ? { epoch: Math.ceil(block.slot / options.slotsPerEpoch), root: block.id } : checkpoint
-  // The fork choice must start again from the new checkpoint.
+  // A checkpoint whose block has not arrived is not among the decided ones, so its height counts as infinite.
+  const isOvertaken = (chain.tree.get(checkpoint.root)?.height ?? Infinity) < height
+  // In that case, use the last decided block, as the checkpoint of the first epoch that begins at or after its slot.
+  state.finalized = isOvertaken ? { epoch: Math.ceil(block.slot / options.slotsPerEpoch), root: block.id } : checkpoint
+
+  // Clear the index of the fork choice, which must start again from the new checkpoint.
   state.candidates = undefined
 }

@@ -20,12 +20,15 @@ export function entryOf({ chain }: Validator, id: BlockId): TreeEntry<Block, Bra
   return present(chain.tree.get(id), 'the block is in the tree')
 }
 
-/** The last decided block, or the genesis block. */
+/** The last decided block. Before the first decision it is the genesis block, whose ID is `ledger.chain`. */
 export function lastDecided(node: Validator): TreeEntry<Block, Branch> {
   return entryOf(node, node.state.decided.at(-1) ?? node.state.ledger.chain)
 }
 
-/** False while the block of a trusted checkpoint has not arrived. Until it does, the head is outdated. */
+/**
+ * Whether the tree has the block that the finalized checkpoint names. An operator can supply a checkpoint before its
+ * block has arrived, and until it does, the node's head is outdated.
+ */
 export function hasFinalizedBlock({ state, chain }: Validator): boolean {
   return chain.tree.get(state.finalized.root) !== undefined
 }

@@ -10,7 +10,10 @@ import {
 } from '../../chain/index.ts'
 import { Writer, type NodeId, type Reader, type Signs } from '../../core/index.ts'
 
-/** A validator's vote (attestation) in an epoch. The source and target count for finality, the head for fork choice. */
+/**
+ * A validator's vote (attestation) in an epoch. It links two checkpoints, which are blocks at which epochs begin: an
+ * earlier `source` and the current epoch's `target`. That link counts toward finality, and `head` toward fork choice.
+ */
 export interface Vote extends Link {
   readonly validator: NodeId
   /** The head that the validator saw. */
@@ -18,7 +21,7 @@ export interface Vote extends Link {
   readonly signature: Uint8Array
 }
 
-/** Slashing evidence: two conflicting votes by one validator. */
+/** Two conflicting votes by one validator. This is evidence for "slashing" it: taking its stake. */
 export type Proof = readonly [Vote, Vote]
 
 export function signVote(chain: BlockId, content: Omit<Vote, 'signature'>, signer: Pick<Signs, 'sign'>): Vote {
@@ -29,6 +32,7 @@ export function isSigned(chain: BlockId, vote: Vote, verifier: Pick<Signs, 'veri
   return verifier.verify(vote.validator, statementOf(chain, vote), vote.signature)
 }
 
+/** The bytes that a validator signs. They include `chain`, the ID of the genesis block, to prevent replay elsewhere. */
 function statementOf(chain: BlockId, { source, target, head }: Omit<Vote, 'signature'>): Uint8Array {
   const out = new Writer(256)
   out.text('synod vote')
@@ -39,12 +43,18 @@ function statementOf(chain: BlockId, { source, target, head }: Omit<Vote, 'signa
   return out.control.subarray(0, out.length)
 }
 
-/** The input to the slashing conditions. `root` covers all three blocks, so any difference makes votes distinct. */
+/**
+ * Reduces a vote to what `offenceOf` compares: its two epochs, and a string that tells votes apart. The string names
+ * all three blocks, so two votes for the same epochs are distinct if any block differs.
+ */
 export function spanOf({ source, target, head }: Omit<Vote, 'signature' | 'validator'>): Span {
   return { source: source.epoch, target: target.epoch, root: `${source.root} ${target.root} ${head}` }
 }
 
-/** Whether two votes are slashable: they have the same target epoch, or one surrounds the other. */
+/**
+ * Whether two votes by one validator conflict. They do if they differ but have the same target epoch, or if one link
+ * surrounds the other, as epochs 1→4 surround 2→3.
+ */
 export function isOffence([first, second]: Proof): boolean {
   return first.validator === second.validator && offenceOf(spanOf(first), spanOf(second)) !== undefined
 }

@@ -8,9 +8,14 @@ import type { ProofOfStakeOptions } from './options.ts'
 import { entryOf, type Validator } from './validator.ts'
 import { isOffence, isSameVote, isSigned, signVote, spanOf, type Vote } from './vote.ts'
 
-// Casting this validator's votes, and recording those of all validators. A vote names a head, and links a justified
-// checkpoint (the source) to the current epoch's checkpoint (the target). Two votes by one validator conflict if they
-// have the same target epoch, or if one link surrounds the other. Such a pair is evidence for slashing.
+// Casting this validator's votes, and recording those of all validators.
+//
+// Each epoch begins at a block, its checkpoint. A vote names a head, and links the latest checkpoint that two thirds of
+// the stake have approved ("justified"), the source, to the current epoch's checkpoint, the target. Two votes by one
+// validator conflict if they have the same target epoch, or if one link surrounds the other, as epochs 1→4 surround
+// 2→3. Such a pair is evidence for "slashing": the validator loses its stake.
+//
+// `state.signed` has this validator's own votes, and `state.votes` the recent ones of all validators.
 
 /** Votes once per epoch, and resends the vote in later slots in case it was lost. */
 export function vote(node: Validator): void {
@@ -22,6 +27,7 @@ export function vote(node: Validator): void {
     return
   }
 
+  // Wait for our turn in the epoch. Do not vote if our clock is implausibly far ahead of the other evidence of time.
   const firstSlot = votingSlot(env.self, epoch, options)
   if (firstSlot === undefined || state.slot < firstSlot || !isPlausible(node, state.slot)) return
 
@@ -31,7 +37,8 @@ export function vote(node: Validator): void {
   const signed = signVote(state.ledger.chain, content, ownSigner(env))
   state.signed.push(signed)
   env.persist({ type: 'signed', vote: signed })
-  // Send the vote to ourselves, so that it is broadcast only after it is durable.
+  // `send` waits until the record is durable, and the vote is broadcast when it comes back to us. Otherwise we could
+  // crash, forget the vote, and cast a conflicting one.
   env.send(env.self, { type: 'vote', vote: signed })
 }
 
@@ -51,6 +58,7 @@ export function voteFor(
 ): Omit<Vote, 'signature'> | undefined {
   if (!hasStake(head, validator)) return undefined
 
+  // The head may be from an earlier epoch. Advancing its branch counts the votes since, and may cost us our stake.
   const branch = branchIn(epoch, head, head.block.id, options)
   const [, target] = branch.checkpoints
   const source = latestJustified(branch)
@@ -59,8 +67,9 @@ export function voteFor(
   const content = { validator, source, target, head: head.block.id }
   if (last === undefined) return content
 
-  // Slashing protection. The last vote also has the latest source, or it would surround an earlier one. So a vote for a
-  // later target that does not conflict with it conflicts with none.
+  // Never cast a vote that conflicts with one of our own. It is enough to check the last one. The new vote has a later
+  // target than all earlier votes, so it could conflict only by surrounding one, that is, by having an earlier source.
+  // And the last vote has the latest source of them all, or it would have surrounded another itself.
   const isSafe = last.target.epoch < epoch && judgeVote(spanOf(content), [spanOf(last)]) === 'ok'
   return isSafe ? content : undefined
 }
@@ -75,7 +84,7 @@ export function restoreSigned(node: Validator, ownVote: Vote): void {
   recordVote(node, ownVote)
 }
 
-/** Uses `send` rather than `sendAhead`, because the vote may not be durable yet. */
+/** Uses `send`, which waits for the disk, because the record of the vote may not be durable yet. */
 function resend({ env, nodes }: Validator, last: Vote): void {
   for (const id of nodes) if (id !== env.self) env.send(id, { type: 'vote', vote: last })
 }
@@ -91,11 +100,13 @@ export function onVote(node: Validator, received: Vote, from: NodeId): void {
  */
 export function acceptVote(node: Validator, received: Vote): boolean {
   const { state, options, env } = node
+  // Accept votes from the oldest epoch that can serve as evidence up to the next epoch, whose age is -1.
   const age = epochOf(state.slot, options) - received.target.epoch
+  if (age < -1 || age > options.evidenceAge) return false
+
+  // `state.proofs` holds the validators against which we already have evidence. Their votes no longer matter.
   const isValidator = (options.genesis.stakes[received.validator] ?? 0) > 0
-  // An age of -1 is a vote for the next epoch, which is the furthest ahead that is accepted. `state.proofs` holds the
-  // validators against which we already have slashing evidence.
-  if (age < -1 || age > options.evidenceAge || !isValidator || received.validator in state.proofs) return false
+  if (!isValidator || received.validator in state.proofs) return false
 
   if (isKnown(node, received) || !isSigned(state.ledger.chain, received, env)) return false
   return recordVote(node, received)
@@ -114,13 +125,15 @@ export function recordVote({ state, options }: Validator, received: Vote): boole
   const votes = state.votes[validator] ?? []
   const position = positionOf(votes, target.epoch)
 
-  // Among votes that do not conflict, the sources rise with the targets. So only the two neighbors need a check.
+  // The recorded votes are sorted by target. As long as none conflict, their sources are sorted too. So a new vote that
+  // conflicts with any of them also conflicts with the one just before or just after its own position.
   const neighbors = votes.slice(Math.max(0, position - 1), position + 1)
   if (neighbors.some((other) => isSameVote(received, other))) return false
   const contradicted = neighbors.find((other) => isOffence([other, received]))
   if (contradicted !== undefined) state.proofs[validator] = [contradicted, received]
 
-  // A restart replays the votes of all epochs, so old ones must be discarded here too.
+  // Insert the vote, and drop those that are too much older to serve as evidence. `forgetOldVotes` alone would not be
+  // enough, because it does not run while a restart replays the votes of all epochs.
   const recent = votesFrom(votes.toSpliced(position, 0, received), target.epoch - options.evidenceAge - 1)
   state.votes[validator] = recent
   state.latest[validator] = laterVote(state.latest[validator], { root: head, targetEpoch: target.epoch })

@@ -12,6 +12,9 @@ import { digestOfWords } from '../../chain/bytes.ts'
 import { DoubleSha256 } from '../../chain/double-sha256.ts'
 import { encodeUtf8, readList, writeList, Writer, type Digest, type NodeId, type Reader } from '../../core/index.ts'
 
+// To mine a block, a node hashes its header with one "nonce" (an arbitrary number) after another, until the hash, read
+// as a number, is at most the "target". The lower the target, the more work that takes.
+
 /** A candidate block, before the miner has found a nonce. */
 export interface BlockContent extends Omit<ChainBlock, 'id'> {
   readonly parent: BlockId
@@ -19,7 +22,7 @@ export interface BlockContent extends Omit<ChainBlock, 'id'> {
   readonly producer: NodeId
   /** The timestamp, in seconds since the Unix epoch. */
   readonly time: number
-  /** The target in its compact form. */
+  /** The target, in Bitcoin's 32-bit compact form. `targetOf` expands it. */
   readonly bits: number
 }
 
@@ -36,8 +39,8 @@ const nonceOffset = 76
 const leastPaymentBytes = 40
 
 /**
- * Builds the 80-byte header in Bitcoin's layout, with the last four bytes reserved for the nonce. It contains only the
- * payments' Merkle root, so the cost of a hash does not depend on their number.
+ * Builds the 80-byte header in Bitcoin's layout, with the nonce in the last four bytes left at zero. In place of the
+ * payments it has their Merkle root, so the cost of a hash does not depend on their number.
  */
 export function headerOf(content: BlockContent): Uint8Array {
   const out = new Writer(headerBytes)
@@ -47,10 +50,14 @@ export function headerOf(content: BlockContent): Uint8Array {
   out.u32(content.time)
   out.u32(content.bits)
   out.u32(0)
+  // `control` is the writer's buffer, which the header fills exactly.
   return out.control
 }
 
-/** The producer is a leaf too. Otherwise another miner could reuse the nonce and claim the reward. */
+/**
+ * The Merkle root, a single hash that covers the block's producer and payments. If it left out the producer, another
+ * miner could put its own name on a solved block and claim the reward.
+ */
 function rootOf({ producer, payments }: BlockContent): Digest {
   const leaves = payments.map((payment) => {
     const out = new Writer(256)
@@ -62,11 +69,11 @@ function rootOf({ producer, payments }: BlockContent): Digest {
 
 /** The double SHA-256 of the header with this nonce. Read as a number, it must not exceed the target. */
 export function hashOf(header: Uint8Array, nonce: number): Digest {
-  const whole = header.slice()
-  new DataView(whole.buffer).setUint32(nonceOffset, nonce, true)
+  const withNonce = header.slice()
+  new DataView(withNonce.buffer).setUint32(nonceOffset, nonce, true)
 
   const hasher = new DoubleSha256()
-  hasher.header(whole)
+  hasher.header(withNonce)
   return digestOfWords(hasher.hash)
 }
 
@@ -79,8 +86,9 @@ export function blockOf(content: BlockContent, nonce: number): Block {
 }
 
 /**
- * Whether the block meets its stated target, and that target is no easier than the genesis target. This keeps blocks
- * without work out of memory. Whether the target is correct for the block's branch is checked later.
+ * Whether the block's hash meets the target that the block states, and that target is no easier than `easiest`, the
+ * compact target of the genesis block. This check needs no other block, so it keeps blocks without work out of memory.
+ * Whether the stated target is the right one for the block's branch is checked later.
  */
 export function hasWork({ id, bits }: Block, easiest: number): boolean {
   const target = targetOf(bits)
@@ -97,7 +105,7 @@ export function writeBlock({ parent, producer, payments, time, bits, nonce }: Bl
   writeList(payments, writePayment, out)
 }
 
-/** Recomputes the ID, so that a block cannot claim another block's ID. */
+/** The ID is not sent but computed from the content, so that a block cannot claim another block's ID. */
 export function readBlock(input: Reader): Block {
   const parent = digestOfBytes(Array.from({ length: 32 }, () => input.u8()))
   const producer = input.text()

@@ -10,8 +10,10 @@ type Entry = TreeEntry<Block, Branch>
 const medianTimeBlocks = 11
 
 /**
- * The compact target for a child of `parent`. It must be derived from that branch's heights and timestamps, not from
- * the node's current chain. It changes only once per period, according to the time that the period has taken.
+ * The target, in compact form, that a child of `parent` must meet. It changes once per `period` blocks, so that blocks
+ * keep coming at the intended rate: the faster the last period went, the lower the next target.
+ *
+ * It depends only on the parent's own branch, which need not be the chain that the node follows now.
  */
 export function nextBits(
   parent: Entry,
@@ -20,15 +22,18 @@ export function nextBits(
 ): number {
   const { period, blockInterval, timedFrom, genesis } = rules
   const { bits, time } = parent.block
-  if ((parent.height + 1) % period !== 0) return bits
+  const beginsPeriod = (parent.height + 1) % period === 0
+  if (!beginsPeriod) return bits
 
-  const back = timedFrom === 'first' ? period - 1 : period
-  // The first period has no block before it.
-  const first = ancestorOf(parent, Math.min(back, parent.height), tree)
+  // The parent is the last block of its period. The period is timed either from its own first block, or from one block
+  // earlier, the last of the previous period. The very first period can go back no further than the genesis block.
+  const blocksBack = timedFrom === 'first' ? period - 1 : period
+  const first = ancestorOf(parent, Math.min(blocksBack, parent.height), tree)
 
   const next = nextTarget({
     target: present(targetOf(bits), 'a block in the tree has a target'),
     elapsed: time - first.block.time,
+    // Timestamps are in seconds, and `blockInterval` is in milliseconds.
     timespan: Math.round((period * blockInterval) / 1000),
     limit: present(targetOf(genesis.bits), 'the genesis block has a target'),
   })

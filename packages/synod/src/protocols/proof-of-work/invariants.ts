@@ -10,9 +10,11 @@ export type ProofOfWorkNode = WatchedChain<ProofOfWorkState>
 const mostWorkWins: Invariant<ProofOfWorkNode> = {
   name: 'most work wins',
   watch: () => {
+    /** For each node, its head and its count of blocks at the last check. The check is skipped until one changes. */
     const checked = new Map<NodeId, string>()
 
     return ({ id, state: { applied, tree, ledger } }) => {
+      // The head is the last applied block. Before there is one, it is the genesis block, whose ID is `ledger.chain`.
       const headId = applied.at(-1)?.id ?? ledger.chain
       const version = `${headId} ${tree.arrivals}`
       if (checked.get(id) === version) return undefined

@@ -45,7 +45,7 @@ export type ProofOfWorkEnvironment = Environment<Message, Durable> &
   Mines &
   Pick<Signs, 'verify'>
 
-/** The argument of every protocol rule: one node's state, environment and options. */
+/** The parts of a node that the functions at the end of this file work on. */
 interface Miner extends ChainNode<Block, Branch> {
   readonly state: ProofOfWorkState
   readonly env: ProofOfWorkEnvironment
@@ -54,6 +54,10 @@ interface Miner extends ChainNode<Block, Branch> {
 
 /**
  * A node of a proof-of-work blockchain. It mines blocks, and follows the chain with the most work.
+ *
+ * The node keeps all valid blocks in a tree, and the last block of the branch that it follows is its _head_. It
+ * searches for a nonce that gives the next block a hash below the target. A block is decided once it is `confirmations`
+ * deep.
  *
  * The block tree, the ledger and the exchange of blocks are shared with the other blockchains (`chain/`). The exchange
  * calls `take` for each block that it receives, and `headChanged` when the chain has a new last block.
@@ -73,7 +77,8 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     this.nodes = nodes
     this.options = options
     this.state = initialState(options)
-    // Computes the total work of a branch after a block. Undefined marks the block as invalid.
+
+    // The tree calls this for each new block, to compute the total work of its branch. Undefined marks it as invalid.
     const derive = (block: Block, parent: Branch): Branch | undefined =>
       this.isValid(block) ? branchAfter(parent, block) : undefined
     this.chain = new Chain(() => this.state, { ...options, derive })
@@ -86,7 +91,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     return (
       parent !== undefined &&
       isNodeId(block.producer) &&
-      // `bits` encodes the target, which the block's hash must not exceed.
+      // The block must state the target (`bits`) that the difficulty rules prescribe for its branch.
       block.bits === nextBits(parent, chain.tree, options) &&
       block.time > medianTime(parent, chain.tree) &&
       block.payments.length <= options.paymentsMax &&
@@ -102,7 +107,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
 
     const { block } = record
     const entry = this.chain.tree.restore(block, (parent) => branchAfter(parent, block))
-    follow(this, entry)
+    followIfBetter(this, entry)
   }
 
   start(): void {
@@ -111,7 +116,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     for (let height = 1; height <= this.state.decided.length; height++) reportDecided(this, height)
     decideConfirmed(this)
 
-    this.repeatHead()
+    this.announcePeriodically()
     mine(this)
   }
 
@@ -120,10 +125,10 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
     return onPayment(this, payment)
   }
 
-  /** The timer `head` is periodic. The other one, `mined`, fires when the search has found a nonce. */
+  /** There are two timers. `head` is periodic, and `mined` fires when the search has found a nonce. */
   timeout(timer: TimerName): void {
     if (timer === 'head') {
-      this.repeatHead()
+      this.announcePeriodically()
       // Rebuild the candidate block with new payments and the current time.
       mine(this)
       return
@@ -135,7 +140,7 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   }
 
   /** Announces the head and the pending payments to the peers, and sets the timer to do so again. */
-  private repeatHead(): void {
+  private announcePeriodically(): void {
     const { env, chain, options } = this
     tellOthers(this, { type: 'head', id: chain.head })
     resendPayments(this)
@@ -145,12 +150,14 @@ export class ProofOfWork implements Protocol<ProofOfWorkState, Message, Durable>
   receive(message: Message, from: NodeId): void {
     onExchange(this, message, from)
 
+    // Both messages name the sender's newest block, and so show whether the sender is behind.
     if (message.type === 'head') announceIfBehind(this, from, message.id)
     if (message.type === 'blocks') announceIfBehind(this, from, message.wanted)
   }
 
+  /** Adds a block, and follows the chain with the most work. Returns true if any block was connected to the tree. */
   take(block: Block): boolean {
-    return take(this, block)
+    return takeBlock(this, block)
   }
 
   headChanged(): void {
@@ -170,21 +177,22 @@ function announceIfBehind({ chain, env }: Miner, peer: NodeId, peerHead: BlockId
   if (isBehind) env.sendAhead(peer, { type: 'head', id: chain.head })
 }
 
-/** Adds a block, and follows the chain with the most work. Returns true if any block was connected to the tree. */
-function take(miner: Miner, block: Block): boolean {
+function takeBlock(miner: Miner, block: Block): boolean {
   const { chain, env, options } = miner
-  // A block from the future may become valid later, so drop it without marking it invalid.
-  const isFromFuture = (): boolean => block.time * 1000 > env.date() + options.aheadMax
-  if (!hasWork(block, options.genesis.bits) || isFromFuture()) return false
+  if (!hasWork(block, options.genesis.bits)) return false
 
-  // The block may also connect orphans that were waiting for it.
+  // A block from the future may become valid later, so drop it without marking it invalid.
+  const isFromFuture = block.time * 1000 > env.date() + options.aheadMax
+  if (isFromFuture) return false
+
+  // Blocks that arrived before this one, and were waiting for it as their parent, are connected with it.
   const placed = chain.tree.add(block)
   for (const entry of placed) {
-    // Skip the block if the ledger has just rejected one of its ancestors.
+    // An earlier pass of this loop may have found an invalid payment in an ancestor, which removes the whole branch.
     if (chain.tree.get(entry.block.id) === undefined) continue
     env.persist({ type: 'block', block: entry.block })
 
-    const change = follow(miner, entry)
+    const change = followIfBetter(miner, entry)
     if (change === undefined) continue
     reportAdopted(miner, change.kept)
     decideConfirmed(miner)
@@ -197,19 +205,22 @@ function take(miner: Miner, block: Block): boolean {
  * undefined if it has not. This has no effects outside the state, so recovery uses it to rebuild the same chain from
  * the journal.
  */
-function follow({ chain }: Pick<Miner, 'chain'>, entry: TreeEntry<Block, Branch>): Reorganization<Block> | undefined {
+function followIfBetter(
+  { chain }: Pick<Miner, 'chain'>,
+  entry: TreeEntry<Block, Branch>,
+): Reorganization<Block> | undefined {
   const head = present(chain.tree.get(chain.head), 'the head is in the tree')
   return mostWork(head, entry) === entry ? chain.moveTo(entry.block.id) : undefined
 }
 
-/** Decides the blocks that are `confirmations` deep now. */
+/** Decides the blocks that have enough confirmations. A block counts as its own first one, hence the `+ 1`. */
 function decideConfirmed(miner: Miner): void {
   decideUpTo(miner, miner.state.applied.length - miner.options.confirmations + 1)
 }
 
 /**
  * Starts mining on the current head with the pending payments, replacing any search in progress. Restarting loses
- * nothing, because mining is memoryless.
+ * nothing, because each nonce has the same chance regardless of how many were tried before.
  */
 function mine({ state, env, options, chain }: Miner): void {
   const head = present(chain.tree.get(chain.head), 'the head is in the tree')
@@ -219,6 +230,7 @@ function mine({ state, env, options, chain }: Miner): void {
   const payments = state.pool.payments.slice(0, options.paymentsMax)
 
   state.candidate = { parent: chain.head, producer: env.self, payments, time, bits }
+  // The host searches in the background, and fires the timer `mined` when it has found a nonce.
   env.mine('mined', headerOf(state.candidate), present(targetOf(bits), 'the next block has a target'))
 }
 

@@ -19,7 +19,8 @@ export function initialState(options: ProofOfWorkOptions): ProofOfWorkState {
 /** The genesis block needs no proof of work, because all nodes have it. Its hash depends on the initial balances. */
 export function genesisOf({ genesis: { time, bits, balances } }: ProofOfWorkOptions): Block {
   const accounts = Object.entries(balances).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  // The genesis has no parent, so that field holds a hash of the initial balances instead.
+  // The genesis has no parent, so that field holds a hash of the initial balances instead. They are sorted by name, so
+  // that the hash does not depend on the order of the keys.
   const parent = sha256(encodeUtf8(JSON.stringify(accounts)))
   const nonce = 0
   return blockOf({ parent, producer: '', payments: [], time, bits }, nonce)
